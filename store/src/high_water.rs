@@ -88,10 +88,17 @@ impl HighWater {
 }
 
 impl HighWaterFile {
-    /// Opens or creates the file, and puts a mark on the disk. The caller syncs the directory.
+    /// Opens or creates the file, and puts a mark on the disk. The caller has synced whatever was there, so an unchanged
+    /// mark costs no wait.
     pub(super) fn open(path: &Path, mark: HighWater) -> io::Result<Self> {
+        let found = HighWater::read(path)?;
         let file = mark.write_to(path)?;
-        file.sync_data()?;
+        if found != Some(mark) {
+            file.sync_data()?;
+        }
+        if found.is_none_or(|found| found.id != mark.id) {
+            sync_directory(&path.with_file_name("."))?;
+        }
         let state = Mutex::new(State { file, mark, is_dirty: false, is_closed: false });
         Ok(Self(Arc::new(Shared { path: path.into(), state, changed: Condvar::new() })))
     }

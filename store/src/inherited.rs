@@ -6,30 +6,43 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use std::thread;
 
 use tracing::warn;
 
 use super::files::Files;
 use crate::platform::sync_directory;
 
-/// Syncs the directory's own name, the database, the keys, the snapshots, and the names in `files`. The contents of
-/// those could take long, and other members have copies.
+/// Syncs the directory and its own name, the database and its mark, the keys, the snapshots, and the names in `files`.
+/// The contents of those could take long, and other members have copies.
 ///
 /// The database must not be open yet, because closing a file releases SQLite's locks on it.
 pub(super) fn sync(files: &Files) {
     let [parent, secret, state, blobs] = ["..", "secret", "state", "files"].map(|name| files.directory.join(name));
     let snapshots = fs::read_dir(&state).into_iter().flatten().flatten().map(|entry| entry.path());
     let snapshots = snapshots.filter(|path| path.extension().is_some_and(|found| found == "snapshot"));
-    for path in snapshots.chain([files.history(), files.identity(), secret, state, blobs, parent]) {
-        // The parent may be closed to this user, or on a read-only file system that has no syncs.
-        if let Err(error) = sync_if_present(&path)
-            && !matches!(
-                error.kind(),
-                ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::InvalidInput
-            )
-        {
-            warn!(%error, path = %path.display(), "cannot sync this path, so it may not survive a loss of power");
+    let others =
+        [files.history(), files.mark(), files.identity(), secret, state, blobs, files.directory.clone(), parent];
+    let paths: Vec<_> = snapshots.chain(others).filter(|path| path.exists()).collect();
+    // The holders of locks are waiting for this member. Side by side, the syncs take as long as one.
+    thread::scope(|scope| {
+        for path in &paths {
+            if thread::Builder::new().spawn_scoped(scope, || sync_or_warn(path)).is_err() {
+                sync_or_warn(path);
+            }
         }
+    });
+}
+
+fn sync_or_warn(path: &Path) {
+    // The parent may be closed to this user, or on a read-only file system that has no syncs.
+    if let Err(error) = sync_if_present(path)
+        && !matches!(
+            error.kind(),
+            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::InvalidInput
+        )
+    {
+        warn!(%error, path = %path.display(), "cannot sync this path, so it may not survive a loss of power");
     }
 }
 

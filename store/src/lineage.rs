@@ -8,9 +8,9 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::columns::{self, Sum, Unread};
 
-/// Numbers the run after `last` and records it, in one transaction.
+/// Numbers the run after `last` and records it, within the caller's transaction.
 pub(super) fn begin_run(
-    connection: &mut Connection,
+    connection: &Connection,
     id: PeerId,
     last: Incarnation,
     commits: u64,
@@ -18,10 +18,8 @@ pub(super) fn begin_run(
     let mut lineage = read(connection)?.unwrap_or_default();
     let run = Incarnation::next(lineage.latest_known(last), SystemTime::now());
     lineage.begin(run, last, commits);
-    let transaction = connection.transaction()?;
-    columns::write_identity(&transaction, id, run)?;
-    write(&transaction, &lineage)?;
-    transaction.commit()?;
+    columns::write_identity(connection, id, run)?;
+    write(connection, &lineage)?;
     Ok(run)
 }
 

@@ -89,7 +89,6 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
     database.policy.keeps_snapshots = charter.is_some();
     let mark =
         HighWaterFile::open(&files.mark(), HighWater { id: found.identity.id(), commits: database.log.commits })?;
-    sync_directory(directory)?;
     if recovered.witness.is_none() {
         // From now on a missing mark means damage. That knowledge must outlive the write-ahead log, whose loss it reveals.
         witness::write(&database.connection, recovered.witness.insert(WitnessRecord::default()))?;
@@ -213,7 +212,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
         return Err(Trouble::Unusable(Unusable::Unsuitable));
     }
     // The migration commits only after the checks, so that the earlier version can still read what they reject.
-    let (log, displaced, mut durable, (pool, roster), (id, last_run), key) = schema::migrate(
+    let (log, displaced, mut durable, (pool, roster), (id, incarnation), key) = schema::migrate(
         &mut connection,
         schema::STEPS,
         |connection| {
@@ -240,13 +239,14 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
                 let folder = salvage::set_aside(files, &rows).map_err(unwritable)?;
                 warn!(moved_to = %folder.display(), "the chat's records are damaged: the log stays, but guests and hooks are gone");
             }
-            Ok::<_, Trouble>((log, displaced, durable, kept, run, key))
+            // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the
+            // later one.
+            let incarnation = lineage::begin_run(connection, run.0, run.1, log.commits)?;
+            Ok::<_, Trouble>((log, displaced, durable, kept, (run.0, incarnation), key))
         },
     )?;
     let mut database = Database::new(connection, log);
     database.displaced = displaced;
-    // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the later one.
-    let incarnation = lineage::begin_run(&mut database.connection, id, last_run, database.log.commits)?;
     let identity = match key {
         Some(key) => key,
         None => give_key(files, &mut database, &mut durable, (id, incarnation))?,
