@@ -5,7 +5,7 @@
 //! Peers that reach only each other for [`GO_ALONE_AFTER`] make a group: the one that ranks highest founds it.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use overlay::{Address, DialError, PeerId, Refusal};
@@ -20,6 +20,9 @@ const GO_ALONE_AFTER: Duration = Duration::from_secs(2);
 
 /// The size of a group from which a newcomer asks no less often, so that it still has several tries.
 const MAX_STRETCH_SIZE: usize = 100;
+
+/// The longest wait for an answer from a member whose link is alive. The largest welcome needs that long at 8 kbit/s.
+const MAX_WELCOME_TIME: Duration = Duration::from_secs(300);
 
 /// The next step of a newcomer.
 #[derive(Clone, Debug)]
@@ -50,8 +53,8 @@ pub(super) struct Joining {
     attempts: BTreeMap<Address, Option<DialError>>,
     /// The reached peers that are in no group either, with their priorities.
     newcomers: BTreeMap<PeerId, u16>,
-    /// The reached peers that are in a group.
-    members: BTreeSet<PeerId>,
+    /// The reached peers that are in a group, each with the time of its last answer.
+    members: BTreeMap<PeerId, Instant>,
     /// The time since which it has reached newcomers only.
     alone_since: Option<Instant>,
     /// The newest roster that it has heard of. It names the leader to ask.
@@ -78,7 +81,7 @@ impl Joining {
             returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             newcomers: BTreeMap::new(),
-            members: BTreeSet::new(),
+            members: BTreeMap::new(),
             alone_since: None,
             roster: None,
             ask_at: now,
@@ -99,9 +102,9 @@ impl Joining {
     pub(super) fn handle_peer(&mut self, peer: PeerId, priority: u16, in_group: bool, now: Instant) {
         if in_group {
             self.newcomers.remove(&peer);
-            self.members.insert(peer);
+            self.members.insert(peer, now);
             self.alone_since = None;
-        } else if !self.members.contains(&peer) {
+        } else if !self.members.contains_key(&peer) {
             self.newcomers.insert(peer, priority);
             if self.members.is_empty() {
                 self.alone_since.get_or_insert(now);
@@ -213,8 +216,10 @@ impl Joining {
         self.ask_at += pause;
         // Nor does the time in which the group is busy with others. That ends, because the group's size is limited.
         let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
-        if self.progress < progress {
-            (self.progress, self.deadline, self.began) = (progress, now + (self.deadline - self.began), now);
+        if self.progress < progress || self.is_overdue(now) && self.may_be_receiving(now) {
+            self.progress = self.progress.max(progress);
+            self.deadline = now + (self.deadline - self.began);
+            self.began = now;
         }
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
@@ -240,6 +245,12 @@ impl Joining {
         } else {
             None
         }
+    }
+
+    /// Returns true if a long message, such as the welcome, seems to be on its way over a thin link. A member answers
+    /// every heartbeat, so if one is silent although its link is alive, its answers are queued behind something.
+    fn may_be_receiving(&self, now: Instant) -> bool {
+        self.members.values().any(|answered_at| (self.heartbeat * 2..MAX_WELCOME_TIME).contains(&(now - *answered_at)))
     }
 
     /// Returns the moment at which this peer founds the group, if nothing changes. For a while it has reached only
@@ -315,7 +326,7 @@ mod tests {
         joining.handle_roster(Roster::new(epoch, Timestamp::from_millis(0), Default::default()), start);
         let gives_up = |at: &u32| {
             // It reaches a further member each second, up to the thirtieth.
-            joining.handle_peer(peer((*at).min(30).into()), 0, true, start + second * *at);
+            (1..=(*at).min(30)).for_each(|nth| joining.handle_peer(peer(nth.into()), 0, true, start + second * *at));
             matches!(joining.next_step(start + second * *at), Some(Step::GiveUp))
         };
         assert_eq!((1..100).find(gives_up), Some(40));
