@@ -21,6 +21,9 @@ const MAX_RENEWALS: usize = 4_096;
 /// the remaining delays in full.
 const MAX_HANDED_OVER: usize = 1_600;
 
+/// A leader that has not looked at its timers for this long was suspended or out of office. It wakes every second.
+const OUTAGE: Duration = Duration::from_secs(2);
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
     /// This member's fence and what it has logged under that, while it leads.
@@ -32,6 +35,8 @@ pub(super) struct Timers {
     matched: Option<u64>,
     /// No deadline is earlier than this.
     earliest: Option<Instant>,
+    /// When this member was last able to renew sessions, unless it has lost its quorum since.
+    served_at: Option<Instant>,
     renewals: BTreeMap<(PeerId, SessionId), (Renewal, Barrier, Instant)>,
 }
 
@@ -71,6 +76,7 @@ impl Timers {
                     let deadline = |left: Duration| Some(Deadline { at: now.checked_add(left)?, has_fired: false });
                     self.deadlines =
                         remainders.into_iter().filter_map(|(it, left)| Some((it, deadline(left)?))).collect();
+                    self.served_at = Some(now);
                 }
                 self.deadlines.values_mut().for_each(|deadline| deadline.has_fired = false);
                 (self.term, self.matched) = (Some((fence, Phase::Watching)), None);
@@ -90,6 +96,7 @@ impl Timers {
             cx.note_work();
         }
         let fence = cx.group.history().log().established().filter(|it| leads && cx.keyspace.watcher() <= Some(*it));
+        self.served_at.take_if(|_| !cx.group.has_quorum());
         self.term = fence.and_then(|fence| Some((fence, self.advance(fence, cx)?)));
         if matches!(self.term, Some((_, Phase::Watching))) {
             self.answer(renewals, cx);
@@ -110,6 +117,7 @@ impl Timers {
                 cx.submit(|| Command::Watch(fence)).map(Phase::Starting)
             }
             Some(Phase::Watching) => {
+                self.restart_after_outage(cx);
                 self.follow_sessions(cx);
                 self.fire(fence, cx);
                 let now = cx.now.instant;
@@ -123,6 +131,16 @@ impl Timers {
             _ => None,
         };
         next.or(phase)
+    }
+
+    /// Gives every session its whole time again if nobody could renew it, as a new leader would. A later deadline here is
+    /// always safe, because holders go by their own.
+    fn restart_after_outage(&mut self, cx: &Context<'_>) {
+        let now = cx.now.instant;
+        if cx.group.has_quorum() && self.served_at.replace(now).is_none_or(|at| at + OUTAGE < now) {
+            self.deadlines.retain(|_, deadline| deadline.has_fired);
+            self.matched = None;
+        }
     }
 
     fn follow_sessions(&mut self, cx: &Context<'_>) {
