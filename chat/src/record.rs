@@ -22,6 +22,15 @@ impl Record {
     pub const PRIVATE: &str = "private";
     /// How far each guest has read, and what they have muted.
     pub const MARKS: &str = "marks";
+    /// The claims of once-keys that are under way. They count as missed if the member does not outlive them.
+    #[doc(hidden)]
+    pub const CLAIM: &str = "claim";
+    /// The runs that could not start.
+    #[doc(hidden)]
+    pub const MISSED: &str = "missed";
+    /// The withdrawals of claims that the log has yet to confirm.
+    #[doc(hidden)]
+    pub const WITHDRAWAL: &str = "withdrawal";
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
@@ -33,7 +42,14 @@ impl Record {
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
-        ![Self::PERSON, Self::MARKS].contains(&&*self.kind)
+        ![Self::PERSON, Self::MARKS, Self::CLAIM].contains(&&*self.kind)
+    }
+
+    /// Returns true for a row that a leaving member waits for, even on a slow disk. Without it, a once-key could be used
+    /// up or missed unnoticed.
+    #[doc(hidden)]
+    pub fn delays_exit(&self) -> bool {
+        self.value.is_some() && [Self::MISSED, Self::WITHDRAWAL].contains(&&*self.kind)
     }
 
     /// Returns true for the kinds of rows that admit guests and hooks, or revoke them.

@@ -18,7 +18,7 @@ x-member: &member
   <<: *container
   restart: unless-stopped
   # Without this, Podman 4.3 gives a container that Compose has made no time to stop, and kills it.
-  stop_grace_period: 10s
+  stop_grace_period: 15s
   depends_on:
     secret: { condition: service_completed_successfully }
 

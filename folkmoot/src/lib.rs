@@ -106,7 +106,7 @@ pub use history::{Index, MessageId};
 pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
 pub use member::locks::{LockError, LockOptions, LockStatus};
 pub use member::work::{MemberWork, WorkState, WorkStatus};
-pub use member::{ClaimError, RunCounts, RunList};
+pub use member::{ClaimError, MissedRun, RunCounts, RunList};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
 pub use store::{Aside, AuditReport, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
@@ -128,6 +128,7 @@ pub mod fuzz {
         store::state::fuzz(bytes);
         keyspace::fuzz(bytes);
         member::work::fuzz(bytes);
+        member::fuzz_miss(bytes);
         member::takeovers::fuzz(bytes);
         let mut tags = crate::Tags::default();
         let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));

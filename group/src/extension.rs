@@ -21,6 +21,10 @@ const IN_HISTORY: [u8; 4] = [0, 0, 0, 4];
 /// The tag of the envelope in the history that carries the text of a once-key. It annotates no message.
 pub(crate) const TAG_LABEL: u16 = 1;
 
+/// The tag of the envelope in the history that reports a missed run. It annotates no message either.
+#[doc(hidden)]
+pub const TAG_MISS: u16 = 2;
+
 /// An input for the layers. It is there no later than any output that follows from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -50,7 +54,7 @@ pub fn annotation(body: &[u8]) -> Option<(u16, &[u8])> {
 
 /// Returns true if a body is a chat message or its annotation, which stay together when histories merge.
 pub fn is_chat(body: &[u8]) -> bool {
-    crate::body::Body::is_line(body) || annotation(body).is_some_and(|(tag, _)| tag != TAG_LABEL)
+    crate::body::Body::is_line(body) || annotation(body).is_some_and(|(tag, _)| !matches!(tag, TAG_LABEL | TAG_MISS))
 }
 
 pub(crate) fn annotation_body(tag: u16, content: &[u8]) -> Bytes {

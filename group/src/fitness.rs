@@ -27,7 +27,7 @@ pub(crate) const MAX_DIVERGED: usize = 32;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Fitness {
-    /// Its disk hangs or fails, its state machine has stopped, or most voters have another log. It gives up the lead.
+    /// Its disk or its state machine hangs or fails, or most voters have another log. It gives up the lead.
     Broken,
     /// Its disk or its link stays slow, or it is far behind. It leads only while nobody is better.
     Slow,

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use election::Willingness;
-use overlay::PeerId;
+use overlay::{Address, PeerId};
 use thiserror::Error;
 
 #[doc(hidden)]
@@ -36,6 +36,8 @@ pub use self::lineage::Lineage;
 pub use self::machine::Machine;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
+#[doc(hidden)]
+pub use self::once::{MAX_AGE as MAX_KEY_AGE, MAX_CLAIM_WAIT};
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
 pub use self::resize::VotersError;
@@ -67,6 +69,9 @@ pub struct Service {
     /// True for a member that comes and goes, such as a laptop. Among fixed voters it reports itself as diskless, so that
     /// no leader gives it a seat. In other groups it votes like any member.
     pub is_observer: bool,
+    /// The addresses of the group's other members during this member's last run.
+    #[doc(hidden)]
+    pub member_addresses: Vec<Address>,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).

@@ -45,6 +45,8 @@ pub mod work;
 pub use crate::call::{Call, CallId};
 pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
+#[doc(hidden)]
+pub use crate::claims::fuzz_miss;
 pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK, envelope_class};
 #[doc(hidden)]
 pub use crate::files::{ExtraCopy, FileDescription};
@@ -55,4 +57,4 @@ pub use crate::member::Member;
 pub use crate::output::Output;
 pub use crate::retention::Limit;
 pub use crate::setup::Setup;
-pub use crate::verdict::{ClaimError, RunList, Verdict};
+pub use crate::verdict::{ClaimError, MissedRun, RunList, Verdict};

@@ -1,8 +1,9 @@
 //! The outcome of a claim.
 
-use group::service::{RecordedRun, Run};
-use group::{BacklogFull, Ended, Name};
+use group::service::{RecordedRun, Run, RunKey, RunName};
+use group::{BacklogFull, Ended, Name, Timestamp};
 use history::MessageId;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 /// The log's verdict on a claim.
@@ -49,4 +50,35 @@ pub struct RunList {
     pub runs: Vec<RecordedRun>,
     /// False if no quorum answered in time, so that the list may be out of date.
     pub is_current: bool,
+    /// The runs that no host has started, the oldest first. Their keys are free.
+    pub missed: Vec<MissedRun>,
+}
+
+/// A run that somebody asked for, and that could not start.
+// The order of the fields is part of the protocol.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MissedRun {
+    /// The key.
+    pub key: RunKey,
+    /// Its text, unless it was claimed without one.
+    pub name: Option<RunName>,
+    /// The member that was asked. If several report the same key, the earliest counts.
+    pub host: Name,
+    /// When it was asked, by its own clock.
+    pub since: Timestamp,
+    /// Why the run did not start there, as a clause such as "its caller gave up". It is not escaped.
+    pub reason: String,
+}
+
+impl MissedRun {
+    /// Returns the key's text, or else `#` and its hash. It is not escaped.
+    pub fn title(&self) -> String {
+        self.name.as_ref().map_or_else(|| format!("#{}", self.key), |name| name.as_str().into())
+    }
+
+    /// Returns what the keys of one cron line have in common.
+    pub(crate) fn family(&self) -> Option<String> {
+        self.name.as_ref().map(RunName::stem)
+    }
 }

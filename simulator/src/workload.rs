@@ -27,6 +27,8 @@ pub struct Workload {
     pub is_observer: bool,
     /// False if its quota for files is used up.
     pub has_room_for_files: bool,
+    /// False if the commands of `run --once` fail to start.
+    pub can_start_commands: bool,
 }
 
 /// The kinds of work.
@@ -78,6 +80,7 @@ impl Default for Workload {
             pager: None,
             is_observer: false,
             has_room_for_files: true,
+            can_start_commands: true,
         }
     }
 }

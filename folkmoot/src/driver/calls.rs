@@ -129,6 +129,7 @@ impl Context<'_> {
             replaced_voters: names(replaced),
             locks: self.member.lock_status(),
             runs: self.member.run_counts(),
+            missed_runs: self.member.missed_runs(self.now).len(),
         }
     }
 

@@ -1,6 +1,8 @@
 //! The parts beside the driver that serve the member's upper layers: transfers, guests, guards, checks and the state machine.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use chat::{Guests, RoomList};
 use group::extension::Extension;
@@ -14,6 +16,9 @@ use crate::settings::extras::PagerTask;
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
 
+/// The longest wait of a leaving member for records that [delay its exit](chat::Record::delays_exit).
+const EXIT_DELAY: Duration = Duration::from_secs(10);
+
 /// What the driver shares with the member's other threads.
 #[derive(Clone, Debug)]
 pub(crate) struct Shared {
@@ -23,6 +28,15 @@ pub(crate) struct Shared {
     pub(crate) guests: Arc<Mutex<Arc<Guests>>>,
     /// The latest rooms, so that neither does reading a message.
     pub(crate) rooms: Arc<Mutex<Arc<RoomList>>>,
+    /// True while the disk lacks records that are worth the [`EXIT_DELAY`].
+    pub(crate) delays_exit: Arc<AtomicBool>,
+}
+
+impl Shared {
+    /// Returns how much longer than usual a departure may take.
+    pub(crate) fn exit_delay(&self) -> Duration {
+        if self.delays_exit.load(Ordering::Relaxed) { EXIT_DELAY } else { Duration::ZERO }
+    }
 }
 
 pub(crate) struct Layers {
@@ -37,7 +51,7 @@ pub(crate) struct Layers {
 impl Layers {
     /// Carries out an output that is for one of these parts, and returns any other.
     pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
-        let Shared { exchange, files, guests, rooms } = &self.shared;
+        let Shared { exchange, files, guests, rooms, .. } = &self.shared;
         match output {
             Output::Send(to, tag, content) => exchange.send(&to, tag, &[&content]),
             Output::Extension(Extension::Envelope(from, tag, content)) => exchange.handle_envelope(from, tag, content),

@@ -15,6 +15,7 @@ mod replies;
 mod unconfirmed;
 mod users;
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
@@ -320,6 +321,7 @@ impl Driver {
             self.outputs.readers.push(event);
         }
         storage.write_behind(self.member.group(), Instant::now());
+        self.outputs.layers.shared.delays_exit.store(storage.delays_exit(), Ordering::Relaxed);
         while let Some(job) = storage.start_job() {
             self.inputs.add(job.map(Input::Job));
         }
@@ -426,10 +428,11 @@ impl Driver {
             runtime::sleep(REMOVAL_NOTICE).await;
         }
         join(outputs.say_goodbye(GOODBYE), runtime::timeout(GOODBYE, tasks)).await;
+        let closing = GOODBYE + outputs.layers.shared.exit_delay();
         let Outputs { storage, mut readers, mut replies, .. } = outputs;
         if let Some(storage) = storage {
             // A disk that hangs holds up nobody. The directory stays locked until it answers.
-            runtime::timeout(GOODBYE, storage.close()).await;
+            runtime::timeout(closing, storage.close()).await;
         }
         if let Some(failure) = failure {
             replies.handle_start(Err(failure));

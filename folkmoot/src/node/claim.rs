@@ -1,5 +1,7 @@
 //! Work that one member does once for the whole group.
 
+use std::time::Duration;
+
 use futures::channel::oneshot;
 use group::service::{Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
@@ -29,7 +31,16 @@ pub struct Turn {
     /// The number of the claim's request, until its end is on its way.
     claim: Option<u64>,
     id: Option<MessageId>,
-    has_begun: bool,
+    progress: Progress,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Progress {
+    /// The runner cannot know that it has won.
+    Untold,
+    /// It may have begun.
+    Told,
+    Begun,
 }
 
 impl Node {
@@ -77,7 +88,33 @@ impl Node {
     /// Like [`claim_named`](Self::claim_named), but the turn is withdrawn if it is dropped before [`Turn::begin`].
     #[doc(hidden)]
     pub async fn claim_without_beginning(&self, name: RunName) -> Result<Claim, ClaimError> {
-        self.await_verdict(|member, request, now| member.claim_named(request, name, now)).await
+        self.claim_waiting(name, Duration::ZERO).await
+    }
+
+    /// Does the same, and waits this long for a verdict, up to an hour.
+    #[doc(hidden)]
+    pub async fn claim_waiting(&self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
+        self.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
+    }
+
+    /// Records that a run could not start, and withdraws a `claim` whose [`Turn`] is gone. Returns true if the group
+    /// has confirmed that withdrawal in time.
+    #[doc(hidden)]
+    pub async fn miss_run(
+        &self,
+        name: RunName,
+        claim: Option<MessageId>,
+        reason: Option<String>,
+    ) -> Result<bool, ClaimError> {
+        let (reply, confirmed) = oneshot::channel::<()>();
+        let begin = move |cx: Context<'_>| {
+            let replies = &mut cx.outputs.replies;
+            let request = if claim.is_some() { replies.add(reply) } else { replies.next_number() };
+            cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
+            Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
+        };
+        let limit = self.call(begin).await??;
+        Ok(runtime::timeout(limit, confirmed).await == Some(Ok(())))
     }
 
     /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
@@ -87,9 +124,16 @@ impl Node {
         let resume = move |cx: Context<'_>| {
             let request = cx.outputs.replies.next_number();
             let is_resumed = cx.member.resume_run(request, &name, claim, cx.now);
-            is_resumed.then(|| Turn { node, claim: Some(request), id: Some(claim), has_begun: true })
+            is_resumed.then(|| Turn { node, claim: Some(request), id: Some(claim), progress: Progress::Begun })
         };
         self.call(resume).await
+    }
+
+    /// Returns how much longer than usual [`leave`](Self::leave) may take, because a slow disk has yet to store a
+    /// withdrawal or a missed run.
+    #[doc(hidden)]
+    pub fn exit_delay(&self) -> Duration {
+        self.shared.exit_delay()
     }
 
     async fn await_verdict(
@@ -101,7 +145,7 @@ impl Node {
             let claim = cx.outputs.replies.add(reply);
             begin(cx.member, claim, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
-            Turn { node, claim: Some(claim), id: None, has_begun: false }
+            Turn { node, claim: Some(claim), id: None, progress: Progress::Untold }
         });
         let mut turn = claimed.await?;
         match verdict.await.map_err(|_| Ended)?? {
@@ -151,10 +195,18 @@ impl Turn {
         self.id.expect("a caller gets only turns that have won")
     }
 
-    /// Notes that the runner knows that it has won, so the key stays taken whatever becomes of the run.
+    /// Notes that the runner may know that it has won, so only the runner can free the key.
+    #[doc(hidden)]
+    pub fn mark_told(&mut self) {
+        self.progress = self.progress.max(Progress::Told);
+    }
+
+    /// Also records that the work has begun, for which the other callers are waiting.
     #[doc(hidden)]
     pub fn begin(&mut self) {
-        if let Some(claim) = self.claim.filter(|_| !std::mem::replace(&mut self.has_begun, true)) {
+        if let Some(claim) =
+            self.claim.filter(|_| std::mem::replace(&mut self.progress, Progress::Begun) < Progress::Begun)
+        {
             self.node.users.notices.send(Notice::TurnBegun(claim));
         }
     }
@@ -166,6 +218,7 @@ impl Turn {
     }
 
     /// Frees the key, because the work could not begin. Returns true if the group has confirmed that in the same time.
+    /// The run counts as [missed](RunList::missed) until somebody claims the key again.
     pub async fn withdraw(self) -> bool {
         self.end(None).await
     }
@@ -179,10 +232,8 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         if let Some(claim) = self.claim {
-            self.node
-                .users
-                .notices
-                .send(Notice::TurnDropped { claim, state: self.has_begun.then_some(RunState::Lost) });
+            let state = (self.progress >= Progress::Told).then_some(RunState::Lost);
+            self.node.users.notices.send(Notice::TurnDropped { claim, state });
         }
     }
 }

@@ -77,6 +77,10 @@ pub struct Details {
     /// The group's runs that have gone wrong since this member started.
     #[serde(skip)]
     pub runs: member::RunCounts,
+    /// The number of missed runs on record.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub missed_runs: usize,
 }
 
 /// The state of a data directory.

@@ -37,6 +37,7 @@ pub(crate) fn diagnose_lag(group: &Group, now: Instant) -> Option<Finding> {
     let (kind, name) = (FindingKind::CatchingUp, group.name());
     let problem = match group.readiness(now) {
         Err(Unready::Behind) if group.is_behind(now) => format!("{name} is catching up with the log"),
+        Err(Unready::Blocked) => format!("{name} cannot apply the log, because its state machine is blocked"),
         Err(Unready::Restoring) => format!("{name} cannot vote until it has fetched the state from another member"),
         _ => return None,
     };

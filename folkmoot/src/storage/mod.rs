@@ -54,6 +54,8 @@ pub(crate) struct Storage {
     jobs: VecDeque<(u64, Job)>,
     pending: Pending,
     flush_at: Option<Instant>,
+    /// When the last record that [delays an exit](chat::Record::delays_exit) was submitted, until it is written.
+    vital_at: Option<Instant>,
     /// The last index that the disk has marked as confirmed.
     marked: u64,
     /// The confirmed index that waits for the next flush, unless a write of the log has overtaken it.
@@ -87,6 +89,7 @@ impl Storage {
             jobs: VecDeque::new(),
             pending: Pending::new(&saved.restored.pool),
             flush_at: None,
+            vital_at: None,
             marked: saved.restored.log.decided,
             unmarked: None,
             roster_version: None,
@@ -142,8 +145,10 @@ impl Storage {
                 self.push(Job::SyncMessages { ticket, flushed });
             }
             Output::Store(records) => {
+                let is_vital = records.iter().any(chat::Record::delays_exit);
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
+                self.vital_at = is_vital.then(Instant::now).or(self.vital_at);
             }
             other => return Some(other),
         }
@@ -214,6 +219,12 @@ impl Storage {
             batch.addresses = Some(group.roster().map(|member| (member.rank.peer, member.address.clone())).collect());
         }
         self.submit(batch);
+    }
+
+    /// Returns true if a leaving member should wait for the disk, even if that is slow.
+    pub(crate) fn delays_exit(&mut self) -> bool {
+        self.vital_at = self.vital_at.filter(|at| !self.has_written(*at));
+        self.vital_at.is_some() && self.trouble.is_none()
     }
 
     /// Returns true if all that was submitted until a time is written. It may not be synchronised yet.

@@ -49,6 +49,8 @@ pub(super) struct Gate {
     pub(super) foreigners: Foreigners,
     /// The addresses that have refused this restored member without showing their charter.
     refusing: BTreeSet<Address>,
+    /// A refusal at one of these comes from this member's own group.
+    member_addresses: Vec<Address>,
     is_observer: bool,
     /// How long a blank member waits for its listed addresses after the first offer of a charter, and until when.
     patience: Duration,
@@ -92,6 +94,7 @@ impl Gate {
             has_new_foreigner: false,
             foreigners: Foreigners::default(),
             refusing: BTreeSet::new(),
+            member_addresses: service.map(|service| service.member_addresses.clone()).unwrap_or_default(),
             is_observer: service.is_some_and(|service| service.is_observer),
             patience: settings.timeout,
             choose_by: None,
@@ -180,7 +183,7 @@ impl Gate {
             return other_history();
         }
         // The original may have met an earlier run of this member, or have a list of allowed ids.
-        if self.charter().is_some_and(Charter::is_restored) {
+        if self.charter().is_some_and(Charter::is_restored) && !self.member_addresses.contains(address) {
             let why = "it is from before the restore, or its list of allowed members lacks this id";
             if self.refusing.len() < MAX_REFUSED && self.refusing.insert(address.clone()) {
                 warn!("the member at {address} refuses this one: {why}");

@@ -45,6 +45,18 @@ impl Group {
         self.engine.layers.checkup.fault.as_deref()
     }
 
+    /// Notes whether the state machine is stuck in one task. The next review of this member's fitness takes that up.
+    #[doc(hidden)]
+    pub fn set_machine_blocked(&mut self, is_blocked: bool) {
+        self.engine.layers.checkup.is_machine_blocked = is_blocked;
+    }
+
+    /// Returns true while the state machine is stuck in one task.
+    #[doc(hidden)]
+    pub fn is_machine_blocked(&self) -> bool {
+        self.engine.layers.checkup.is_machine_blocked
+    }
+
     /// Returns the reason why the disk takes no writes.
     pub fn disk_trouble(&self) -> Option<&str> {
         self.engine.layers.checkup.disk_trouble.as_deref()

@@ -4,8 +4,10 @@ use history::{Author, MessageId};
 
 use super::{Group, Now};
 use crate::error::BacklogFull;
-use crate::service::once::{Label, Step};
+use crate::extension::{self, TAG_MISS};
+use crate::service::once::{self, Label, Step};
 use crate::service::{ClaimTime, Level, RecordedRun, Run, RunKey, RunName, RunState};
+use crate::timestamp::Timestamp;
 
 impl Group {
     /// Claims a key. Once the claim is [confirmed](Self::has_confirmed), [`run`](Self::run) tells whose it is.
@@ -87,6 +89,22 @@ impl Group {
     /// The backlog of unconfirmed messages is full.
     pub fn label_run(&mut self, name: &RunName, claim: MessageId, now: Now) -> Result<MessageId, BacklogFull> {
         self.put(Label { claim, name: name.clone() }.to_body(), now)
+    }
+
+    /// Appends the report of a missed run, which reaches every member's layers as an annotation.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed messages is full.
+    #[doc(hidden)]
+    pub fn report_miss(&mut self, report: &[u8], now: Now) -> Result<MessageId, BacklogFull> {
+        self.put(extension::annotation_body(TAG_MISS, report), now)
+    }
+
+    /// Returns the time from which every claimed key is still on record. An earlier one may have been forgotten.
+    #[doc(hidden)]
+    pub fn run_horizon(&self, now: Now) -> Timestamp {
+        once::horizon(self.engine.voting.fold().runs().map(|(_, run)| run.since).collect(), now.wall)
     }
 
     /// Returns the run of a key. It counts as lost while the process that is to report its end is not on the roster.

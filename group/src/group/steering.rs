@@ -107,6 +107,7 @@ impl Group {
         let is_current = layers.lag.is_current(log, now) && log.config().is_some();
         let require = |holds: bool, otherwise| if holds { Ok(()) } else { Err(otherwise) };
         require(self.machine_fault().is_none(), Unready::Stopped)?;
+        require(!self.is_machine_blocked(), Unready::Blocked)?;
         require(!self.has_diverged(), Unready::Diverged)?;
         require(!is_seated || log.doubt_of(log.me()).is_none(), Unready::InDoubt)?;
         require(self.leader().is_some(), Unready::NoLeader)?;

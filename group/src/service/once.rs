@@ -35,10 +35,15 @@ const MAX_KEY_BYTES: usize = 256;
 const MAX_KEYS: usize = 1_000;
 
 /// The age at which a key is forgotten.
-const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+#[doc(hidden)]
+pub const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The age below which a key does not make room for another: a late claim of it may still come.
 const MIN_AGE: Duration = Duration::from_secs(60 * 60);
+
+/// The longest wait of a claim. A caller that waited longer could find a key forgotten, and run it again.
+#[doc(hidden)]
+pub const MAX_CLAIM_WAIT: Duration = MIN_AGE;
 
 /// The key of a job that runs once: the hash of its [name](RunName).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -198,5 +203,28 @@ impl Step {
 
     pub(crate) fn to_body(&self) -> Bytes {
         overlay::encode(&(IN_HISTORY, self)).expect("a key and a name fit a message").into()
+    }
+}
+
+/// Returns the time from which no key can have been forgotten, given the times of the claims on record.
+pub(crate) fn horizon(mut claimed: Vec<Timestamp>, now: Timestamp) -> Timestamp {
+    // Withdrawals can leave a record that has overflowed a little short of its limit.
+    const SURELY_KEPT: usize = MAX_KEYS * 9 / 10;
+    let ago = |age: Duration| Timestamp::from_millis(now.as_millis().saturating_sub(age.as_millis() as u64));
+    claimed.sort_unstable();
+    claimed.into_iter().nth_back(SURELY_KEPT).unwrap_or_default().clamp(ago(MAX_AGE), ago(MIN_AGE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_horizon_lies_between_an_hour_and_thirty_days_ago() {
+        let seconds_ago = |seconds: u64| Timestamp::from_millis((10_000_000 - seconds) * 1_000);
+        for (keys, interval, expected) in [(10, 60, MAX_AGE.as_secs()), (1_000, 60, 900 * 60), (1_000, 1, 3_600)] {
+            let claimed = (0..keys).map(|nth| seconds_ago(nth * interval)).collect();
+            assert_eq!(horizon(claimed, seconds_ago(0)), seconds_ago(expected));
+        }
     }
 }

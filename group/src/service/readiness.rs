@@ -40,4 +40,7 @@ pub enum Unready {
     /// It is new, and may lack shared files that have too few copies. Drivers hold the files, so only they report this.
     #[error("this member is waiting for its copies of the shared files")]
     MissingFiles,
+    /// Its state machine has been busy with one task for too long.
+    #[error("this member's state machine is blocked")]
+    Blocked,
 }

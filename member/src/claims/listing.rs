@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use group::{Group, Now};
 
+use super::misses::Misses;
 use crate::verdict::RunList;
 
 /// The wait for a quorum, after which a stale list is better than none.
@@ -22,10 +23,14 @@ impl Listing {
         Self { barrier: group.request_barrier(now), index: None, deadline: now.instant + TIMEOUT }
     }
 
-    pub(super) fn poll(&mut self, group: &Group, now: Instant) -> Option<RunList> {
+    pub(super) fn poll(&mut self, misses: &Misses, group: &Group, now: Now) -> Option<RunList> {
         let passed = group.barrier().filter(|(number, _)| self.barrier <= *number);
         self.index = self.index.or(passed.map(|(_, index)| index));
         let is_current = self.index.is_some_and(|index| index <= group.confirmed());
-        (is_current || self.deadline <= now).then(|| RunList { runs: group.runs(|_| true), is_current })
+        (is_current || self.deadline <= now.instant).then(|| RunList {
+            runs: group.runs(|_| true),
+            is_current,
+            missed: misses.list(group, now),
+        })
     }
 }

@@ -2,20 +2,30 @@
 //!
 //! A claim that times out is withdrawn, but may still be confirmed, ahead of its withdrawal. So a claim that finds its key
 //! taken has not lost yet. It waits until the other run has begun, and tries again if the key becomes free instead.
+//!
+//! A claim is withdrawn only if its caller has not been told that it has won, or says that the command never began. The
+//! lack of a `Begin` in the log proves nothing.
 
 mod clocks;
 mod listing;
+mod misses;
+mod rows;
+mod withdrawals;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use group::extension::Extension;
-use group::service::{ClaimTime, Level, Run, RunKey, RunName, RunState};
-use group::{BacklogFull, Group, Now};
+use chat::Record;
+use group::extension::{Extension, TAG_MISS};
+use group::service::{ClaimTime, Level, MAX_CLAIM_WAIT, Run, RunKey, RunName, RunState};
+use group::{BacklogFull, Ended, Group, Name, Now};
 use history::MessageId;
 
 use self::clocks::{Message, Survey};
 use self::listing::Listing;
+pub use self::misses::fuzz_miss;
+pub(crate) use self::misses::{Alarm, Miss, Misses};
+use self::withdrawals::Withdrawals;
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Outbox, Output};
 use crate::verdict::{ClaimError, Verdict};
@@ -29,6 +39,12 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// The number of confirmed claims that leave a key free, after which the record must be full.
 const MAX_ATTEMPTS: u8 = 3;
+
+/// How long a leaving member waits for its winners to begin or withdraw.
+const LAST_WORDS: Duration = Duration::from_millis(500);
+
+/// The reason for a miss whose caller has given none.
+const GAVE_UP: &str = "its caller gave up";
 
 /// A key, and the entry that claims it.
 pub(crate) type Claim = (RunKey, MessageId);
@@ -44,6 +60,8 @@ pub(crate) struct Claims {
     pending: BTreeMap<u64, Pending>,
     /// The claims that have won, and whose runs have not ended.
     won: BTreeMap<u64, Claim>,
+    /// Those of them whose runs are not known to have begun.
+    starting: BTreeSet<u64>,
     /// The news of runs that waits for room in the backlog.
     unsent: VecDeque<(Claim, News)>,
     /// The requests that wait until the entry of an end is confirmed. The group confirms them in this order.
@@ -51,6 +69,11 @@ pub(crate) struct Claims {
     /// The number of the last survey.
     surveys: u64,
     listings: BTreeMap<u64, Listing>,
+    withdrawals: Withdrawals,
+    pub(crate) misses: Misses,
+    is_leaving: bool,
+    /// The end of the [`LAST_WORDS`], while they hold up the departure.
+    leave_by: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]
@@ -61,6 +84,8 @@ struct Pending {
     attempts: u8,
     /// `None` once the caller has given up.
     deadline: Option<Instant>,
+    /// True if the caller sits out an outage.
+    waits: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -81,8 +106,9 @@ enum News {
 
 impl Claims {
     /// `seed` keeps an answer to an earlier run from fitting.
-    pub(crate) fn new(seed: u64) -> Self {
-        Self { surveys: seed >> 1, ..Self::default() }
+    pub(crate) fn new(seed: u64, records: &[Record], name: &Name) -> Self {
+        let withdrawals = Withdrawals::restore(records);
+        Self { surveys: seed >> 1, withdrawals, misses: Misses::restore(records, name), ..Self::default() }
     }
 
     pub(crate) fn claim(
@@ -90,13 +116,31 @@ impl Claims {
         request: u64,
         key: RunKey,
         name: Option<RunName>,
+        wait: Duration,
         group: &Group,
-        now: Instant,
+        now: Now,
     ) -> Result<(), ClaimError> {
         group.charter().ok_or(ClaimError::NeedsVoters)?;
-        let deadline = Some(now + confirm_timeout(group));
-        self.pending.insert(request, Pending { key, name, stage: Stage::New, attempts: 0, deadline });
+        self.misses.open(request, key, name.clone(), group, now);
+        let deadline = Some(now.instant + confirm_timeout(group).max(wait.min(MAX_CLAIM_WAIT)));
+        let waits = !wait.is_zero();
+        self.pending.insert(request, Pending { key, name, stage: Stage::New, attempts: 0, deadline, waits });
         Ok(())
+    }
+
+    /// Withdraws a claim of an earlier process at its caller's word, unless the run is known to have begun.
+    pub(crate) fn withdraw_earlier(&mut self, request: u64, claim @ (key, id): Claim, group: &Group) {
+        let has_finished =
+            group.run(key).is_some_and(|run| run.claim == id && matches!(run.state, RunState::Finished(_)));
+        if !has_finished && !self.won.values().any(|won| *won == claim) {
+            self.report_end(claim, None, Some(request));
+        }
+    }
+
+    /// Records that a caller could not start a run.
+    pub(crate) fn miss(&mut self, request: u64, name: RunName, reason: Option<&str>, group: &Group, now: Now) {
+        self.misses.open(request, name.key(), Some(name), group, now);
+        self.misses.fail(request, reason.unwrap_or(GAVE_UP));
     }
 
     /// Takes over a run that an earlier process of this member has won. Returns false unless it is known to be running.
@@ -106,6 +150,7 @@ impl Claims {
         let is_resumed = is_open && !self.is_tending(claim) && group.label_run(name, id, now).is_ok();
         if is_resumed {
             self.won.insert(request, claim);
+            self.misses.open(request, claim.0, Some(name.clone()), group, now);
             // The earlier process may not have lived to say so.
             self.begin(request, group);
         }
@@ -115,6 +160,7 @@ impl Claims {
     /// Returns true if this process will report the end of a run, or is doing so.
     pub(crate) fn is_tending(&self, claim: Claim) -> bool {
         self.won.values().any(|won| *won == claim)
+            || self.withdrawals.contains(claim)
             || self.unsent.iter().any(|(of, _)| *of == claim)
             || self.unconfirmed_ends.iter().any(|(.., of)| *of == claim)
     }
@@ -126,25 +172,59 @@ impl Claims {
     }
 
     pub(crate) fn begin(&mut self, claim: u64, group: &Group) {
+        self.starting.remove(&claim);
         let claim = self.won.get(&claim).filter(|_| group.level() >= Level::TWO);
         self.unsent.extend(claim.map(|claim| (*claim, News::Begun)));
     }
 
     pub(crate) fn end(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
-        self.pending.entry(claim).and_modify(|pending| pending.deadline = None);
-        if let Some(claim) = self.won.remove(&claim) {
-            self.report_end(claim, state, request);
+        if let Some(pending) = self.pending.get_mut(&claim) {
+            pending.deadline = None;
+        }
+        if state.is_none() {
+            self.misses.fail(claim, GAVE_UP);
+        }
+        if let Some(claim) = self.won.get(&claim) {
+            self.report_end(*claim, state, request);
         }
     }
 
     pub(crate) fn report_end(&mut self, claim: Claim, state: Option<RunState>, request: Option<u64>) {
         // A connection that closes after another has reported the end must not turn that into a loss.
-        self.won.retain(|_, won| *won != claim);
+        if let Some((&winner, _)) = self.won.iter().find(|(_, won)| **won == claim) {
+            self.won.remove(&winner);
+            self.starting.remove(&winner);
+            self.misses.close(winner);
+        }
+        if state.is_none() {
+            self.withdrawals.add(claim);
+        }
         self.unsent.push_back((claim, News::Ended(state, request)));
     }
 
+    /// Makes the next poll withdraw the claims without a verdict, and all later ones fail.
+    pub(crate) fn leave(&mut self, now: Instant) {
+        self.is_leaving = true;
+        self.leave_by.get_or_insert(now + LAST_WORDS);
+    }
+
+    /// Returns true, once, when a leaving member has nothing more to record.
+    pub(crate) fn poll_departure(&mut self, now: Instant) -> bool {
+        self.leave_by.take_if(|due| self.starting.is_empty() || *due <= now).is_some()
+    }
+
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn handle_extension(
+        &mut self,
+        extension: &Extension,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
+        if let Extension::Annotation(_, TAG_MISS, report) = extension {
+            self.misses.handle_report(report, group);
+            return true;
+        }
         match envelope::read(extension, TAG_CLOCK) {
             Some((from, Message::Ask(number))) => {
                 envelope::send(vec![from], TAG_CLOCK, &Message::Time(number, now.wall), outbox);
@@ -167,20 +247,27 @@ impl Claims {
         let mut pending = std::mem::take(&mut self.pending);
         pending.retain(|request, pending| {
             let Some(verdict) = self.advance(pending, work, group, outbox, now).transpose() else { return true };
-            if let Ok(Verdict::Won(id)) = verdict {
-                self.won.insert(*request, (pending.key, id));
+            match &verdict {
+                Ok(Verdict::Won(id)) => {
+                    self.won.insert(*request, (pending.key, *id));
+                    self.starting.insert(*request);
+                }
+                Ok(Verdict::Taken(_)) => _ = self.misses.close(*request),
+                Err(error) => self.misses.fail(*request, &reason_for(error)),
             }
             outbox.push_back(Output::Claimed(*request, verdict));
             false
         });
         self.pending = pending;
         while self.append_news(group, now) {}
+        self.withdrawals.poll(group, outbox, now);
+        self.misses.poll(group, outbox, now);
         while let Some((request, id, _)) = self.unconfirmed_ends.front().filter(|(_, id, _)| group.has_settled(*id)) {
             outbox.extend(group.has_confirmed(*id).then_some(Output::RunEnded(*request)));
             self.unconfirmed_ends.pop_front();
         }
         self.listings.retain(|request, listing| {
-            let Some(list) = listing.poll(group, now.instant) else { return true };
+            let Some(list) = listing.poll(&self.misses, group, now) else { return true };
             outbox.push_back(Output::Runs(*request, Ok(list)));
             false
         });
@@ -192,7 +279,7 @@ impl Claims {
             Stage::Dating(survey) => [pending.deadline, survey.poll_timeout()],
             _ => [pending.deadline, None],
         });
-        dues.flatten().chain(self.listings.values().map(|listing| listing.deadline)).min()
+        dues.flatten().chain(self.listings.values().map(|listing| listing.deadline)).chain(self.leave_by).min()
     }
 
     /// Returns the verdict on a claim, once there is one.
@@ -205,6 +292,14 @@ impl Claims {
         now: Now,
     ) -> Result<Option<Verdict>, ClaimError> {
         let (key, is_late) = (pending.key, pending.deadline.is_none_or(|deadline| deadline <= now.instant));
+        if self.is_leaving {
+            self.start_over(pending);
+            return Err(Ended.into());
+        }
+        if pending.waits && pending.is_stuck(group) {
+            // A claim that stayed in the backlog would use up its key if this host went down during the outage.
+            self.start_over(pending);
+        }
         loop {
             // A barred member only watches whether another takes the key, so that its caller can tell.
             if let (Stage::New, Some(why)) = (&pending.stage, work.host_objection()) {
@@ -215,11 +310,11 @@ impl Claims {
             }
             pending.stage = match &mut pending.stage {
                 Stage::Confirming(id) if is_late && (pending.deadline.is_none() || !group.has_confirmed(*id)) => {
-                    // The claim may still be confirmed, and must not hold the key then.
-                    self.report_end((key, *id), None, None);
+                    self.start_over(pending);
                     return Err(ClaimError::NoQuorum);
                 }
                 Stage::New | Stage::Dating(_) if is_late => return Err(ClaimError::NoQuorum),
+                Stage::New if pending.waits && !group.has_quorum() => return Ok(None),
                 // Otherwise the first claims of a new group would get only the guarantees of level 1.
                 Stage::New if group.is_upgrading() => return Ok(None),
                 Stage::New if group.level() < Level::TWO => Stage::Confirming(pending.submit(None, group, now)?),
@@ -251,6 +346,13 @@ impl Claims {
         }
     }
 
+    /// Withdraws a claim that has no verdict. It may still be confirmed, and must not hold the key then.
+    fn start_over(&mut self, pending: &mut Pending) {
+        if let Stage::Confirming(id) = std::mem::replace(&mut pending.stage, Stage::New) {
+            self.report_end((pending.key, id), None, None);
+        }
+    }
+
     /// Appends the next news of a run, if the backlog has room. Returns true if it did.
     fn append_news(&mut self, group: &mut Group, now: Now) -> bool {
         let Some(&(claim, news)) = self.unsent.front() else { return false };
@@ -266,6 +368,15 @@ impl Claims {
 }
 
 impl Pending {
+    /// Returns true if the present attempt has lost its quorum, or its history.
+    fn is_stuck(&self, group: &Group) -> bool {
+        match self.stage {
+            Stage::Dating(_) => !group.has_quorum(),
+            Stage::Confirming(id) => !group.has_confirmed(id) && (!group.has_quorum() || group.has_settled(id)),
+            Stage::New | Stage::Watching(_) => false,
+        }
+    }
+
     fn submit(&self, time: Option<ClaimTime>, group: &mut Group, now: Now) -> Result<MessageId, BacklogFull> {
         match (&self.name, time) {
             (Some(name), _) => group.claim_named(name, time, now),
@@ -280,4 +391,16 @@ impl Pending {
 fn is_settled(run: &Run, key: RunKey, watched_since: Instant, group: &Group, now: Now) -> bool {
     let guess = || group.unconfirmed() == 0 || watched_since + LINGER <= now.instant;
     group.has_begun(key).unwrap_or_else(|| run.state != RunState::Running || guess())
+}
+
+/// Says why a run was missed.
+fn reason_for(error: &ClaimError) -> String {
+    match error {
+        ClaimError::NoQuorum => "no quorum confirmed its claim in time".into(),
+        ClaimError::Undecided(rival) => format!("{rival} claimed it first, but did not begin"),
+        ClaimError::Full => "the group has had too many keys within an hour".into(),
+        ClaimError::Ended(_) => "its member was stopping".into(),
+        ClaimError::Barred(why) => why.clone(),
+        ClaimError::NeedsVoters | ClaimError::BacklogFull(_) => error.to_string(),
+    }
 }

@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 
 use chat::{Annotation, Chat, MessageKey, Person};
 use group::extension::{self, Extension};
-use group::service::{RecordedRun, Run};
+use group::service::RunState;
 use group::{Group, Now, Timestamp};
 use history::{Entry, Index};
 
-use super::verbatim;
-use crate::work::{STALL_AFTER, WorkStatus};
+use super::report::{Report, verbatim};
+use super::runs;
+use crate::work::{STALL_AFTER, Streak, WorkStatus};
 
 /// The authors in the keys of all members' announcements.
 const OF_RUNS: Person = Person(*b"\xffruns\xff");
@@ -30,7 +31,7 @@ const MAX_WAITING: usize = 100;
 pub(super) struct Announcer {
     runs: VecDeque<Post>,
     work: Option<Post>,
-    /// The greatest key of anybody's news about the work. It is odd for a stall, and even for its end.
+    /// The greatest key of anybody's news about the work. It is odd for a stall or a crash loop, and even for its end.
     serial: u128,
     /// The start of the work that this member last saw running.
     ran_since: Option<Timestamp>,
@@ -54,31 +55,39 @@ impl Announcer {
         }
     }
 
-    pub(super) fn add_run(&mut self, run: &Run, text: String, now: Instant) {
-        let key = key_of(run);
+    pub(super) fn add_run(&mut self, Report { key, text }: Report, now: Instant) {
+        let key = (OF_RUNS, key);
         if self.runs.len() < MAX_WAITING && self.runs.iter().all(|post| post.key != key) {
             self.runs.push_back(Post { key, text, found_at: now });
         }
     }
 
-    pub(super) fn review_work(&mut self, work: &WorkStatus, now: Now) {
+    pub(super) fn review_work(&mut self, work: &WorkStatus, streak: &Streak, group: &Group, now: Now) {
+        let trouble = describe_trouble(work, streak, group);
         let is_open = self.serial % 2 == 1;
-        self.is_stall_posted = work.stalled && (self.is_stall_posted || is_open);
+        self.is_stall_posted = trouble.is_some() && (self.is_stall_posted || is_open);
         self.ran_since = work.since.or(self.ran_since);
         let next = self.serial.saturating_add(1);
-        let news = match (&work.at, &work.why) {
-            (Some(name), _) if is_open => Some((next, format!("the job runs again, at {name}"))),
-            (_, Some(why)) if work.stalled && !self.is_stall_posted => {
-                // The time keeps a member that has forgotten the earlier stalls from reusing a key.
-                let dated = 2 * u128::from(self.ran_since.unwrap_or(now.wall).as_millis()) + 1;
-                let text = format!("the job has stalled for over {} s: {}", STALL_AFTER.as_secs(), verbatim(why));
-                Some((next.max(dated), text))
+        let news = match (&work.at, trouble) {
+            (Some(name), None)
+                if is_open && work.since.map(serial_of_stall) == Some(self.serial) && streak.is_over() =>
+            {
+                Some((next, format!("the job has been running all along, at {name}")))
+            }
+            (Some(name), _) if is_open && streak.is_over() => Some((next, format!("the job runs again, at {name}"))),
+            (_, Some(text)) if !self.is_stall_posted => {
+                Some((next.max(serial_of_stall(self.ran_since.unwrap_or(now.wall))), text))
             }
             _ => None,
         };
         let found_at = self.work.as_ref().map_or(now.instant, |post| post.found_at);
         self.work =
             news.map(|(serial, text)| Post { key: (OF_WORK, MessageKey(serial.to_be_bytes())), text, found_at });
+    }
+
+    /// Returns true if no run waits to be posted.
+    pub(super) fn is_idle(&self) -> bool {
+        self.runs.is_empty()
     }
 
     /// Posts what nobody of higher rank has posted in their turns. Returns true if anything is done with.
@@ -103,8 +112,22 @@ impl Post {
     }
 }
 
-/// Returns those of some runs that the log in memory shows from their claim on, without an announcement.
-pub(super) fn unannounced(runs: impl Iterator<Item = RecordedRun>, group: &Group) -> Vec<RecordedRun> {
+fn describe_trouble(work: &WorkStatus, streak: &Streak, group: &Group) -> Option<String> {
+    let Some(why) = work.why.as_ref().filter(|_| work.stalled) else {
+        let (host, reason) = streak.crash_loop()?;
+        return Some(format!("the job keeps failing, last at {host}: {}", verbatim(reason)));
+    };
+    let doubt = if group.has_quorum() { "" } else { ", unless it runs on a host out of reach" };
+    Some(format!("the job has stalled for over {} s: {}{doubt}", STALL_AFTER.as_secs(), verbatim(why)))
+}
+
+/// Derives a key from the start of the last work, so that a member that has forgotten the earlier stalls reuses none.
+fn serial_of_stall(ran_since: Timestamp) -> u128 {
+    2 * u128::from(ran_since.as_millis()) + 1
+}
+
+/// Returns the reports that are missing for the runs that the log in memory shows from their claim on.
+pub(super) fn unannounced(group: &Group, now: Now) -> Vec<Report> {
     let log = group.history().log();
     let mut ids = BTreeSet::new();
     let mut keys = BTreeSet::new();
@@ -113,10 +136,8 @@ pub(super) fn unannounced(runs: impl Iterator<Item = RecordedRun>, group: &Group
         ids.insert(say.id);
         keys.extend(extension::annotation(&say.body).and_then(|(tag, content)| Annotation::decode(tag, content)?.key));
     }
-    runs.filter(|RecordedRun { run, .. }| ids.contains(&run.claim) && !keys.contains(&key_of(run))).collect()
-}
-
-fn key_of(run: &Run) -> (Person, MessageKey) {
-    let hash = blake3::hash(&overlay::encode(run).expect("a run fits a message"));
-    (OF_RUNS, MessageKey(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
+    let is_posted = |report: &Report| keys.contains(&(OF_RUNS, report.key));
+    let ended = group.runs(|state| state != RunState::Running);
+    let shown = ended.iter().filter(|recorded| ids.contains(&recorded.run.claim));
+    shown.filter_map(|recorded| runs::overdue_report(recorded, is_posted, now)).collect()
 }

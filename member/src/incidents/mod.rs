@@ -1,9 +1,11 @@
-//! Tells the operator about runs that have failed or are lost, and about stalled work.
+//! Tells the operator about failed, lost and missed runs, and about work that stalls or keeps failing.
 //!
 //! Every member logs and counts such runs, so they show even if their own host is dead. It needs no timer, because other
 //! parts wake the member every second.
 
 mod announcer;
+mod misses;
+mod report;
 mod runs;
 
 use std::time::{Duration, Instant};
@@ -11,11 +13,12 @@ use std::time::{Duration, Instant};
 use chat::Chat;
 use group::extension::Extension;
 use group::service::{RecordedRun, RunState};
-use group::text::escape;
 use group::{Group, Now};
 use tracing::warn;
 
 use self::announcer::Announcer;
+use self::misses::MissWatch;
+use self::report::Report;
 use self::runs::RunWatch;
 use crate::claims::Claims;
 use crate::work::Work;
@@ -31,12 +34,15 @@ pub struct RunCounts {
     pub failed: u64,
     /// Those whose end nobody reported.
     pub lost: u64,
+    /// Those that no host could start.
+    pub missed: u64,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Incidents {
     next_review: Instant,
     runs: RunWatch,
+    misses: MissWatch,
     pub(crate) counts: RunCounts,
     announcer: Option<Announcer>,
 }
@@ -44,7 +50,13 @@ pub(crate) struct Incidents {
 impl Incidents {
     pub(crate) fn new(announces: bool, group: &Group, now: Instant) -> Self {
         let announcer = announces.then(Announcer::default);
-        Self { next_review: now, runs: RunWatch::new(group, now), counts: RunCounts::default(), announcer }
+        Self {
+            next_review: now,
+            runs: RunWatch::new(group, now),
+            misses: MissWatch::new(group),
+            counts: RunCounts::default(),
+            announcer,
+        }
     }
 
     pub(crate) fn handle_extension(&mut self, extension: &Extension) {
@@ -60,45 +72,39 @@ impl Incidents {
         }
         self.next_review = now.instant + INTERVAL;
         let was_returning = self.runs.is_returning();
-        let found = self.runs.review(group, now);
-        if let Some(announcer) = self.announcer.as_mut().filter(|_| was_returning && !self.runs.is_returning()) {
-            // This member may have stopped while it was waiting for its turn.
-            for recorded in announcer::unannounced(runs::recent_failures(group, now), group) {
-                announcer.add_run(&recorded.run, describe(&recorded), now.instant);
+        let mut reports = self.review_runs(claims, group, now);
+        reports.extend(self.misses.review(&mut claims.misses, group, now));
+        self.counts.missed = self.misses.count;
+        reports.iter().for_each(|report| warn!("{}", report.text));
+        let mut has_worked = !reports.is_empty();
+        if let Some(announcer) = &mut self.announcer {
+            if was_returning && !self.runs.is_returning() {
+                // This member may have stopped while it was waiting for its turn.
+                reports.extend(announcer::unannounced(group, now));
             }
+            reports.into_iter().for_each(|report| announcer.add_run(report, now.instant));
+            announcer.review_work(&work.status(group, now.instant), work.streak(), group, now);
+            has_worked |= announcer.post(chat, group, now);
         }
-        for recorded @ RecordedRun { key, run, has_ended, .. } in &found {
+        if self.announcer.as_ref().is_none_or(Announcer::is_idle) {
+            claims.misses.save_alarms();
+        }
+        has_worked
+    }
+
+    fn review_runs(&mut self, claims: &mut Claims, group: &Group, now: Now) -> Vec<Report> {
+        let mut reports = self.runs.corrections(group);
+        for recorded @ RecordedRun { key, run, has_ended, .. } in &self.runs.review(group, now) {
             match run.state {
                 RunState::Finished(_) => self.counts.failed += 1,
                 _ => self.counts.lost += 1,
             }
-            let text = describe(recorded);
-            warn!("{text}");
             // Only the runner's member records a loss, because a late exit code would come through it too.
             if !has_ended && run.runner == *group.name() && !claims.is_tending((*key, run.claim)) {
                 claims.report_end((*key, run.claim), Some(RunState::Lost), None);
             }
-            if let Some(announcer) = &mut self.announcer {
-                announcer.add_run(run, text, now.instant);
-            }
+            reports.push(self.runs.report(recorded, group));
         }
-        let has_posted = self.announcer.as_mut().is_some_and(|announcer| {
-            announcer.review_work(&work.status(group, now.instant), now);
-            announcer.post(chat, group, now)
-        });
-        has_posted || !found.is_empty()
+        reports
     }
-}
-
-fn describe(recorded: &RecordedRun) -> String {
-    let fate = match recorded.run.state {
-        RunState::Finished(code) => format!("has failed with {code}"),
-        _ => "is lost: nobody has reported its end, so it may be half done".into(),
-    };
-    format!("the run {} at {} {fate}", verbatim(&recorded.title()), recorded.run.runner)
-}
-
-/// Marks a text as code, in which it mentions nobody.
-fn verbatim(text: &str) -> String {
-    format!("`{}`", escape(text).replace('`', "'"))
 }

@@ -1,11 +1,13 @@
-//! Finds the runs that have newly failed or been lost.
+//! Finds the runs that have newly failed or been lost, and those that were wrongly reported as lost.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use group::service::{RecordedRun, Run, RunState};
+use group::service::{RecordedRun, Run, RunKey, RunState};
 use group::{Group, Now};
 use history::MessageId;
+
+use super::report::Report;
 
 /// How long a run's member may be away before the run is reported as lost. A restart takes less.
 const LOST_AFTER: Duration = Duration::from_secs(30);
@@ -17,7 +19,17 @@ const RECENT: Duration = Duration::from_secs(24 * 60 * 60);
 pub(super) struct RunWatch {
     /// The runs in trouble, by their claims.
     known: BTreeMap<MessageId, Trouble>,
+    /// The runs that have been reported as lost, until they finish or are forgotten.
+    losses: BTreeMap<(RunKey, MessageId), Loss>,
     start: Option<Start>,
+}
+
+#[derive(Clone, Debug)]
+struct Loss {
+    recorded: RecordedRun,
+    may_have_begun: bool,
+    /// How often the report has been overturned. It is even while the run counts as lost.
+    reversals: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,6 +53,7 @@ impl RunWatch {
         let ended = troubled(group).filter(|it| it.has_ended);
         Self {
             known: ended.map(|it| (it.run.claim, Trouble::Reported(it.run.state))).collect(),
+            losses: BTreeMap::new(),
             start: Some(if group.confirmed() == 0 { Start::Blank(now) } else { Start::Returning }),
         }
     }
@@ -79,15 +92,79 @@ impl RunWatch {
         }
         found
     }
+
+    /// Describes a run that a review has found, and watches whether a lost one turns up.
+    pub(super) fn report(&mut self, recorded: &RecordedRun, group: &Group) -> Report {
+        if recorded.run.state != RunState::Lost {
+            return describe(recorded, 0);
+        }
+        let may_have_begun = group.has_begun(recorded.key) != Some(false);
+        let first = Loss { recorded: recorded.clone(), may_have_begun, reversals: 0 };
+        let loss = self.losses.entry((recorded.key, recorded.run.claim)).or_insert(first);
+        loss.reversals = loss.reversals.next_multiple_of(2);
+        describe(recorded, loss.reversals)
+    }
+
+    /// Takes back the reports of losses that have proved wrong. A run that has failed gets a report of its own.
+    pub(super) fn corrections(&mut self, group: &Group) -> Vec<Report> {
+        let mut reports = Vec::new();
+        self.losses.retain(|&(key, claim), loss| {
+            let Some(recorded) = group.recorded_run(key).filter(|recorded| recorded.run.claim == claim) else {
+                reports.extend(loss.withdrawal(group));
+                return false;
+            };
+            let state = recorded.run.state;
+            loss.may_have_begun = group.has_begun(key) != Some(false);
+            if loss.reversals.is_multiple_of(2) && matches!(state, RunState::Running | RunState::Finished(0)) {
+                reports.push(describe(&recorded, loss.reversals));
+                loss.reversals += 1;
+            }
+            !matches!(state, RunState::Finished(_))
+        });
+        reports
+    }
 }
 
-/// Returns the recent runs whose failure or loss is in the log.
-pub(super) fn recent_failures(group: &Group, now: Now) -> impl Iterator<Item = RecordedRun> {
-    troubled(group).filter(move |recorded| recorded.has_ended && age(&recorded.run, now) < RECENT)
+impl Loss {
+    /// Returns the correction for a claim that has left the record, unless it may merely have expired.
+    fn withdrawal(&self, group: &Group) -> Option<Report> {
+        let Run { claim, runner, .. } = &self.recorded.run;
+        let is_withdrawn = !self.may_have_begun && group.roster().any(|member| member.name == runner);
+        let news = format!("at {runner} is not lost after all: it never began there");
+        is_withdrawn.then(|| Report::new(claim, &self.recorded.title(), &news))
+    }
+}
+
+/// Returns the report that the chat lacks about a recent run whose end is in the log.
+pub(super) fn overdue_report(recorded: &RecordedRun, is_posted: impl Fn(&Report) -> bool, now: Now) -> Option<Report> {
+    let was_posted_as = |state| {
+        let mut earlier = recorded.clone();
+        earlier.run.state = state;
+        is_posted(&describe(&earlier, 0))
+    };
+    let state = recorded.run.state;
+    let is_news = state != RunState::Finished(0) || was_posted_as(RunState::Lost) && !was_posted_as(RunState::Running);
+    (is_news && age(&recorded.run, now) < RECENT && !was_posted_as(state)).then(|| describe(recorded, 0))
+}
+
+fn describe(recorded: &RecordedRun, reversals: u32) -> Report {
+    let run = &recorded.run;
+    let fate = match run.state {
+        RunState::Running => "is not lost after all: it is still running".into(),
+        RunState::Finished(0) => "is not lost after all: it has ended with 0".into(),
+        RunState::Finished(code) => format!("has failed with {code}"),
+        _ => "is lost: nobody has reported its end, so it may be half done".into(),
+    };
+    let news = format!("at {} {fate}", run.runner);
+    match reversals {
+        // Version 0.1.3 derives the same key, so a mixed group posts one message.
+        0 => Report::new(run, &recorded.title(), &news),
+        _ => Report::new(&(run, reversals), &recorded.title(), &news),
+    }
 }
 
 fn age(run: &Run, now: Now) -> Duration {
-    Duration::from_millis(now.wall.as_millis().saturating_sub(run.since.as_millis()))
+    now.wall.saturating_since(run.since)
 }
 
 fn troubled(group: &Group) -> impl Iterator<Item = RecordedRun> {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use chat::{Alert, AlertError, Annotation, FileId, Person};
-use group::service::{Level, RunKey, RunName, RunState, StepDownError, VoterCount};
+use group::service::{Level, StepDownError, VoterCount};
 use group::{Name, NameRefusal, Now, SayError};
 use history::MessageId;
 use keyspace::SessionId;
@@ -150,51 +150,19 @@ impl Member {
         if let Some(locks) = &mut self.locks {
             locks.holds.leave(&mut self.group, &mut self.outbox, now);
         }
-        self.with_people(now, |people, cx| people.devices.leave(cx));
-        self.group.leave(now);
+        self.claims.leave(now.instant);
+        self.claims.poll(&self.work, &mut self.group, &mut self.outbox, now);
+        self.depart(now);
     }
 
-    /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
-    pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
-        if let Err(error) = self.claims.claim(request, key, None, &self.group, now.instant) {
-            self.outbox.push_back(Output::Claimed(request, Err(error)));
+    /// Goes on with a departure once the claims allow that. Returns true if it did.
+    pub(super) fn depart(&mut self, now: Now) -> bool {
+        let is_due = self.claims.poll_departure(now.instant);
+        if is_due {
+            self.with_people(now, |people, cx| people.devices.leave(cx));
+            self.group.leave(now);
         }
-    }
-
-    /// Like [`claim`](Self::claim), and puts the key's text on record.
-    pub fn claim_named(&mut self, request: u64, name: RunName, now: Now) {
-        if let Err(error) = self.claims.claim(request, name.key(), Some(name), &self.group, now.instant) {
-            self.outbox.push_back(Output::Claimed(request, Err(error)));
-        }
-    }
-
-    /// Takes over a run that has outlived this member's last process, as if `request` had won its `claim`. Returns false
-    /// unless that run is on record here without an end.
-    pub fn resume_run(&mut self, request: u64, name: &RunName, claim: MessageId, now: Now) -> bool {
-        self.claims.resume(request, name, claim, &mut self.group, now)
-    }
-
-    /// Asks for the once-keys on record. [`Output::Runs`] follows within 3 s.
-    pub fn list_runs(&mut self, request: u64, now: Now) {
-        if let Err(error) = self.claims.list(request, &mut self.group, now) {
-            self.outbox.push_back(Output::Runs(request, Err(error)));
-        }
-    }
-
-    /// Records that the caller of a claim knows that it has won. Later claims of the key wait for this.
-    pub fn begin_run(&mut self, claim: u64) {
-        self.claims.begin(claim, &self.group);
-    }
-
-    /// Like [`end_run`](Self::end_run), for the [winning](crate::Verdict::Won) claim of an earlier run of this member.
-    pub fn end_earlier_run(&mut self, claim: (RunKey, MessageId), state: RunState, request: u64) {
-        self.claims.report_end(claim, Some(state), Some(request));
-    }
-
-    /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
-    /// `request`, [`Output::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
-    pub fn end_run(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
-        self.claims.end(claim, state, request);
+        is_due
     }
 
     /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.

@@ -3,6 +3,7 @@
 mod commands;
 mod people;
 mod rooms;
+mod runs;
 mod takeovers;
 
 use std::collections::BTreeSet;
@@ -87,6 +88,7 @@ impl Member {
         setup.service.has_keyspace = has_keyspace;
         let people = People::new(&setup, has_disk, seed, now);
         let files = Files::new(me, has_disk, &setup, seed);
+        let claims = Claims::new(seed, &setup.records, &settings.name);
         let mut chat = Chat::new(me, setup.records, now.instant);
         chat.set_file_limits(setup.files);
         for (message, is_by_user) in setup.authors {
@@ -114,7 +116,7 @@ impl Member {
             peers_with_accounts: BTreeSet::new(),
             work,
             guards: Guards::default(),
-            claims: Claims::new(seed),
+            claims,
             requests: Requests::default(),
             replica,
             choice: Choice::new(machine),
@@ -445,7 +447,8 @@ impl Member {
             || self.takeovers.poll(group, outbox, now)
             || self.files.poll(outbox, now.instant)
             || self.files.poll_extras(chat.get(), group, outbox, now)
-            || self.with_people(now, People::poll);
+            || self.with_people(now, People::poll)
+            || self.depart(now);
         if !has_worked {
             let Self { group, replica, retention, outbox, .. } = self;
             let output = None
@@ -468,7 +471,7 @@ impl Member {
         let Self { group, chat, work, claims, replica, locks, alerts, files, outbox, .. } = self;
         self.incidents.handle_extension(&extension);
         let is_taken = work.handle_extension(&extension, outbox, now.instant)
-            || claims.handle_extension(&extension, outbox, now)
+            || claims.handle_extension(&extension, group, outbox, now)
             || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
             || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
             || alerts.handle_extension(&extension, group, outbox, now.instant)

@@ -5,6 +5,7 @@
 mod offers;
 mod replica;
 mod requests;
+mod watchdog;
 
 pub use self::offers::Request;
 pub(crate) use self::replica::Replica;

@@ -9,6 +9,7 @@ use overlay::PeerId;
 use tracing::{info, warn};
 
 use super::offers::Offers;
+use super::watchdog::Watchdog;
 use crate::output::{Outbox, Output};
 use crate::task::{Outcome, Snapshot, Task};
 
@@ -48,6 +49,7 @@ pub(crate) struct Replica {
     retry_at: Option<Instant>,
     tickets: Tickets,
     offers: Offers,
+    watchdog: Watchdog,
     /// The last warning, which is not repeated.
     warning: String,
 }
@@ -111,6 +113,7 @@ impl Replica {
             retry_at,
             tickets,
             offers,
+            watchdog: Watchdog::default(),
             warning,
         }
     }
@@ -145,6 +148,7 @@ impl Replica {
     }
 
     pub(crate) fn handle_outcome(&mut self, outcome: Outcome, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        self.watchdog.handle_outcome();
         match (std::mem::replace(&mut self.phase, Phase::Idle), outcome) {
             (Phase::Applying, Outcome::Applied(position)) => self.applied = position,
             (Phase::Seeking(gap, index), Outcome::Start(start)) => match start {
@@ -209,6 +213,7 @@ impl Replica {
 
     /// Begins the next task, if there is one and the last is done. Returns true if there was work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        self.watchdog.review(group, now.instant);
         let installs = group.history().log().leaps();
         if self.tickets.installs != installs {
             (self.tickets.installs, self.tickets.installed) = (installs, self.tickets.issued);
@@ -300,6 +305,7 @@ impl Replica {
 
     fn begin(&mut self, phase: Phase, task: Task, outbox: &mut Outbox) {
         self.phase = phase;
+        self.watchdog.handle_task(&task);
         outbox.push_back(Output::State(task));
     }
 

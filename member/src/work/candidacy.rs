@@ -102,7 +102,7 @@ pub(super) fn may_lead(machine: Option<Machine>, group: &Group) -> bool {
     group.keyspace_origin().is_none() || machine == Some(Machine::Keyspace)
 }
 
-pub(super) fn shorten(text: &mut String) {
+pub(crate) fn shorten(text: &mut String) {
     if let Some((end, _)) = text.char_indices().nth(MAX_TEXT_CHARS) {
         *text = text[..end].into();
     }

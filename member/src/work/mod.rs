@@ -9,6 +9,8 @@ mod own;
 mod peers;
 mod record;
 mod status;
+mod strain;
+mod streak;
 mod succession;
 mod watch;
 
@@ -21,12 +23,14 @@ use group::{Group, Listed, Name, Now, text};
 use overlay::{Incarnation, PeerId};
 use tracing::{info, warn};
 
+pub(crate) use self::candidacy::shorten;
 use self::candidacy::{Candidacy, LACKS_LOCKS, Message, Tier, may_lead};
 use self::own::Own;
 pub use self::own::WorkSetup;
 use self::peers::{Heard, Peers, ago};
 pub use self::record::Failure;
 pub use self::status::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
+pub(crate) use self::streak::Streak;
 use self::succession::{Candidate, Move};
 use self::watch::Watch;
 pub use crate::check::{CheckKind, CheckRun};
@@ -65,6 +69,7 @@ pub(crate) struct Work {
     /// True while this member's keyspace is behind. As the leader it could renew no lock, so it displaces none.
     pub(crate) is_loading: bool,
     watch: Watch,
+    streak: Streak,
     wake_at: Option<Instant>,
 }
 
@@ -72,7 +77,19 @@ impl Work {
     pub(crate) fn new(setup: WorkSetup, seed: u64, machine: Option<Machine>, stopping: Duration, now: Instant) -> Self {
         let own = Own::new(setup, seed, machine, stopping, now);
         let (peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at) = Default::default();
-        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, is_loading: false, watch, wake_at }
+        Self {
+            own,
+            peers,
+            announced,
+            unaware,
+            wished_heir,
+            last_leader,
+            retry_at,
+            is_loading: false,
+            watch,
+            streak: Streak::default(),
+            wake_at,
+        }
     }
 
     /// Returns true if the input concerns nobody else.
@@ -189,6 +206,10 @@ impl Work {
         group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
     }
 
+    pub(crate) fn streak(&self) -> &Streak {
+        &self.streak
+    }
+
     /// Returns why its host check bars this member, if it does.
     pub(crate) fn host_objection(&self) -> Option<String> {
         self.own.host_objection()
@@ -258,9 +279,12 @@ impl Work {
             }
             _ => {}
         }
-        let is_held_back =
-            candidacy.record.is_exhausted() || now.instant < candidacy.record.waits(self.own.setback_at()).hold;
-        let willingness = succession::willingness(&me, is_held_back, group.leader().map(|it| it.id), &others);
+        let leader = group.leader().map(|leader| leader.id);
+        let is_pinned = leader.is_some_and(|leader| self.watch.strain.pins(leader, now.instant));
+        let is_held_back = is_pinned
+            || candidacy.record.is_exhausted()
+            || now.instant < candidacy.record.waits(self.own.setback_at()).hold;
+        let willingness = succession::willingness(&me, is_held_back, leader, &others);
         let willingness = if self.is_loading { willingness.min(Willingness::FillsVacancy) } else { willingness };
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
@@ -369,6 +393,8 @@ impl Work {
         let is_expected = own.into_iter().chain(self.peers.candidacies()).any(|it| it.expects_work)
             || self.peers.absent_workers().next().is_some();
         self.watch.review(leader, is_expected, group, now);
+        let failures = own.into_iter().chain(self.peers.candidacies()).map(|it| u32::from(it.record.failures));
+        self.streak.review(leader, failures.sum(), now);
         if leader.is_some_and(Candidacy::is_running) {
             self.own.handle_work_seen();
         }
@@ -398,6 +424,7 @@ impl Work {
                     Candidate { tier, may_lead: idle.may_lead && may_lead(None, group), ..idle }
                 }
             };
+            other.is_faster &= !self.watch.strain.excuses(group.me().id);
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
             other
         };

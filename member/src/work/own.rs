@@ -326,6 +326,8 @@ impl Own {
             (Tier::Unfit, Some("it is leaving".into()))
         } else if !group.is_fit() {
             (Tier::Unfit, Some("its disk hangs or has failed".into()))
+        } else if group.is_machine_blocked() {
+            (Tier::Unfit, Some("its state machine is blocked".into()))
         } else if group.is_behind(now) {
             (Tier::Unfit, Some("it is catching up".into()))
         } else if !has_work {

@@ -95,7 +95,7 @@ pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
     }
 }
 
-/// Returns how far a member wants the lead. `is_held_back` is true after it has given that up too often.
+/// Returns how far a member wants the lead. `is_held_back` is true if it should displace no leader.
 pub(super) fn willingness(
     me: &Candidate,
     is_held_back: bool,

@@ -7,6 +7,7 @@ use overlay::PeerId;
 
 use super::candidacy::{Activity, Candidacy, Tier};
 use super::status::{MemberWork, STALL_AFTER, WorkStatus};
+use super::strain::Strain;
 
 /// The time after which a leader of version 0.1.1 would have stepped down if its job kept failing.
 const OLDER_PROBATION: Duration = Duration::from_secs(10);
@@ -22,6 +23,7 @@ pub(super) struct Watch {
     doubted_since: Option<Instant>,
     /// The leader, and the time since which this member has known it.
     leader: Option<(PeerId, Instant)>,
+    pub(super) strain: Strain,
 }
 
 impl Watch {
@@ -29,6 +31,7 @@ impl Watch {
     pub(super) fn review(&mut self, leader: Option<&Candidacy>, is_expected: bool, group: &Group, now: Instant) {
         let id = group.leader().map(|leader| leader.id);
         self.leader = id.map(|id| self.leader.filter(|(known, _)| *known == id).unwrap_or((id, now)));
+        self.strain.review(id.filter(|_| leader.is_some_and(|leader| leader.activity != Activity::None)), group, now);
         let is_older = |(id, since): (PeerId, Instant)| group.is_older(id) && since + OLDER_PROBATION <= now;
         let may_run = leader.is_some_and(|leader| leader.working_since().is_some())
             || self.leader.is_some_and(is_older) && group.has_quorum() && group.lease_has_stopping_time();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use folkmoot::{LockOptions, MessageId, RunKey, RunName};
+use group::service::MAX_CLAIM_WAIT;
 use keyspace::SessionId;
 
 use super::arguments::{Arguments, parse};
@@ -19,11 +20,12 @@ pub(crate) enum Held {
     Alive,
     /// The end of the work under a guard, with the reason if it has failed.
     Release(Option<String>),
-    Once(RunName),
+    Once(OnceRequest),
     /// The run that another connection has won, by its key and claim.
     ResumeRun(RunName, MessageId),
-    /// The exit code of a run, or `None` if it never began.
-    Finish(Option<u8>),
+    /// The exit code of a run.
+    Finish(u8),
+    Withdraw(Withdrawal),
     /// The exit code of a run that another connection has won, with its key and claim.
     FinishEarlier(RunKey, MessageId, u8),
 }
@@ -44,6 +46,42 @@ pub(crate) struct LockRequest {
     pub(crate) ttl: Option<Duration>,
     pub(crate) options: LockOptions,
     pub(crate) promises: Promises,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct OnceRequest {
+    pub(crate) name: RunName,
+    /// How long the client waits for a quorum.
+    pub(crate) wait: Duration,
+    /// True if the client sends `alive` once its work has begun. Otherwise the winning reply counts as the beginning.
+    pub(crate) handshake: bool,
+}
+
+/// A client's word that a run never began. The run of its own connection needs neither a name nor a claim.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Withdrawal {
+    pub(crate) name: Option<RunName>,
+    pub(crate) claim: Option<MessageId>,
+    pub(crate) reason: Option<String>,
+}
+
+impl Held {
+    /// Returns true if the answer may take long, so that the end of the client's input cancels the command.
+    pub(crate) fn is_cancellable(&self) -> bool {
+        match self {
+            Self::Once(request) => !request.wait.is_zero(),
+            other => matches!(other, Self::Lead | Self::Lock(_) | Self::Resume(..)),
+        }
+    }
+}
+
+pub(super) fn once(given: &mut dyn Arguments) -> Result<Held, String> {
+    let wait = Duration::from_millis(given.number("wait_ms")?.unwrap_or_default());
+    if wait > MAX_CLAIM_WAIT {
+        return Err(format!("the field \"wait_ms\" is at most {}", MAX_CLAIM_WAIT.as_millis()));
+    }
+    let handshake = given.switch("handshake")?;
+    Ok(Held::Once(OnceRequest { name: parse(&given.text("key")?, "a key")?, wait, handshake }))
 }
 
 pub(super) fn lock(given: &mut dyn Arguments) -> Result<Held, String> {
@@ -72,13 +110,15 @@ pub(super) fn release(given: &mut dyn Arguments) -> Result<Held, String> {
 
 pub(super) fn finish(given: &mut dyn Arguments) -> Result<Held, String> {
     if given.switch("withdraw")? {
-        return Ok(Held::Finish(None));
+        let name = given.option("key")?.map(|key| parse(&key, "a key")).transpose()?;
+        let claim = given.option("claim")?.map(|claim| parse(&claim, "a claim")).transpose()?;
+        return Ok(Held::Withdraw(Withdrawal { name, claim, reason: given.option("failed")? }));
     }
     let code = given.number("code")?.and_then(|code| code.try_into().ok());
     let code = code.ok_or("the field \"code\" is a number from 0 to 255")?;
     Ok(match given.option("claim")? {
         Some(claim) => Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code),
-        None => Held::Finish(Some(code)),
+        None => Held::Finish(code),
     })
 }
 

@@ -42,7 +42,7 @@ pub(crate) use self::author::Author;
 pub(crate) use self::durability::Durability;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
-pub(crate) use self::held::{Held, LockRequest, Promises};
+pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal};
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
 use crate::admission::following::reread_secrets;

@@ -16,7 +16,7 @@ use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
 use super::text::{files, format, history, locks, notices, phrases, proposals, runs};
-use super::wire::{Diagnosis, Fetched, KeyedRun};
+use super::wire::{Diagnosis, Fetched, KeyedRun, MissedRun};
 use crate::display::qr;
 
 /// The outcome of a command.
@@ -105,6 +105,7 @@ pub(crate) enum Reply {
         runs: Vec<KeyedRun>,
         /// False if the list may be out of date.
         current: bool,
+        missed: Vec<MissedRun>,
     },
     Upgraded {
         level: Level,
@@ -286,7 +287,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Upgraded { level }) => upgraded(*level),
         Ok(Reply::Locks { locks, .. }) => locks::list(locks, now),
         Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
-        Ok(Reply::Runs { runs, current }) => runs::list(runs, *current),
+        Ok(Reply::Runs { runs, current, missed }) => runs::list(runs, missed, *current),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.is_partial())),

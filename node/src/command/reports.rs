@@ -44,7 +44,7 @@ pub(super) async fn check_address(node: &Node) -> Result<(), CommandError> {
 pub(super) async fn runs(node: &Node) -> Outcome {
     let list = node.runs().await?;
     let runs = list.runs.iter().map(|it| KeyedRun { key: it.title(), run: (&it.run).into() }).collect();
-    Ok(Reply::Runs { runs, current: list.is_current })
+    Ok(Reply::Runs { runs, current: list.is_current, missed: list.missed.into_iter().map(Into::into).collect() })
 }
 
 pub(super) fn locks(locks: Vec<folkmoot::HeldLock>) -> Reply {

@@ -275,7 +275,7 @@ pub(crate) static COMMANDS: &[Definition] = &[
         held::release(given).map(Command::Held)
     }),
     define("once", "KEY", "claims a key, unless somebody in the group has had it", |given| {
-        Ok(Command::Held(Held::Once(parse(&given.text("key")?, "a key")?)))
+        held::once(given).map(Command::Held)
     }),
     define("finish", "CODE", "records the exit code of the run that this connection has won", |given| {
         held::finish(given).map(Command::Held)

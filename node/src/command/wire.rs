@@ -307,6 +307,21 @@ pub(crate) struct KeyedRun {
     pub(crate) run: Run,
 }
 
+/// An item of `missed` in that reply.
+#[derive(Debug, Serialize)]
+pub(crate) struct MissedRun {
+    pub(crate) key: String,
+    pub(crate) host: String,
+    pub(crate) since: String,
+    pub(crate) reason: String,
+}
+
+impl From<folkmoot::MissedRun> for MissedRun {
+    fn from(run: folkmoot::MissedRun) -> Self {
+        Self { key: run.title(), host: run.host.to_string(), since: run.since.to_string(), reason: run.reason }
+    }
+}
+
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RunState {

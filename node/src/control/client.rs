@@ -16,7 +16,7 @@ use super::streams::{self, Piece, Transfer};
 use crate::command::json::{EventLines, Request, failure, line};
 use crate::command::text::{notices, rooms};
 use crate::command::wire::Text;
-use crate::command::{Command, CommandError, Held};
+use crate::command::{Command, CommandError};
 use crate::display::announcement::{self, Reporter};
 use crate::session::seats::{Seat, Seats};
 use crate::stdio::stdin::{Input, Partial};
@@ -52,7 +52,7 @@ pub(super) struct Client<'a> {
     follower_seat: Option<Seat>,
     holdings: Holdings,
     places: &'a Places,
-    /// True if the end of the input cancels the last command, because that may take long: `lead`, `lock` or a transfer.
+    /// True if the end of the input cancels the last command, because that may take long.
     is_cancellable: bool,
     /// The last command, if it is a transfer.
     transfer: Option<Transfer>,
@@ -115,9 +115,7 @@ impl<'a> Client<'a> {
             match self.next(closed).await? {
                 Happening::Written(written) => {
                     self.unread.drain(..written);
-                    if self.unread.is_empty() {
-                        self.holdings.handle_written();
-                    }
+                    self.holdings.handle_written();
                 }
                 Happening::Answer(line) => {
                     // The client first hears what happened before the answer.
@@ -199,10 +197,10 @@ impl<'a> Client<'a> {
 
     /// Begins a command.
     async fn begin(&mut self, request: Request) {
-        self.is_cancellable = matches!(
-            request.command,
-            Ok(Command::Held(Held::Lead | Held::Lock(_) | Held::Resume(..)) | Command::Streamed(_))
-        );
+        self.is_cancellable = match &request.command {
+            Ok(Command::Held(command)) => command.is_cancellable(),
+            other => matches!(other, Ok(Command::Streamed(_))),
+        };
         self.transfer = None;
         if let Ok(Command::Streamed(command)) = request.command {
             let (transfer, answer) = streams::begin(command, request.wishes, self.node);

@@ -6,14 +6,15 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use folkmoot::internal::Term;
-use folkmoot::{Claim, Fence, Leading, Lock, LockError, LockRefusal, MessageId, Node, RunName, Turn};
+use folkmoot::{Fence, Leading, Lock, LockError, LockRefusal, Node};
 use futures::future::pending;
 use keyspace::SessionId;
 use member::work::Failure;
 use transport::runtime::{UnixStream, sleep};
 
+use super::run::RunSlot;
 use crate::command::json::{Object, Wishes, answer, failure, line};
-use crate::command::wire::{Claimed, Concluded, Guard, Kind};
+use crate::command::wire::{Concluded, Guard, Kind};
 use crate::command::{CommandError, Held, LockRequest, Promises};
 use crate::platform::socket::has_peer_exited;
 use crate::session::seats::{Seat, Seats};
@@ -42,7 +43,7 @@ struct Inner {
     reported: Option<(Fence, Term)>,
     /// The last heartbeat of the lock's holder, and the silence after which the lock is left to expire.
     heartbeat: Option<(Instant, Duration)>,
-    turn: Option<Turn>,
+    run: RunSlot,
     seat: Option<Seat>,
 }
 
@@ -56,13 +57,19 @@ impl Holdings {
     pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Seats) -> String {
         let confirmed = |confirmed| answer(Kind::Reply, &wishes, Concluded { confirmed: Some(confirmed) });
         let occupied = || Err(CommandError::Invalid("this connection has a guard already: open another".into()));
+        let run = self.0.borrow().run.clone();
         let answered = match command {
             Held::Lead | Held::Lock(_) | Held::Resume(..) if self.0.borrow().lock.is_some() => occupied(),
             Held::Lock(_) | Held::Resume(..) if self.0.borrow().guard.is_some() => occupied(),
-            Held::Once(_) | Held::ResumeRun(..) if self.0.borrow().turn.is_some() => {
+            Held::Once(_) | Held::ResumeRun(..) if run.is_taken() => {
                 Err(CommandError::Invalid("this connection has a run already: finish that first".into()))
             }
-            _ if !self.take_seat(&command, holders, node) => Err(CommandError::TooManyHolders(MAX_HOLDERS)),
+            _ if !self.take_seat(&command, holders, node) => {
+                if let Held::Once(request) = command {
+                    let _ = node.miss_run(request.name, None, Some("its member had too many callers".into())).await;
+                }
+                Err(CommandError::TooManyHolders(MAX_HOLDERS))
+            }
             Held::Lead => self.lead(&wishes, node).await,
             Held::Lock(request) => self.lock(request, &wishes, node).await,
             Held::Resume(handle, promises) => self.resume(handle, promises, &wishes, node).await,
@@ -70,20 +77,24 @@ impl Holdings {
                 Ok(confirmed(node.release_earlier_lock(handle).await))
             }
             Held::ReleaseEarlier(_) => self.release(None).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
-            Held::ResumeRun(name, claim) => self.resume_run(name, claim, &wishes, node).await,
+            Held::ResumeRun(name, claim) => {
+                run.resume(name, claim, node).await.map(|()| answer(Kind::Reply, &wishes, Object([])))
+            }
             Held::Alive => {
+                run.handle_alive();
                 let Inner { heartbeat, lock, .. } = &mut *self.0.borrow_mut();
                 heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
                 lock.iter_mut().for_each(|lock| lock.set_stopped(false));
                 Ok(answer(Kind::Reply, &wishes, Object([])))
             }
             Held::Release(failure) => self.release(failure).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
-            Held::Once(key) => self.claim(key, &wishes, node).await,
-            Held::Finish(code) => self.finish(code).await.map(confirmed),
+            Held::Once(request) => run.claim(request, node).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
+            Held::Finish(code) => run.finish(code).await.map(confirmed),
+            Held::Withdraw(withdrawal) => run.withdraw(withdrawal, node).await.map(confirmed),
             Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
         };
         let mut inner = self.0.borrow_mut();
-        if inner.guard.is_none() && inner.lock.is_none() && inner.turn.is_none() {
+        if inner.guard.is_none() && inner.lock.is_none() && !run.is_taken() {
             inner.seat = None;
         }
         answered.unwrap_or_else(|failed| failure(&wishes, &failed))
@@ -102,9 +113,9 @@ impl Holdings {
         line(Kind::Guard, fields(fence, &term, is_held))
     }
 
-    /// Notes that the client has got all its answers. A turn of which it never hears is withdrawn.
+    /// Notes that the client may have got its last answer.
     pub(super) fn handle_written(&self) {
-        self.0.borrow_mut().turn.iter_mut().for_each(Turn::begin);
+        self.0.borrow().run.handle_written();
     }
 
     /// Drops everything at the end of the connection. The work has failed if its process has ended under a valid guard.
@@ -125,11 +136,13 @@ impl Holdings {
             _ if seat.is_some() => return true,
             Held::Lead => seats.take(("the lease of", node.group().into())),
             Held::Lock(request) => seats.take(("the lock", request.name.clone())),
-            Held::Once(name) => seats.take(("the family of once-keys", name.stem())),
+            Held::Once(request) => seats.take(("the family of once-keys", request.name.stem())),
             Held::Resume(..) | Held::ResumeRun(..) | Held::ReleaseEarlier(_) => {
                 seats.take_below(MAX_WITH_RETURNING, ("work from before the restart of", node.name().to_string()))
             }
-            Held::Alive | Held::Release(_) | Held::Finish(_) | Held::FinishEarlier(..) => return true,
+            Held::Alive | Held::Release(_) | Held::Finish(_) | Held::FinishEarlier(..) | Held::Withdraw(_) => {
+                return true;
+            }
         };
         seat.is_some()
     }
@@ -204,40 +217,6 @@ impl Holdings {
         self.0.borrow_mut().reported = Some((fence, term.clone()));
         let handle = self.0.borrow().handle.map(|handle| handle.0.simple().to_string());
         answer(Kind::Reply, wishes, Guard { handle, ..fields(fence, term, true) })
-    }
-
-    async fn resume_run(
-        &self,
-        name: RunName,
-        claim: MessageId,
-        wishes: &Wishes,
-        node: &Node,
-    ) -> Result<String, CommandError> {
-        let turn = node.resume_run(name, claim).await?.ok_or(CommandError::NotRunning)?;
-        self.0.borrow_mut().turn = Some(turn);
-        Ok(answer(Kind::Reply, wishes, Object([])))
-    }
-
-    async fn claim(&self, key: RunName, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
-        Ok(match node.claim_without_beginning(key).await? {
-            Claim::Won(turn) => {
-                let claim = self.0.borrow_mut().turn.insert(turn).id().to_string();
-                answer(Kind::Reply, wishes, Claimed { claim: Some(claim), rival: None, won: true })
-            }
-            Claim::Taken(run) => {
-                answer(Kind::Reply, wishes, Claimed { claim: None, rival: Some((&run).into()), won: false })
-            }
-            other => return Err(CommandError::Invalid(format!("the claim has an unknown outcome: {other:?}"))),
-        })
-    }
-
-    async fn finish(&self, code: Option<u8>) -> Result<bool, CommandError> {
-        let turn = self.0.borrow_mut().turn.take();
-        let turn = turn.ok_or_else(|| CommandError::Invalid("this connection has won no run".into()))?;
-        Ok(match code {
-            Some(code) => turn.finish(code).await,
-            None => turn.withdraw().await,
-        })
     }
 }
 

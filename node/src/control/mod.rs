@@ -5,6 +5,7 @@
 
 mod client;
 mod held;
+mod run;
 mod server;
 mod streams;
 

@@ -11,6 +11,7 @@ use transport::clock::uptime;
 use transport::runtime::{sleep, timeout};
 
 use crate::platform;
+use crate::platform::job::Terminal;
 use crate::platform::orders::{Cause, Line, Order, Report};
 use crate::process::exit::Failure;
 use crate::process::signals::Signals;
@@ -73,11 +74,23 @@ pub(super) struct Attendant<'a, T> {
     until: Duration,
     stage: Stage,
     is_signalled: bool,
+    terminal: Option<&'a mut Terminal>,
+    /// True if the job is being stopped because it cannot have the terminal.
+    lacks_terminal: bool,
 }
 
 impl<'a, T: Tenure> Attendant<'a, T> {
-    pub(super) fn new(tenure: &'a mut T, stop_after: Duration) -> Self {
-        Self { until: tenure.deadline(), tenure, stop_after, head: None, stage: Stage::Running, is_signalled: false }
+    pub(super) fn new(tenure: &'a mut T, stop_after: Duration, terminal: Option<&'a mut Terminal>) -> Self {
+        Self {
+            until: tenure.deadline(),
+            tenure,
+            stop_after,
+            head: None,
+            stage: Stage::Running,
+            is_signalled: false,
+            terminal,
+            lacks_terminal: false,
+        }
     }
 
     /// Keeps the supervisor informed until nothing of the command is left.
@@ -90,7 +103,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
             match self.next(line, signals).await {
                 Happening::Report(None) => return Err(self.stop_orphans().await),
                 Happening::Report(Some(report)) => {
-                    if let Some(end) = self.handle_report(report).await {
+                    if let Some(end) = self.handle_report(report, line).await {
                         return Ok(end);
                     }
                 }
@@ -124,11 +137,22 @@ impl<'a, T: Tenure> Attendant<'a, T> {
         }
     }
 
-    async fn handle_report(&mut self, report: Report) -> Option<End> {
+    async fn handle_report(&mut self, report: Report, line: &Line<Report>) -> Option<End> {
         match report {
             Report::Started(id) => {
                 info!(target: LOG_TARGET, id, fence = self.tenure.token(), "the command runs");
                 self.head = Some(id);
+                if let Some(terminal) = &mut self.terminal {
+                    terminal.handle_started(id);
+                }
+            }
+            Report::Terminal(event) => {
+                let is_served = self.terminal.as_mut().is_some_and(|terminal| terminal.handle_event(event));
+                // After a suspension of this process, the report may be about a job whose time has run out since.
+                if !is_served && uptime() < self.until {
+                    self.lacks_terminal = true;
+                    self.stop(line).await;
+                }
             }
             Report::Stopping(kill_at) if self.stage == Stage::Running => self.stage = Stage::Terminating(kill_at),
             Report::Stopping(_) => {}
@@ -140,6 +164,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
                 if self.stage == Stage::Unstoppable {
                     self.tenure.set_stuck(false).await;
                 }
+                let cause = if self.lacks_terminal && cause == Cause::Stopped { Cause::UsedTerminal } else { cause };
                 return Some(if self.is_signalled { End::Signalled(code, cause) } else { End::Ended(code, cause) });
             }
         }

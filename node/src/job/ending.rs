@@ -34,8 +34,8 @@ impl Ending {
         };
         let advice = match cause {
             Cause::UsedTerminal => Some(
-                "the command was stopped, because it used the terminal, probably to ask for a password: give it what it \
-                 needs in a file or a variable",
+                "the command was stopped, because it used the terminal from the background, probably to ask a \
+                 question: give it what it needs in a file or a variable",
             ),
             Cause::LeftProcesses if code == 0 => Some(
                 "the command ended and left processes behind, which were stopped: keep it in the foreground, as with \

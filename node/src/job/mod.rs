@@ -22,6 +22,7 @@ use self::ending::Ending;
 use crate::logs::diagnostics;
 use crate::options::{CommandLine, Job};
 use crate::platform;
+use crate::platform::job::Terminal;
 use crate::platform::orders::{Cause, Line, Order, Report};
 use crate::platform::socket::UnixStream;
 use crate::process::exit::Failure;
@@ -66,10 +67,19 @@ impl Supervised {
     /// # Errors
     ///
     /// The command cannot be started or stopped, or the supervisor is gone.
-    pub(crate) async fn run_once(self, tenure: &mut impl Tenure, signals: &mut Signals) -> Result<Option<u8>, Failure> {
+    pub(crate) async fn run_once(
+        self,
+        tenure: &mut impl Tenure,
+        mut terminal: Option<&mut Terminal>,
+        signals: &mut Signals,
+    ) -> Result<Option<u8>, Failure> {
         let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
-        line.send(&start(&job, tenure, Vec::new())).await;
-        match Attendant::new(tenure, job.stop_after).attend(&mut line, signals).await? {
+        line.send(&start(&job, tenure, Vec::new(), terminal.is_some())).await;
+        let end = Attendant::new(tenure, job.stop_after, terminal.as_deref_mut()).attend(&mut line, signals).await;
+        if let Some(terminal) = terminal {
+            terminal.reclaim(!matches!(end, Ok(End::Ended(..=128, Cause::Exited))));
+        }
+        match end? {
             End::Ended(code, Cause::LeftProcesses) | End::Signalled(code, Cause::LeftProcesses) => {
                 diagnostics::tell(CUT_SHORT);
                 Ok(Some(if code == 0 { INCOMPLETE } else { code }))
@@ -114,8 +124,8 @@ impl Supervised {
                 continue;
             }
             let (began, mut lease) = (Instant::now(), Lease(&node, &guard));
-            line.send(&start(&job, &lease, variables(&node, socket))).await;
-            match Attendant::new(&mut lease, job.stop_after).attend(&mut line, signals).await? {
+            line.send(&start(&job, &lease, variables(&node, socket), false)).await;
+            match Attendant::new(&mut lease, job.stop_after, None).attend(&mut line, signals).await? {
                 End::Signalled(code, _) => return Ok(Some(code)),
                 End::Ended(_, Cause::Stopped) => {
                     stopped_under = Some(guard.fence());
@@ -167,10 +177,19 @@ fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<
     exit
 }
 
-fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>) -> Order {
+fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>, has_terminal: bool) -> Order {
     let CommandLine { program, arguments } = job.command.clone();
     let (token, until) = (tenure.token(), tenure.deadline());
-    Order::Start { program, arguments, variables, token, until, stop_after: job.stop_after, leftovers: job.leftovers }
+    Order::Start {
+        program,
+        arguments,
+        variables,
+        token,
+        until,
+        stop_after: job.stop_after,
+        leftovers: job.leftovers,
+        has_terminal,
+    }
 }
 
 fn variables(node: &Node, socket: Option<&Path>) -> Vec<(String, OsString)> {

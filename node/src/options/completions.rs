@@ -25,6 +25,7 @@ impl Completions {
         let run = named("run", JobArguments::clap())
             .about("Run a command on one machine")
             .arg_from_usage("--once [KEY] 'Run it once for this key'")
+            .arg_from_usage("--wait [DURATION] 'With --once, how long to wait for a quorum'")
             .arg_from_usage("--signal [WHOM] 'With --once, the processes that get signals: all or first'");
         let join = named("join", Arguments::clap()).about("Join by pasting an invitation");
         let others = [

@@ -37,7 +37,7 @@ pub(crate) struct Locked {
 }
 
 /// Waits for a named lock, runs a command without a shell, and releases the lock. It asks the member on this machine, which
-/// needs --locks. CMD gets FOLKMOOT_FENCE, and stdin unless that is a terminal
+/// needs --locks. CMD gets FOLKMOOT_FENCE, stdin and the terminal
 #[derive(StructOpt)]
 #[structopt(
     usage = "folkmoot lock NAME [OPTIONS] -- CMD...",

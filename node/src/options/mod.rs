@@ -250,8 +250,17 @@ fn parse_run(
     }
     let command = command.ok_or_else(|| refuse(NO_COMMAND))?;
     let invalid = |error| Failure::Arguments(one_line(&error, help));
+    let has_wait = has("--wait");
     if is_once {
-        return Ok(Parsed::Once(parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?.with(command)));
+        let once = parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?;
+        // A longer FOLKMOOT_WAIT may be meant for `lock`, so that is only shortened.
+        if has_wait && once.waits_too_long() {
+            return Err(refuse("--wait is at most 1h, because the group may forget a key after that"));
+        }
+        return Ok(Parsed::Once(once.with(command)));
+    }
+    if has_wait {
+        return Err(refuse("--wait needs --once, because a job waits for the lead anyway"));
     }
     if has("--signal") {
         return Err(refuse("--signal needs --once, because the end of a lease must stop all of a job's processes"));

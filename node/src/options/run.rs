@@ -5,12 +5,14 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use folkmoot::RunKey;
+use group::service::MAX_CLAIM_WAIT;
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::target::TargetOptions;
+use super::values::time_limit;
 use crate::platform::orders::{Leftovers, SignalScope};
 use crate::settings::place::Target;
 
@@ -22,7 +24,7 @@ Runs a command on one machine of a group with --voters, without a shell.
 
 USAGE:
     folkmoot run --on-leader [--restart WHEN] [options of a member] -- CMD...
-    folkmoot run --once KEY [--signal WHOM] [--control PATH] -- CMD...
+    folkmoot run --once KEY [--wait TIME] [--signal WHOM] -- CMD...
 
 OPTIONS:
     --on-leader       Start a member, and run CMD while it holds the lease. CMD
@@ -37,6 +39,8 @@ OPTIONS:
     --once <KEY>      Ask the member on this machine, and run CMD unless
                       somebody in the group has had this key. Choose the member
                       with --control, --member or --group
+    --wait <TIME>     With --once, wait this long for the member and a quorum,
+                      such as 10m, up to 1h [default: about 5s]
     --signal <WHOM>   With --once, pass signals on to all of CMD's processes,
                       or only to the first: all or first [default: all]
 
@@ -79,6 +83,8 @@ pub(crate) struct Once {
     pub(crate) target: Target,
     pub(crate) command: CommandLine,
     pub(crate) signal: SignalScope,
+    /// How long to wait for the member and a quorum. It is zero without `--wait`.
+    pub(crate) wait: Duration,
 }
 
 #[derive(StructOpt)]
@@ -102,6 +108,9 @@ pub(super) struct OnceArguments {
     #[structopt(long, value_name = "WHOM", parse(try_from_str = signal_scope))]
     signal: Option<SignalScope>,
 
+    #[structopt(long, value_name = "DURATION", parse(try_from_str = time_limit))]
+    wait: Option<Duration>,
+
     #[structopt(flatten)]
     target: TargetOptions,
 }
@@ -113,7 +122,12 @@ impl OnceArguments {
             target: self.target.into(),
             command,
             signal: self.signal.unwrap_or_default(),
+            wait: self.wait.unwrap_or_default().min(MAX_CLAIM_WAIT),
         }
+    }
+
+    pub(super) fn waits_too_long(&self) -> bool {
+        self.wait > Some(MAX_CLAIM_WAIT)
     }
 }
 

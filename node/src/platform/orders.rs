@@ -22,6 +22,8 @@ pub(crate) enum Order {
         until: Duration,
         stop_after: Duration,
         leftovers: Leftovers,
+        /// True if the sender has a terminal to lend, and so wants each [`Report::Terminal`].
+        has_terminal: bool,
     },
     Extend(Duration),
     Stop,
@@ -53,12 +55,27 @@ pub(crate) enum Report {
     Started(u32),
     /// The command could not be started, with this error number.
     Failed(i32),
+    Terminal(TerminalEvent),
     /// What is left of the command is being stopped, and will be killed at this time.
     Stopping(Duration),
     /// The system does not permit the supervisor to kill some of that.
     Unstoppable,
     /// No process of the command is left, except those that may stay.
-    Ended { code: u8, cause: Cause },
+    Ended {
+        code: u8,
+        cause: Cause,
+    },
+}
+
+/// What the terminal has done to a command.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum TerminalEvent {
+    /// It is suspended, because it used the terminal from the background.
+    Wanted,
+    /// It is suspended by Ctrl-Z.
+    Suspended,
+    /// It has died of SIGINT.
+    Interrupted,
 }
 
 /// Why a command has ended.

@@ -353,6 +353,17 @@ impl AskError {
         }
     }
 
+    /// Returns true if the member is down, hung, crowded, starting or leaving.
+    pub(crate) fn is_absence(&self) -> bool {
+        match self {
+            Self::Refused { code, .. } => matches!(code.as_str(), "waiting" | "left" | "busy"),
+            Self::Unserved { .. } | Self::NoService | Self::Nobody | Self::NotOpen(_) | Self::Silent(_) => true,
+            // A service opens its socket to other users only once it has started.
+            Self::OfOtherUser { .. } | Self::OfService(_) => true,
+            _ => false,
+        }
+    }
+
     /// Returns the exit code that scripts see.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {

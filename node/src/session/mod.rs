@@ -269,7 +269,7 @@ impl Session {
         }
     }
 
-    /// Leaves the group within [`LEAVING`]. Another signal ends the wait at once.
+    /// Leaves the group within [`LEAVING`], unless a once-key waits for the disk. Another signal ends the wait at once.
     async fn leave(mut self, why: &ExitReason, signals: &mut Signals, face: &mut impl FrontEnd) {
         let deadline = Instant::now() + LEAVING;
         let left = || deadline.saturating_duration_since(Instant::now());
@@ -279,7 +279,9 @@ impl Session {
                 let _ = timeout(LAST_ANSWERS, self.answer(face)).await;
             }
             let _ = timeout(PREPARING, face.prepare_to_leave()).await;
-            let _ = timeout(left(), self.part(face)).await;
+            if timeout(left(), self.part(face)).await.is_none() {
+                let _ = timeout(self.node.exit_delay(), self.part(face)).await;
+            }
         };
         let hurry = matches!(select(pin!(parting), signals.next()).await, Either::Right(_));
         face.bye(why);

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::time::Duration;
+use std::{fs, io};
 
 use folkmoot::Name;
 
@@ -49,18 +49,6 @@ pub(super) fn find(target: &Target) -> Result<Member, AskError> {
             Ok(dev)
         }
         found => found.inspect(|_| _ = CHOSEN.set(Choice::Real)),
-    }
-}
-
-/// Repeats an attempt for as long as a member that has gone may take to come back.
-pub(super) fn through_restart<T>(attempt: impl Fn() -> Result<T, AskError>) -> Result<T, AskError> {
-    let deadline = Instant::now() + RESTART_TIMEOUT;
-    loop {
-        thread::sleep(RETRY);
-        match attempt() {
-            Err(_) if Instant::now() < deadline => {}
-            outcome => return outcome,
-        }
     }
 }
 

@@ -22,6 +22,7 @@ use super::member::Member;
 use crate::job::Supervised;
 use crate::logs::diagnostics;
 use crate::options::Locked;
+use crate::platform::job::Terminal;
 use crate::platform::orders::Line;
 use crate::platform::process::defer_interrupt;
 use crate::platform::socket;
@@ -41,8 +42,8 @@ const TERMINATED: u8 = 128 + 15;
 ///
 /// No member answers, the lock is refused or lost, a time is over, or the command cannot be run.
 pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
-    // The command has a process group of its own, from which it could not read a terminal.
-    let job = Supervised::prepare(locked.job.clone(), !io::stdin().is_terminal())?;
+    let job = Supervised::prepare(locked.job.clone(), true)?;
+    let mut terminal = Terminal::open();
     diagnostics::start(0, false);
     let give_up_at = locked.wait.filter(|wait| !wait.is_zero()).map(|wait| Instant::now() + wait);
     let member = connect(&locked, give_up_at)?;
@@ -65,7 +66,7 @@ pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
     if let Some(time) = locked.max_time {
         hold.limit_to(time);
     }
-    let ended = block_on(job.run_once(&mut hold, &mut signals)).and_then(|code| {
+    let ended = block_on(job.run_once(&mut hold, terminal.as_mut(), &mut signals)).and_then(|code| {
         code.ok_or_else(|| match hold.loss() {
             Loss::Lapsed => Failure::LockLost(locked.name),
             Loss::Revoked => Failure::LockRevoked(locked.name),
@@ -78,8 +79,11 @@ pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
     if !block_on(release(hold, locked.job.stop_after, &mut signals)) && matches!(ended, Ok(_) | Err(Failure::MaxTime)) {
         stderr::write("the command has ended, but the release of its lock is not confirmed; it will expire");
     }
-    if ended.is_ok() {
+    if let Ok(code) = ended {
         stderr::finish();
+        if let Some(terminal) = terminal {
+            terminal.forward_interrupt(code);
+        }
         interrupt();
     }
     ended

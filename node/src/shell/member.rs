@@ -43,11 +43,12 @@ impl Member {
         self.0.get_ref().path()
     }
 
-    /// Returns true if the member has closed the connection. No answer may be outstanding.
+    /// Returns true if the member has closed the connection. It drops answers that have come too late.
     pub(super) fn is_gone(&mut self) -> bool {
         let _ = self.0.get_ref().set_read_timeout(Some(Duration::from_millis(1)));
         let is_gone =
             self.0.fill_buf().map_or_else(|error| error.kind() != io::ErrorKind::WouldBlock, <[u8]>::is_empty);
+        self.0.consume(self.0.buffer().len());
         let _ = self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT));
         is_gone
     }
@@ -81,22 +82,16 @@ impl Member {
         Answer::parse(line)
     }
 
-    /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member, which
-    /// `connect` reaches, no longer answers other questions either.
+    /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member no longer
+    /// answers other questions either.
     ///
     /// # Errors
     ///
     /// The member has ended or is stopped.
-    pub(super) fn ask_patiently(
-        &mut self,
-        command: &Value,
-        connect: impl Fn() -> Result<Self, AskError>,
-    ) -> Result<Answer, AskError> {
-        let mut answer = self.ask(command);
-        while matches!(&answer, Err(AskError::Silent(error)) if error.kind() == io::ErrorKind::WouldBlock) {
-            connect()?.who()?;
-            answer = self.answer(Ok(()));
-        }
+    pub(super) fn ask_patiently(&mut self, command: &Value) -> Result<Answer, AskError> {
+        self.0.get_mut().watch()?;
+        let answer = self.ask(command);
+        self.0.get_mut().unwatch();
         answer
     }
 

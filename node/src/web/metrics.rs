@@ -79,6 +79,7 @@ pub(super) struct Scrape<'a> {
     pub(super) audit: Option<AuditReport>,
     pub(super) locks: Option<LockStatus>,
     pub(super) runs: folkmoot::RunCounts,
+    pub(super) missed_runs: usize,
     pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
@@ -327,6 +328,14 @@ impl Scrape<'_> {
         sums(registry, "runs_failed", "The group's runs of once-keys that ended with another code than 0", failed);
         let lost = [(Vec::new(), self.runs.lost)];
         sums(registry, "runs_lost", "The group's runs of once-keys whose end nobody reported", lost);
+        let missed = [(Vec::new(), self.runs.missed)];
+        sums(registry, "runs_missed", "The group's runs of once-keys that no host could start", missed);
+        number(
+            registry,
+            "missed_runs",
+            "The missed runs on record, whose keys are still free",
+            self.missed_runs as f64,
+        );
     }
 
     fn label(&self, name: &Name, id: PeerId) -> String {

@@ -208,6 +208,7 @@ impl Server {
             audit,
             locks: details.locks,
             runs: details.runs,
+            missed_runs: details.missed_runs,
             is_ready: unready.is_none(),
             streams,
             names,

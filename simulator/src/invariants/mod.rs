@@ -63,6 +63,10 @@
 //! | single runner | one claim of a key wins in 30 days, unless it withdraws | [`claims`] |
 //! | honest verdicts | at level 2 nobody is told of a running key whose claim has not won | [`claims`] |
 //! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |
+//! | spent key, true success | without kills, a key is used up and a caller exits with 0 only if the command began | [`cron`] |
+//! | recorded miss | at rest every member lists exactly the runs that nobody started | [`cron`] |
+//! | settled work | slowness that follows the job moves it only once | `sim/world/slowness.rs` |
+//! | lasting session | an outage ends no session whose client keeps trying to renew it | `sim/world/locks.rs` |
 //! | exclusive lock | two holders of a name never run at once, and their tokens grow | [`locks`] |
 //! | lasting lock | a change of leader that takes less than half the TTL ends no lock | [`locks`] |
 //! | resumed lock | a holder that outlives its member keeps its token | [`locks`] |
@@ -93,6 +97,7 @@ pub mod convergence;
 pub mod copies;
 pub mod cost;
 pub mod coverage;
+pub mod cron;
 pub mod durable;
 pub mod eligible;
 pub mod epochs;
@@ -225,6 +230,8 @@ pub struct Invariants {
     pub space: space::Space,
     /// Keys that run once.
     pub claims: claims::Claims,
+    /// The callers of `run --once`.
+    pub cron: cron::Cron,
     /// Hooks' alerts.
     pub alerts: alerts::Alerts,
     /// Requests for a number of voters.

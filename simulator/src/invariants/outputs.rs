@@ -63,6 +63,7 @@ impl Invariants {
                 self.rooms.note_shown(run, message.id);
                 if self.authors.note_if_announced(message, annotation) {
                     self.once.note_said(message.id);
+                    self.retractions.note_sent(message.id, annotation);
                 }
                 self.hear_shown(run, log, &Event::Message(message.clone()), now)
             }

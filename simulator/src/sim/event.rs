@@ -84,6 +84,8 @@ pub(crate) enum Input {
     Rerun,
     /// A check has ended, and true if it has passed.
     Checked(CheckRun, bool),
+    /// The caller of a claim says that its command has started.
+    RunBegun(u64),
     /// The run of a claim ends.
     RunEnded(u64, Option<RunState>),
     /// The state machine gets round to a task.

@@ -120,6 +120,7 @@ async fn start_holding(
         exchange,
         guests: Arc::default(),
         rooms: Arc::default(),
+        delays_exit: Arc::default(),
     };
     let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
     let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
@@ -205,6 +206,7 @@ fn start_gateway(
 fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
     let (mut disk, mut remembered) = (None, Vec::new());
     if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, .. }) = saved {
+        setup.service.member_addresses = peers.iter().map(|(_, address)| address.clone()).collect();
         (disk, remembered) = (Some(restored), [recovered.absent.clone(), peers].concat());
         (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
             (Some(recovered), records, charter, log_base);

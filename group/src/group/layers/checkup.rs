@@ -46,6 +46,8 @@ pub(crate) struct Checkup {
     backlog: Backlog,
     /// The reason why the state machine has stopped.
     pub(crate) fault: Option<String>,
+    /// True while the state machine is stuck in one task.
+    pub(crate) is_machine_blocked: bool,
     pub(crate) integrity: Integrity,
     probation: Probation,
 }
@@ -74,6 +76,7 @@ impl Checkup {
             backlog: Backlog { target: 0, due: now, is_late: false },
             was_held_up: false,
             fault: None,
+            is_machine_blocked: false,
             integrity: Integrity::default(),
             probation: Probation::default(),
         }
@@ -116,7 +119,7 @@ impl Checkup {
         }
         // The last verdict has held until now, and may have cost the lead. Lag earns no probation, since every member
         // that was away has some.
-        if self.has_stalling_disk() || self.own.is_congested || self.disk_trouble.is_some() {
+        if self.has_stalling_disk() || self.own.is_congested || self.disk_trouble.is_some() || self.is_machine_blocked {
             self.probation.handle_unfit(self.own.is_congested, now);
         }
         let could_lead = self.can_lead();
@@ -181,7 +184,7 @@ impl Checkup {
 
     fn judge(&mut self, is_proven: bool, now: Instant) -> Fitness {
         let is_slow = self.has_stalling_disk() || self.own.is_congested;
-        if !self.can_lead() || self.fault.is_some() {
+        if !self.can_lead() || self.fault.is_some() || self.is_machine_blocked {
             Fitness::Broken
         } else if is_slow || self.own.lag.is_some() {
             Fitness::Slow

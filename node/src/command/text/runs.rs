@@ -3,12 +3,19 @@
 use folkmoot::text::escape;
 
 use super::format::table;
-use crate::command::wire::{KeyedRun, Run, RunState};
+use crate::command::wire::{KeyedRun, MissedRun, Run, RunState};
 
-pub(crate) fn list(runs: &[KeyedRun], is_current: bool) -> String {
+pub(crate) fn list(runs: &[KeyedRun], missed: &[MissedRun], is_current: bool) -> String {
     let mut rows = vec![["key", "host", "start", "state", "code"].map(String::from)];
     rows.extend(runs.iter().map(row));
-    let list = if runs.is_empty() { "no run is on record".into() } else { table(&rows) };
+    let mut misses = vec![["missed", "host", "asked", "reason"].map(String::from)];
+    misses.extend(missed.iter().map(|run| [&run.key, &run.host, &run.since, &run.reason].map(|text| cell(text))));
+    let list = match (runs, missed) {
+        ([], []) => "no run is on record".into(),
+        (_, []) => table(&rows),
+        ([], _) => table(&misses),
+        _ => format!("{}\n\n{}", table(&rows), table(&misses)),
+    };
     if is_current { list } else { list + "\nno quorum has answered, so this may be out of date" }
 }
 
@@ -20,5 +27,9 @@ fn row(KeyedRun { key, run: Run { code, runner, since, state } }: &KeyedRun) -> 
         RunState::Lost => "lost",
     };
     let code = code.map_or("-".into(), |code| code.to_string());
-    [key, runner, since, state, &code].map(|cell: &str| escape(cell).replace('\n', "\\n"))
+    [key, runner, since, state, &code].map(cell)
+}
+
+fn cell(text: &str) -> String {
+    escape(text).replace('\n', "\\n")
 }

@@ -5,7 +5,25 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use super::socket::UnixStream;
-use crate::platform::orders::SignalScope;
+use crate::platform::orders::{SignalScope, TerminalEvent};
+
+pub(crate) enum Terminal {}
+
+impl Terminal {
+    pub(crate) fn open() -> Option<Self> {
+        None
+    }
+
+    pub(crate) fn handle_started(&mut self, _: u32) {}
+
+    pub(crate) fn handle_event(&mut self, _: TerminalEvent) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn reclaim(&mut self, _: bool) {}
+
+    pub(crate) fn forward_interrupt(self, _: u8) {}
+}
 
 fn refusal() -> io::Error {
     io::Error::new(
@@ -26,6 +44,14 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
     None
 }
 
+pub(crate) fn start_reporter(_: &[OsString]) -> io::Result<()> {
+    Err(refusal())
+}
+
+pub(crate) fn become_reporter() -> Option<Vec<OsString>> {
+    None
+}
+
 pub(crate) async fn stop_orphans(_: Option<u32>, _: Duration) -> bool {
     true
 }
@@ -36,6 +62,6 @@ pub(crate) fn run_check(_: &str, _: &[(&str, String)], _: Instant) -> io::Result
     Err(refusal())
 }
 
-pub(crate) fn run_to_end(_: &OsStr, _: &[OsString], _: SignalScope) -> io::Result<u8> {
+pub(crate) fn run_to_end(_: &OsStr, _: &[OsString], _: SignalScope, _: impl FnOnce()) -> io::Result<u8> {
     Err(refusal())
 }

@@ -118,6 +118,13 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.step_member(|member, now| member.claim_named(id, name, now));
     }
 
+    pub(super) fn run_once(&mut self, name: RunName, wait: std::time::Duration) {
+        if self.active_run().is_some() {
+            self.serials.requests += 1;
+            self.driver.run_once(self.serials.requests, name, wait);
+        }
+    }
+
     // Requests to the leader.
 
     /// Asks for the member list.
@@ -215,6 +222,9 @@ impl<'a, 'b> Client<'a, 'b> {
     pub(super) fn leave(&mut self) {
         if !self.driver.process.is_paused() {
             self.driver.log(format_args!("{} is told to leave", self.driver.host()));
+            if self.driver.mutations.has(&Mutation::AbruptDeparture) {
+                return self.driver.step(group::Group::leave);
+            }
             self.driver.step_member(member::Member::leave);
         }
     }

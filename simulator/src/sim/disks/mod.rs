@@ -137,6 +137,15 @@ impl Disk {
         }
     }
 
+    /// Completes the pending jobs, if a process that leaves would wait for one of them.
+    pub(super) fn close(&mut self, now: Instant) {
+        let is_vital =
+            |job: &Job| matches!(job, Job::Records(records) if records.iter().any(chat::Record::delays_exit));
+        if !self.is_hung(now) && self.jobs.iter().any(|(_, job)| is_vital(job)) {
+            self.jobs.drain(..).for_each(|(_, job)| drop(self.contents.perform(job)));
+        }
+    }
+
     /// Drops the pending jobs of a process that has died. The first may still complete.
     pub(super) fn unmount(&mut self, scheduler: &mut Scheduler, owner: Pid) {
         self.flushed_by = self.is_idle().then_some(owner.run);

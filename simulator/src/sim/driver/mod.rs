@@ -4,6 +4,7 @@
 
 mod alerts;
 mod application;
+mod cron;
 mod files;
 mod job;
 mod locks;
@@ -80,6 +81,7 @@ impl Driver<'_> {
                 let result = if has_passed { Ok(()) } else { Err("simulated".into()) };
                 self.step_member(|member, now| member.handle_check(run, result, now));
             }
+            Input::RunBegun(claim) => self.step_member(|member, _| member.begin_run(claim)),
             Input::RunEnded(claim, state) => {
                 self.invariants().claims.note_ended(claim, state);
                 self.step_member(|member, _| member.end_run(claim, state, None));
@@ -313,6 +315,9 @@ impl Driver<'_> {
     fn shut_down(&mut self) {
         self.log(format_args!("{} says goodbye", self.host()));
         self.say_goodbye();
+        if let Some(disk) = self.disks.get_mut(self.process.info.id) {
+            disk.close(self.scheduler.now());
+        }
         self.exit(true);
     }
 

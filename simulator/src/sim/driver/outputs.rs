@@ -39,6 +39,7 @@ impl Driver<'_> {
             Output::Duty(Duty::Quarantine) => return self.shut_down(),
             Output::Check(run) => return self.begin_check(run),
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
+            Output::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => return,
             Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
             Output::Extension(Extension::Envelope(from, chat::TAG_FILE_REQUEST, content)) => {
                 self.check_passing("a file", from);
@@ -77,6 +78,9 @@ impl Driver<'_> {
             Output::Lock(request, ref event) => self.handle_lock(request, event),
             Output::Answered(request, ref answer) if !self.handle_response(request, answer) => return,
             Output::Guard(lease) => self.handle_guard(lease),
+            Output::Claimed(claim, verdict) if self.observer.invariants_mut().cron.is_caller(claim) => {
+                return self.handle_cron_verdict(claim, &verdict);
+            }
             Output::Claimed(claim, ref verdict) => self.handle_verdict(claim, verdict),
             _ => {}
         }

@@ -83,4 +83,10 @@ pub enum Mutation {
     DroppedRoomFacts,
     /// An edit retracts the original as soon as the correction is sent.
     EagerRetraction,
+    /// A run counts as begun as soon as its claim has won.
+    EagerBeginning,
+    /// A member leaves without a word about its claims.
+    AbruptDeparture,
+    /// No record reaches the disk, so a member forgets its withdrawals and missed runs.
+    UnstoredRecords,
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use keyspace::Keyspace;
+use keyspace::{Keyspace, SessionId};
 use member::locks::{LockOptions, Request};
 
 use super::World;
@@ -30,6 +30,17 @@ impl World {
     /// From now on the run fails if a lock is lost.
     pub fn must_keep_locks(&mut self) {
         self.observer.invariants_mut().locks.is_steady = true;
+    }
+
+    /// Lets a client try to renew a session each second, for so many seconds. Fails if the session ends meanwhile.
+    pub fn must_keep_session(&mut self, host: HostId, session: SessionId, seconds: u32) {
+        for _ in 0..seconds {
+            self.ask_keyspace(host, Request::Renew(session));
+            self.run(Duration::from_secs(1));
+            if self.keyspace(host).is_some_and(|keyspace| keyspace.session(session).is_none()) {
+                self.fail("lasting session: it has ended although its client kept trying to renew it");
+            }
+        }
     }
 
     /// Returns a member's keyspace.

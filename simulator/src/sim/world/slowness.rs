@@ -1,5 +1,6 @@
 //! Members that are slow or half dead, and the checks of what a group promises in spite of them.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use group::fitness::Bottleneck;
@@ -32,6 +33,29 @@ impl World {
         if self.run_until(time, STEP, |world| run(world) != Some(first)).is_some() {
             self.fail("undisturbed work: a healthy job was stopped");
         }
+    }
+
+    /// Plays a job that `takes` some time, and slows the disk of its host during the `heavy` part of that. Fails unless it
+    /// finishes at its second start.
+    pub fn must_finish_heavy_job(&mut self, takes: Duration, heavy: &Range<Duration>, sync_time: Duration) {
+        for _ in 0..2 {
+            self.run_until(takes, STEP, |world| world.worker().is_some());
+            let Some(host) = self.worker() else { self.fail("slow is not stopped: no job runs") };
+            let phases = [
+                (heavy.start, Duration::ZERO),
+                (heavy.end - heavy.start, sync_time),
+                (takes - heavy.end, Duration::ZERO),
+            ];
+            let has_finished = phases.into_iter().all(|(time, sync_time)| {
+                self.slow_disk(host, sync_time);
+                self.run_until(time, STEP, |world| world.worker() != Some(host)).is_none()
+            });
+            self.slow_disk(host, Duration::ZERO);
+            if has_finished {
+                return;
+            }
+        }
+        self.fail("settled work: slowness that follows the job has moved it again");
     }
 
     /// Fails unless every member blames this host alone, each time for one of these kinds of bottleneck.

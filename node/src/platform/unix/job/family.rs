@@ -9,6 +9,8 @@ use rustix::io::Errno;
 use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};
 use transport::clock::uptime;
 
+use crate::platform::orders::TerminalEvent;
+
 /// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
 pub(super) const SUPERVISOR: &CStr = c"job-supervisor";
 
@@ -22,7 +24,7 @@ pub(super) struct Family {
     /// The ids at which earlier searches found descendants. They may have been reused since.
     seen: HashSet<Pid>,
     status: Option<WaitStatus>,
-    has_used_terminal: bool,
+    terminal_event: Option<TerminalEvent>,
 }
 
 impl Family {
@@ -32,12 +34,20 @@ impl Family {
         let _ = process::set_child_subreaper(Some(process::getpid()));
     }
 
+    /// Returns true if that has worked, so that a process without children has no descendants either.
+    pub(super) fn adopts_orphans() -> bool {
+        #[cfg(target_os = "linux")]
+        return matches!(process::child_subreaper(), Ok(Some(_)));
+        #[cfg(not(target_os = "linux"))]
+        false
+    }
+
     pub(super) fn of(head: Option<u32>) -> Self {
         Self {
             head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)),
             seen: HashSet::new(),
             status: None,
-            has_used_terminal: false,
+            terminal_event: None,
         }
     }
 
@@ -72,13 +82,22 @@ impl Family {
     pub(super) fn reap(&mut self) -> bool {
         loop {
             match process::wait(WaitOptions::NOHANG | WaitOptions::UNTRACED) {
-                Ok(Some((_, status))) if status.stopped() => {
-                    let is_by_terminal = |signal| [Signal::TTIN, Signal::TTOU].map(Signal::as_raw).contains(&signal);
-                    self.has_used_terminal |= status.stopping_signal().is_some_and(is_by_terminal);
+                Ok(Some((_, status))) if status.stopping_signal().is_some_and(is_sent_to_background) => {
+                    self.terminal_event = Some(TerminalEvent::Wanted);
                 }
-                Ok(Some((id, status))) if Some(id) == self.head => self.status = Some(status),
+                // Editors answer Ctrl-Z by tidying up and then suspending themselves, some of them with SIGSTOP.
+                Ok(Some((id, status))) if Some(id) == self.head && status.stopped() => {
+                    self.terminal_event.get_or_insert(TerminalEvent::Suspended);
+                }
+                Ok(Some((id, status))) if Some(id) == self.head => {
+                    self.status = Some(status);
+                    let is_interrupted = status.terminating_signal() == Some(Signal::INT.as_raw());
+                    self.terminal_event = is_interrupted.then_some(TerminalEvent::Interrupted);
+                }
                 Ok(Some(_)) | Err(Errno::INTR) => {}
                 Ok(None) => return false,
+                // The group may still hold the terminal's canary, which is no part of the command.
+                Err(_) if Self::adopts_orphans() => return true,
                 Err(_) => return self.head.is_none_or(|head| process::test_kill_process_group(head).is_err()),
             }
         }
@@ -86,7 +105,19 @@ impl Family {
 
     /// Returns true if the system has suspended a process for using the terminal from the background.
     pub(super) fn has_used_terminal(&self) -> bool {
-        self.has_used_terminal
+        self.terminal_event == Some(TerminalEvent::Wanted)
+    }
+
+    /// Looks for such a process below a first one that ignores the signal, as timeout(1) does. Only a parent is told.
+    pub(super) fn search_for_terminal_use(&mut self, until: Duration) {
+        let processes = descendants_in_time(until).unwrap_or_default();
+        if processes.iter().any(|process| Some(process.group) == self.head && waits_for_terminal(process.id)) {
+            self.terminal_event.get_or_insert(TerminalEvent::Wanted);
+        }
+    }
+
+    pub(super) fn take_terminal_event(&mut self) -> Option<TerminalEvent> {
+        self.terminal_event.take()
     }
 
     /// Returns the exit code of the first process in the shell's form, once it has been collected.
@@ -152,6 +183,18 @@ fn descendants_among(of: Pid, all: impl Iterator<Item = Process>) -> impl Iterat
         }
         found
     })
+}
+
+fn is_sent_to_background(signal: i32) -> bool {
+    [Signal::TTIN, Signal::TTOU].map(Signal::as_raw).contains(&signal)
+}
+
+fn waits_for_terminal(id: Pid) -> bool {
+    // While a process is suspended, the field for its exit code holds the signal.
+    const EXIT_CODE: usize = 48;
+    let stat = fs::read_to_string(format!("/proc/{}/stat", id.as_raw_nonzero())).unwrap_or_default();
+    let signal = fields(&stat).and_then(|mut fields| fields.nth(EXIT_CODE)?.trim().parse().ok());
+    signal.is_some_and(is_sent_to_background)
 }
 
 fn all_ids() -> Vec<Pid> {

@@ -6,11 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
-use std::io::{self, IsTerminal as _, Read as _, Write as _};
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt as _;
-use std::process::{Command, Stdio};
+use std::io::{self, IsTerminal as _};
 use std::thread;
 use std::time::Duration;
 
@@ -21,6 +17,7 @@ use transport::clock::uptime;
 use transport::runtime::block_on;
 
 use super::super::process::{heed_children, ignores_hangup};
+use super::canary::Canary;
 use super::family::{self, Family};
 use super::program;
 use crate::platform::orders::SignalScope;
@@ -31,11 +28,13 @@ const SETTLING: Duration = Duration::from_millis(50);
 /// How late this process may notice a signal to which others in its group have reacted already.
 const REACTION: Duration = Duration::from_millis(100);
 
-/// The longest wait for a canary's answer. One that is merely suspended counts as alive.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-
 /// Runs a command in the foreground, passes signals on to its processes in `scope`, and returns its exit code.
-pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString], scope: SignalScope) -> io::Result<u8> {
+pub(crate) fn run_to_end(
+    program: &OsStr,
+    arguments: &[OsString],
+    scope: SignalScope,
+    on_start: impl FnOnce(),
+) -> io::Result<u8> {
     heed_children()?;
     // A handler would keep the command from inheriting an ignored SIGHUP.
     let hangup = (!ignores_hangup()).then_some(Signal::Hup);
@@ -44,6 +43,7 @@ pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString], scope: SignalS
     Family::adopt_orphans();
     let mut relay = Relay::new(scope);
     let child = program::spawn(program, arguments, |_| {})?;
+    on_start();
     let mut family = Family::of(Some(child.id()));
     loop {
         let mut caught = BTreeSet::from_iter(block_on(signals.next()).transpose()?);
@@ -107,44 +107,6 @@ impl Relay {
         }
         if has_reached_rest {
             self.outside = Canary::start(Some(0)).ok();
-        }
-    }
-}
-
-/// A shell that answers each line until a signal ends it, or this is dropped.
-struct Canary {
-    id: Pid,
-    line: UnixStream,
-}
-
-impl Canary {
-    /// Starts one in this process group, or with `Some(0)` in one of its own.
-    fn start(group: Option<i32>) -> io::Result<Self> {
-        let (line, theirs) = UnixStream::pair()?;
-        line.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        let mut shell = Command::new("/bin/sh");
-        // Without the trap, SIGQUIT would leave a core file.
-        shell.args(["-c", "trap exit QUIT; while read -r line; do echo; done", "signal-canary"]).current_dir("/");
-        shell.stdin(OwnedFd::from(theirs.try_clone()?)).stdout(OwnedFd::from(theirs)).stderr(Stdio::null());
-        if let Some(group) = group {
-            shell.process_group(group);
-        }
-        shell.spawn().map(|child| Self { id: Pid::from_child(&child), line })
-    }
-
-    /// A process with a fatal signal pending never answers, however busy the host is.
-    fn is_dead(&self) -> bool {
-        let answer = (&self.line).write_all(b"\n").and_then(|()| (&self.line).read_exact(&mut [0]));
-        answer.is_err_and(|error| error.kind() != io::ErrorKind::WouldBlock)
-    }
-}
-
-impl Drop for Canary {
-    /// Collects the shell, because the first process of a container may not.
-    fn drop(&mut self) {
-        if !self.is_dead() {
-            let _ = process::kill_process(self.id, process::Signal::KILL);
-            let _ = process::waitpid(Some(self.id), process::WaitOptions::empty());
         }
     }
 }

@@ -100,6 +100,8 @@ impl Program {
             // The cache of credentials stays in its session. Older versions of git have a separate program for it.
             ("git", "credential-cache--daemon") => Purpose::Standby,
             _ if word(0).ends_with("git-credential-cache--daemon") => Purpose::Standby,
+            // A nested `run --once` has left this for its absent member.
+            ("run-reporter", _) => Purpose::Standby,
             _ if !self.is_detached => Purpose::Work,
             ("ssh-agent" | "gpg-agent" | "dirmngr" | "keyboxd" | "scdaemon", _) => Purpose::Standby,
             // A shared connection, or one without a remote command.

@@ -1,13 +1,16 @@
 //! The processes of the commands that `folkmoot run` starts, and of health checks.
 
+mod canary;
 mod check;
 mod family;
 mod foreground;
 mod helpers;
 mod input;
 mod program;
+mod reporter;
 mod sentinel;
 mod supervisor;
+mod terminal;
 
 use std::env;
 use std::ffi::OsStr;
@@ -25,6 +28,8 @@ pub(crate) use self::check::run_check;
 use self::family::{Family, SUPERVISOR};
 pub(crate) use self::foreground::run_to_end;
 pub(crate) use self::program::find;
+pub(crate) use self::reporter::{become_reporter, start_reporter};
+pub(crate) use self::terminal::Terminal;
 use super::process::heed_children;
 
 /// Starts this program again as a supervisor, and returns the connection to it. The job reads this process's stdin if it

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use async_signal::Signals;
 use futures::{FutureExt as _, Stream, StreamExt as _, select_biased};
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, getpgid, getppid};
 use transport::clock::uptime;
 use transport::runtime::{block_on, sleep, timeout};
 
 use super::family::Family;
 use super::helpers::{Purpose, purpose_of_leftovers};
 use super::sentinel::Sentinel;
+use super::terminal::{self, Lookout};
 use super::{input, program};
 use crate::platform::orders::{Cause, Leftovers, Line, Order, Report};
 
@@ -41,8 +42,12 @@ pub(super) fn run() -> io::Result<()> {
         use async_signal::Signal::{Child, Hup, Int, Quit, Term};
         let mut signals = Signals::new([Child, Hup, Int, Quit, Term])?;
         let mut line = Line::new(stream);
+        let lender = getpgid(getppid()).ok();
+        let mut borrower = None;
         while let Some(order) = line.heard.next().await {
-            let Order::Start { program, arguments, variables, token, until, stop_after, leftovers } = order else {
+            let Order::Start { program, arguments, variables, token, until, stop_after, leftovers, has_terminal } =
+                order
+            else {
                 continue;
             };
             let prepare = |command: &mut Command| {
@@ -54,17 +59,23 @@ pub(super) fn run() -> io::Result<()> {
                     )
                     .process_group(0);
             };
+            let lookout = has_terminal.then(Lookout::new).transpose()?;
             let report = match (uptime() < until).then(|| program::spawn(&program, &arguments, prepare)) {
                 Some(Ok(child)) => {
                     sentinel.guard(Some((child.id(), &token)));
                     line.send(&Report::Started(child.id())).await;
-                    watch(Family::of(Some(child.id())), until, stop_after, leftovers, &mut line, &mut signals).await
+                    borrower = has_terminal.then(|| Pid::from_child(&child));
+                    let family = Family::of(Some(child.id()));
+                    watch(family, until, stop_after, leftovers, lookout, &mut line, &mut signals).await
                 }
                 Some(Err(error)) => Report::Failed(error.raw_os_error().unwrap_or_default()),
                 None => Report::Ended { code: 0, cause: Cause::Stopped },
             };
             sentinel.guard(None);
             line.send(&report).await;
+        }
+        if let Some((borrower, lender)) = borrower.zip(lender) {
+            terminal::give_back(borrower, lender);
         }
         Ok(())
     })
@@ -76,12 +87,16 @@ async fn watch(
     mut until: Duration,
     stop_after: Duration,
     leftovers: Leftovers,
+    mut lookout: Option<Lookout>,
     line: &mut Line<Order>,
     signals: &mut Signals,
 ) -> Report {
     let mut may_run = true;
     while may_run && family.code().is_none() && !family.has_used_terminal() {
         may_run = nap(MAX_NAP, &mut family, &mut until, line, signals).await;
+        if may_run && let Some(event) = lookout.as_mut().and_then(|lookout| lookout.poll(&mut family, until)) {
+            line.send(&Report::Terminal(event)).await;
+        }
     }
     match (family.code(), leftovers) {
         (Some(code), Leftovers::Leave) => return Report::Ended { code, cause: Cause::Exited },
