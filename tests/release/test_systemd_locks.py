@@ -23,6 +23,9 @@ echo finished >>$notes
 # In seconds, more than the TTL and the stopping time. A hold that was not resumed has ended by then.
 EXPIRY = 8
 
+# The same for the longer TTL in the guide's crontab.
+GUIDE_EXPIRY = 34
+
 
 class Holder:
     """A command under a lock."""
@@ -93,7 +96,7 @@ class Locks(HostsCase):
         host.run(f"sudo systemctl reload {UNIT}")
         self.assertEqual(host.attempt(lock)[0], 75)
         self.assertEqual(host.attempt("folkmoot locks --group jobs")[0], 4)
-        self.assert_undisturbed([holder])
+        self.assert_undisturbed([holder], GUIDE_EXPIRY)
 
         # After a power cut, the first member starts without its group.
         for each in self.hosts:
@@ -125,8 +128,8 @@ class Locks(HostsCase):
         locks = json.loads(self.hosts[0].run("sudo folkmoot locks --json"))["locks"]
         return {lock["name"]: lock["fence"] for lock in locks}
 
-    def assert_undisturbed(self, holders):
-        time.sleep(EXPIRY)
+    def assert_undisturbed(self, holders, expiry=EXPIRY):
+        time.sleep(expiry)
         self.assertEqual(self.tokens(), {holder.name: holder.token for holder in holders})
         for holder in holders:
             holder.assert_finishes()

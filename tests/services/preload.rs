@@ -3,8 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use mesh_tests::program;
+
+/// With this, each sync takes as many milliseconds as the file named by `SYNC_TIME` has bytes.
+pub(crate) static SLOW_DISK: LazyLock<PathBuf> = LazyLock::new(|| compile("work/slow.c"));
 
 /// Compiles a C file of this folder. Call it once in a process.
 pub(crate) fn compile(source: &str) -> PathBuf {

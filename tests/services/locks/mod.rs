@@ -9,6 +9,7 @@ pub(crate) mod http;
 mod library;
 mod resuming;
 mod signals;
+mod terminal;
 
 use std::process::Command;
 

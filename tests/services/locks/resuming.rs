@@ -1,10 +1,13 @@
 //! Holders whose member restarts, and `folkmoot unlock`.
 
+use std::fs::File;
+
 use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::json;
 
 use super::{locked, solo};
+use crate::preload::SLOW_DISK;
 use crate::trio::{Trio, fails, spawn};
 
 #[test]
@@ -23,6 +26,21 @@ fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
     holder.write(b"\n");
     assert_eq!((holder.exit_code_within(3 * mesh_tests::PATIENCE), holder.stderr()), (3, vec![]));
     assert_eq!(trio.json(1, "locks")["locks"], json!([]));
+}
+
+#[test]
+fn a_holder_outlasts_a_restart_on_a_disk_that_makes_ten_syncs_in_its_ttl() {
+    let trio = Trio::new();
+    let [_alice, _bob, carol] = trio.found(&["--locks"]);
+    let holder = spawn("holder", &mut locked(&trio, 2, &["--ttl", "12"], "echo running; read line; sleep 13; exit 3"));
+    holder.line("its start", |line| line == "running");
+    carol.signal(Signal::TERM);
+    carol.exit_code();
+    holder.write(b"\n");
+    File::create(trio.path("sync")).unwrap().set_len(1_200).unwrap();
+    let mut command = trio.command(2, &["--json", "--locks"]);
+    let _carol = spawn("carol", command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
+    assert_eq!(holder.exit_code_within(3 * mesh_tests::PATIENCE), 3);
 }
 
 #[test]

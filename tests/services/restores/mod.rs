@@ -115,3 +115,19 @@ fn an_open_laptop_is_told_to_rejoin_and_keeps_its_old_chat_to_itself() {
     assert!(history.contains("rejoined") && !history.contains("afterwards"), "{history}");
     assert_eq!(hosts.get('a'), "saved");
 }
+
+#[test]
+fn a_member_that_its_restored_group_no_longer_allows_exits() {
+    let mut hosts = Hosts::backed_up("a");
+    hosts.wipe("a");
+    hosts.restore('a', "backup.db");
+    hosts.start("a", "a");
+    hosts.take_over("a", "a");
+    hosts.start("b", "a");
+    assert_eq!(hosts.get('b'), "saved");
+    fs::write(hosts.path("allowed"), "01890a5d-ac96-874b-bcce-b302099a8057\n").unwrap();
+    hosts.launch('a', "--data-dir a --locks --allow-file allowed --join-timeout 1");
+    eventually("it is back", || hosts.run('a', "leader --check").code == 0);
+    hosts.start("b", "a");
+    fails(hosts.member('b'), 4, "a list of allowed ids");
+}

@@ -3,6 +3,7 @@
 mod checks;
 mod clients;
 mod guards;
+mod missed;
 mod once;
 mod reports;
 mod slow;

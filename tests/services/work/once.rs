@@ -9,18 +9,18 @@ use serde_json::json;
 
 use crate::trio::{Trio, fails, spawn};
 
-fn once(trio: &Trio, at: usize, key: &str, script: &str) -> Process {
+pub(super) fn once(trio: &Trio, at: usize, key: &str, script: &str) -> Process {
     spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
 }
 
-fn solo(trio: &Trio) -> Process {
+pub(super) fn solo(trio: &Trio) -> Process {
     let alice = spawn("alice", &mut trio.solo(&["--json"]));
     trio.until_leads(0);
     alice
 }
 
 /// Returns true if a caller has opened its connection and sleeps, as it does only while it waits for an answer.
-fn is_waiting(caller: &Process) -> bool {
+pub(super) fn is_waiting(caller: &Process) -> bool {
     let mut files = fs::read_dir(format!("/proc/{}/fd", caller.pid())).unwrap().flatten();
     files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target.to_string_lossy().starts_with("socket:")))
         && fs::read_to_string(format!("/proc/{}/stat", caller.pid())).unwrap().contains(") S ")

@@ -1,8 +1,6 @@
 //! Job hosts whose disks turn slow or hang.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within};
@@ -11,10 +9,8 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::LIMIT;
-use crate::preload;
+use crate::preload::SLOW_DISK;
 use crate::trio::{NAMES, Trio, spawn};
-
-static LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| preload::compile("work/slow.c"));
 
 struct Hosts {
     members: [Process; 3],
@@ -29,7 +25,7 @@ impl Hosts {
         let members = [0, 1, 2].map(|at| {
             let mut command =
                 trio.command(at, &["run", "--on-leader", "--voters", "3", "--web", &pages[at].to_string()]);
-            command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", format!("{at}.sync"));
+            command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", format!("{at}.sync"));
             spawn(NAMES[at], command.args(["--", "sh", "-c", "echo $FOLKMOOT_NAME >>starts; exec sleep 600"]))
         });
         trio.until_works(0);
@@ -135,7 +131,7 @@ fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members(
     let trio = Trio::new();
     let members = [0, 1, 2].map(|at| {
         let mut command = trio.command(at, &["--json", "--voters", "3"]);
-        spawn(NAMES[at], command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", "sync"))
+        spawn(NAMES[at], command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"))
     });
     trio.until_leads(0);
     eventually("all can vote", || trio.status(0)["missing"] == json!([]));

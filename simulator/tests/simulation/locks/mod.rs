@@ -2,6 +2,7 @@
 
 mod beginning;
 mod maintenance;
+mod outages;
 mod promises;
 mod random;
 

@@ -1,8 +1,11 @@
 //! `--announce` at every member posts each incident once.
 
-use group::service::RunState;
-use simulator::sim::{HostId, Identity, Probe, World};
+use std::time::Duration;
 
+use group::service::RunState;
+use simulator::sim::{Health, HostId, Identity, Probe, Program, Rule, Verdict, Workload, World};
+
+use super::site::{Site, job};
 use crate::services::{SECOND, loud_world, recover};
 
 #[test]
@@ -45,7 +48,7 @@ fn a_sole_announcer_that_restarts_before_its_turn_still_posts() {
     assert_eq!(posts(&world, "the run"), 0);
     restart(&mut world);
     let failed = world.group(last).unwrap().runs(|state| state != RunState::Finished(0)).len();
-    assert_eq!(posts(&world, "the run"), failed.max(1));
+    assert_eq!(posts(&world, "has failed") + posts(&world, "is lost"), failed.max(1));
 }
 
 #[test]
@@ -63,6 +66,63 @@ fn each_stall_is_posted_once_and_so_is_its_end() {
         assert_eq!(["has stalled", "runs again"].map(|text| posts(&world, text)), [round, round - 1]);
         set_checks(&mut world, Probe::Passes);
     }
+}
+
+#[test]
+fn a_stall_without_a_quorum_is_posted_by_whoever_is_left() {
+    for end in [World::leave, World::power_off] {
+        for survivor in [0, 2] {
+            let mut site = announcing(job());
+            (0..3).filter(|at| *at != survivor).for_each(|at| end(&mut site.world, site.hosts[at]));
+            site.world.run(SECOND * 25);
+            assert_eq!(posts(&site.world, "there is no quorum"), 1);
+            site.run(SECOND * 25);
+            assert_eq!(posts(&site.world, "runs again"), 1);
+        }
+    }
+}
+
+#[test]
+fn the_stall_that_a_cut_off_member_has_seen_is_taken_back() {
+    let mut site = announcing(job());
+    site.world.rules(Rule::around(site.hosts[2], Duration::ZERO..SECOND * 30, &Verdict::Drop));
+    site.run(SECOND * 60);
+    assert_eq!(["unless it runs", "all along", "runs again"].map(|text| posts(&site.world, text)), [1, 1, 0]);
+}
+
+#[test]
+fn a_crash_loop_is_posted_once_however_slow_and_its_end_only_when_that_is_real() {
+    for (program, seconds) in
+        [(Program::Job, 8), (Program::ExitingJob, 8), (Program::Job, 70), (Program::ExitingJob, 70)]
+    {
+        let mut site = announcing(Workload { program, ..job() });
+        let counts = |site: &Site| ["the job ", "runs again"].map(|text| posts(&site.world, text));
+        (0..3).for_each(|at| site.change(at, |it| it.health = Health::Fails(SECOND * seconds)));
+        site.run(SECOND * (4 * seconds + 30));
+        assert_eq!(counts(&site), [1, 0], "{program:?} after {seconds} s");
+        site.run(SECOND * 100);
+        assert_eq!(counts(&site), [1, 0], "{program:?} after {seconds} s");
+        (0..3).for_each(|at| site.change(at, |it| it.health = Health::Well));
+        site.run_until(SECOND * 700, |world| posts(world, "runs again") > 0);
+        assert_eq!(counts(&site), [2, 1], "{program:?} after {seconds} s");
+    }
+}
+
+#[test]
+fn a_job_that_moves_away_from_one_broken_host_is_not_posted() {
+    let mut site = announcing(job());
+    site.change(0, |it| it.health = Health::Fails(SECOND / 10));
+    site.run(SECOND * 100);
+    assert_eq!(posts(&site.world, "the job "), 0);
+}
+
+fn announcing(workload: Workload) -> Site {
+    let mut site = Site::new(1, &[Workload { announces: true, ..workload }; 3]);
+    site.world.set_memory(Default::default());
+    site.world.keep_whole_logs();
+    site.must_work_on(0, SECOND * 20);
+    site.run(SECOND * 4);
+    site
 }
 
 fn announcers() -> (World, Vec<HostId>) {

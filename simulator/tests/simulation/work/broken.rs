@@ -1,5 +1,7 @@
 //! Broken work moves, however it breaks and however long that takes.
 
+use std::time::Duration;
+
 use simulator::sim::{Health, Program, Workload};
 
 use super::site::{Site, job, witness};
@@ -72,4 +74,26 @@ fn a_member_whose_state_machine_has_stopped_gives_up_the_lead_and_is_not_ready()
         site.world.crash(hosts[2]);
         assert!(site.run_until(SECOND * 10, |world| world.holds_lease(hosts[2])));
     }
+}
+
+#[test]
+fn a_blocked_state_machine_costs_the_lead_until_it_moves_again() {
+    for workload in [job(), witness()] {
+        let mut site = Site::new(6, &[workload; 3]);
+        let hosts = site.hosts.clone();
+        site.run(SECOND * 10);
+        site.world.delay_tasks(hosts[0], SECOND * 30);
+        site.world.append(hosts[1]);
+        assert!(site.run_until(SECOND * 20, |world| world.holds_lease(hosts[1]) && !world.is_ready(hosts[0])));
+        site.world.delay_tasks(hosts[0], Duration::ZERO);
+        assert!(site.run_until(SECOND * 40, |world| world.holds_lease(hosts[0]) && world.is_ready(hosts[0])));
+    }
+}
+
+#[test]
+fn an_entry_that_blocks_every_state_machine_does_not_move_the_job() {
+    let mut site = Site::working(7, &[job(); 3]);
+    site.hosts.iter().for_each(|host| site.world.delay_tasks(*host, SECOND * 60));
+    site.world.append(site.hosts[1]);
+    site.world.must_work_undisturbed(SECOND * 30);
 }

@@ -5,7 +5,9 @@
 mod announcements;
 mod broken;
 mod candidates;
+mod cron;
 mod culprits;
+mod heavy;
 mod keys;
 mod readiness;
 mod rollouts;

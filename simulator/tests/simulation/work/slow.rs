@@ -234,3 +234,16 @@ fn an_overload_is_not_sent_again_after_the_lease_has_lapsed() {
         }
     });
 }
+
+#[test]
+fn a_voter_on_a_thin_link_waits_for_its_welcome() {
+    let mut site = Site::roomy(11);
+    let voter = site.hosts[2];
+    site.world.crash(voter);
+    (0..100).for_each(|_| _ = site.world.say(site.hosts[0], 2_000));
+    site.world.run(SECOND * 60);
+    site.world.thin(voter, THIN / 4);
+    site.run(STEP);
+    let has_joined = |world: &World| world.group(voter).expect("it must not give up").is_member();
+    assert!(site.world.run_until(SECOND * 90, STEP, has_joined).unwrap() > SECOND * 15);
+}
