@@ -26,6 +26,8 @@ pub(crate) struct Lead<P> {
     pub(crate) is_held_back: bool,
     /// The exactly-once table after the whole log, decided or not. Only a leader keeps it up to date.
     pub(super) proposed: Option<Applied>,
+    /// True if the voters are fixed, and the log already had an undecided fork when this peer began to lead.
+    pub(super) found_fork: bool,
     /// The doubts that were known when the current ballot was taken.
     pub(super) doubted: Doubted<P>,
     /// The Unix time, if ballots are to be stamped with it.
@@ -49,6 +51,7 @@ impl<P: Peer> Lead<P> {
             retry_at: None,
             is_held_back: false,
             proposed: None,
+            found_fork: false,
             doubted: Doubted::new(),
             wall_clock: None,
         }
@@ -95,9 +98,7 @@ impl<P: Peer> Lead<P> {
     /// Returns true if this peer completes a takeover that an earlier ballot began. The fork may be decided elsewhere,
     /// with new writes after it, so the lines that are pending in the old history must wait to be withheld.
     pub(crate) fn resumes_takeover(&self, replica: &Replica<P>) -> bool {
-        self.wall_clock.is_some()
-            && replica.decided_history().is_some_and(|decided| Some(decided) != replica.accepted_history())
-            && !self.is_provisional(replica)
+        self.found_fork && replica.has_undecided_fork()
     }
 
     pub(crate) fn elected_at(&self) -> Option<Instant> {

@@ -216,6 +216,8 @@ impl<P: Peer> Proposer<'_, P> {
         };
         let attempt = preparing.attempt();
         let promises = preparing.into_promises();
+        self.lead.found_fork =
+            attempt == Attempt::Ordinary && self.peers.founders.is_some() && self.replica.has_undecided_fork();
         match attempt {
             Attempt::Ordinary => self.become_leader(ballot, prior, promises),
             Attempt::Takeover => {

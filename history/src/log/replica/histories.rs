@@ -99,6 +99,11 @@ impl<P: Peer> Replica<P> {
             && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
     }
 
+    /// Returns true if the accepted log leads out of the decided history.
+    pub(crate) fn has_undecided_fork(&self) -> bool {
+        self.decided_history().is_some_and(|decided| Some(decided) != self.accepted_history())
+    }
+
     /// Begins the history of a takeover right after the last decided entry, so it shares all entries up to there with
     /// the history before. The undecided entries follow, without their configurations.
     pub(crate) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {

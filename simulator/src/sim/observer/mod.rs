@@ -116,6 +116,12 @@ impl Observer {
         self.invariants.note_history(log.regime());
         let services = &mut self.invariants.services;
         services.note_accepted(log.me(), log.accepted_regime(), log.accepted_len());
+        // A voter that sets a takeover aside has left it too, once it has saved a later state of the old history.
+        let is_past_fork =
+            disks.contents(log.me()).is_some_and(|disk| disk.log.fork.is_some_and(|fork| fork < disk.saved.index()));
+        if is_past_fork && log.accepted_regime() != log.regime() {
+            services.note_reverted(log.me(), log.accepted_len());
+        }
         let Some((regime, (_, config))) = log.regime().zip(log.config()) else { return Ok(()) };
         // The first entry follows from the initial configuration alone, and a snapshot has none.
         if let Some(index) = history::Index::new(log.decided()).filter(|index| index.number() > 1)

@@ -30,6 +30,7 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_746_000_672, 1_798_746_001_115], play);
     // The leader of a takeover crashes: its voter follows the old history, or completes the takeover.
     play_all(&[1_798_756_000_035, 1_798_756_000_524, 1_798_756_003_741, 1_798_756_004_954], play);
+    play_all(&[1_798_757_002_603, 1_798_757_007_647], play);
     // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
 }

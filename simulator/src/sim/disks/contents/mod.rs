@@ -123,16 +123,12 @@ impl Contents {
     /// history of `log`. The state is empty before `origin`.
     pub(crate) fn gives_state_at(&self, log: &Log<PeerId>, index: u64, entry: &Entry<PeerId>, origin: u64) -> bool {
         let base = self.log.base;
-        let has_left = self.saved.progress.position().has_diverged(log);
-        let saved = if has_left { 0 } else { self.saved.index() };
+        let saved = if self.saved.progress.position().has_diverged(log) { 0 } else { self.saved.index() };
         let saved = saved.max(base.min(origin - 1));
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
-        // A voter of a takeover sets that log aside if it first hears of later entries of the old history. Its
-        // state then follows the old one, like that of a voter which has dropped the log, but it keeps its vote.
+        // A voter of a takeover sets that log aside if it first hears of later entries of the old history.
         let aside = || self.log.aside.get(index.checked_sub(self.log.fork? + 1)?);
-        index <= saved
-            || base <= saved && kept().as_deref() == Some(entry)
-            || (base <= saved || has_left) && aside().as_deref() == Some(entry)
+        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| *kept == *entry)
     }
 
     /// Returns true if the disk has a message, confirmed or not.
