@@ -7,12 +7,12 @@ use group::service::MAX_CLAIM_WAIT;
 use serde_json::json;
 use transport::clock::uptime;
 
+use super::super::find::{RESTART_TIMEOUT, RETRY, find};
+use super::super::member::Member;
 use super::report;
 use crate::command::wire::Claimed;
 use crate::process::exit::AskError;
 use crate::settings::place::Target;
-use crate::shell::find::{RESTART_TIMEOUT, RETRY, find};
-use crate::shell::member::Member;
 
 /// The refusals that may pass during `--wait`. Members before 0.1.4 give them after 5 s, whatever the wait.
 const PASSING: [&str; 3] = ["no_quorum", "barred", "backlog_full"];

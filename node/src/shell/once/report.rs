@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use super::super::find::{RESTART_TIMEOUT, RETRY};
+use super::super::member::Member;
 use crate::command::wire::Concluded;
 use crate::platform::job;
-use crate::shell::find::{RESTART_TIMEOUT, RETRY};
-use crate::shell::member::Member;
 
 /// How long that process waits with the end of a run.
 const END_PATIENCE: Duration = Duration::from_secs(24 * 60 * 60);

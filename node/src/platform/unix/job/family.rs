@@ -197,6 +197,11 @@ fn waits_for_terminal(id: Pid) -> bool {
     signal.is_some_and(is_sent_to_background)
 }
 
+/// Returns this process's group, unless its leader is outside the PID namespace.
+pub(super) fn own_group() -> Option<Pid> {
+    Pid::from_raw(nix::unistd::getpgrp().as_raw())
+}
+
 fn all_ids() -> Vec<Pid> {
     let folders = fs::read_dir("/proc").into_iter().flatten().flatten();
     folders.filter_map(|folder| Pid::from_raw(folder.file_name().to_str()?.parse().ok()?)).collect()

@@ -93,12 +93,12 @@ impl Relay {
         processes.retain(|process| self.scope == SignalScope::All || process.id == head);
         // What the command has started since it got the signal is its cleanup, which must not be interrupted.
         processes.retain(|process| !has_reached_group || process.started + REACTION < caught_at);
-        let mut targets: Vec<_> = processes.iter().map(|it| (it.id, it.group)).collect();
+        let mut targets: Vec<_> = processes.iter().map(|it| (it.id, Some(it.group))).collect();
         if targets.is_empty() {
             // Only Linux lists the descendants.
-            targets.push((head, process::getpgrp()));
+            targets.push((head, family::own_group()));
         }
-        targets.retain(|(_, group)| if *group == process::getpgrp() { !has_reached_group } else { !has_reached_rest });
+        targets.retain(|(_, group)| if *group == family::own_group() { !has_reached_group } else { !has_reached_rest });
         for signal in signals.iter().filter_map(|signal| process::Signal::from_named_raw(*signal as i32)) {
             targets.iter().for_each(|(id, _)| _ = process::kill_process(*id, signal));
         }

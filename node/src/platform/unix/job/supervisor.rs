@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use async_signal::Signals;
 use futures::{FutureExt as _, Stream, StreamExt as _, select_biased};
-use rustix::process::{Pid, Signal, getpgid, getppid};
+use rustix::process::{Pid, Signal};
 use transport::clock::uptime;
 use transport::runtime::{block_on, sleep, timeout};
 
@@ -42,7 +42,7 @@ pub(super) fn run() -> io::Result<()> {
         use async_signal::Signal::{Child, Hup, Int, Quit, Term};
         let mut signals = Signals::new([Child, Hup, Int, Quit, Term])?;
         let mut line = Line::new(stream);
-        let lender = getpgid(getppid()).ok();
+        let lender = terminal::lender();
         let mut borrower = None;
         while let Some(order) = line.heard.next().await {
             let Order::Start { program, arguments, variables, token, until, stop_after, leftovers, has_terminal } =

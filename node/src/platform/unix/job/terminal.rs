@@ -10,12 +10,13 @@ use std::time::Duration;
 use std::{env, thread};
 
 use nix::sys::signal::{SIGTTIN, SIGTTOU, SigSet};
+use nix::unistd;
 use rustix::process::{Pid, Signal, getpgrp, getpid, kill_current_process_group, kill_process_group};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr, tcsetpgrp};
 use transport::clock::uptime;
 
 use super::canary::Canary;
-use super::family::Family;
+use super::family::{Family, own_group};
 use crate::platform::orders::TerminalEvent;
 
 /// The usual time between two searches for a process that waits for the terminal.
@@ -38,6 +39,8 @@ impl Terminal {
     /// Returns `None` if there is none. Call it before the first thread starts, and after the supervisor has, because the
     /// command must not inherit the signal mask.
     pub(crate) fn open() -> Option<Self> {
+        // The terminal could not be given back to a process group outside this PID namespace.
+        own_group()?;
         let device = Arc::new(File::open("/dev/tty").ok()?);
         // This process must keep renewing its lock while its group is in the background.
         background_signals().thread_block().ok()?;
@@ -137,6 +140,11 @@ impl Lookout {
         }
         family.take_terminal_event().inspect(|_| self.last = uptime())
     }
+}
+
+/// Returns the process group of a supervisor's `folkmoot lock`, unless its leader is outside this PID namespace.
+pub(super) fn lender() -> Option<Pid> {
+    Pid::from_raw(unistd::getpgid(Some(unistd::getppid())).ok()?.as_raw())
 }
 
 /// Gives the terminal back to the process group of a `folkmoot lock` that was killed while its command had it.
