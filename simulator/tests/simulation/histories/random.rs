@@ -33,6 +33,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_757_002_603, 1_798_757_007_647], play);
     // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
+    // A backup from before the locks began.
+    play(1_798_759_000_586);
 }
 
 fn play(seed: u64) -> [u64; 6] {
@@ -155,11 +157,24 @@ impl Plan {
         self.pass(SECOND / 2);
         self.crashes = 0;
         std::mem::take(&mut self.returns).into_keys().for_each(|host| self.start(host));
+        self.complete_site();
         let charter = |host: HostId| self.world.group(host).and_then(|group| group.charter());
         let mut members = self.world.running();
         members.retain(|host| !self.site.contains(host) && charter(*host) == charter(self.site[0]));
         members.extend(&self.site);
         must_merge(&mut self.world, &members);
+    }
+
+    /// Adds the third server after the restore of a backup from before the locks began, which takes all voters.
+    fn complete_site(&mut self) {
+        let awaits_locks = |host: &HostId| {
+            self.world.keyspace(*host).is_some() && self.world.application(*host).is_some_and(|(index, _)| index == 0)
+        };
+        if self.site.len() < 3 && self.site.iter().all(awaits_locks) {
+            let third = add_site(&mut self.world, self.site[0])[1];
+            self.start(third);
+            self.site.push(third);
+        }
     }
 
     // The hosts.
