@@ -3,6 +3,7 @@
 /** @import { Recipient, Whisper } from './session.js' */
 import { $, face, make, setChildren } from './dom.js';
 import { chosen, draftFor, keyOf, open, writeTo } from './drafts.js';
+import { personOf } from './group.js';
 import { excerpt } from './markup.js';
 import { reading } from './reading.js';
 import { current, successorOf } from './recipients.js';
@@ -19,7 +20,7 @@ const rows = new Map();
 export let unreadPrivate = 0;
 
 /** @param {Recipient} to */
-export const isMuted = to => reading.muted.includes(to.person);
+export const isMuted = to => reading.muted.some(muted => personOf(muted) === to.person);
 
 /** @param {Recipient} to */
 export const titleOf = to => (to.person && successorOf(to) ? `the former ${to.name}` : to.name);

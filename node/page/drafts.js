@@ -2,7 +2,7 @@
 
 /** @import { Draft, Recipient } from './session.js' */
 import { $, find, show } from './dom.js';
-import { members } from './group.js';
+import { members, personOf } from './group.js';
 import { quote } from './message.js';
 import { MAIN, enter, roomOf } from './rooms.js';
 import { blankDraft, save, tab } from './session.js';
@@ -19,7 +19,7 @@ export const onSwitch = listener => listeners.push(listener);
  * Returns the key of a conversation: a person, a name whose person is not known yet, or nothing for everyone.
  * @param {Recipient | null} to
  */
-export const keyOf = to => (to ? to.person || `@${to.name.toLowerCase()}` : '');
+export const keyOf = to => (to ? personOf(to.person) || `@${to.name.toLowerCase()}` : '');
 
 /** Returns the other person of the open conversation, or null if it is the public one. */
 export const chosen = () => (tab.unverified ? null : tab.draft.to);

@@ -8,7 +8,7 @@ import { isOwn } from './calls.js';
 import { sleep } from './clock.js';
 import { $, make, warn } from './dom.js';
 import {
-  arrive, away, crown, endVisit, hostOf, isMe, look, me, members, personOf, recall, reset, see, showPeople, visits,
+  arrive, away, crown, endVisit, hostOf, isMe, look, me, members, noteRenewals, personOf, recall, reset, see, showPeople, visits,
 } from './group.js';
 import { confirm, lineIds, lineOf } from './lines.js';
 import { amend, announce, answer, catchUp, hear, refresh, retract } from './log.js';
@@ -137,8 +137,12 @@ const handlers = {
     outbox.pause();
     expectBacklog();
   },
-  /** @param {{ person: string, guest: boolean, away: string[], account?: string | null, moderator?: boolean, devices?: boolean }} event */
-  you({ person, guest, away: absent, account, moderator = false, devices = false }) {
+  /**
+   * @param {{ person: string, guest: boolean, away: string[], account?: string | null, moderator?: boolean, devices?: boolean,
+   *   successors?: Record<string, string> }} event
+   */
+  you({ person, guest, away: absent, account, moderator = false, devices = false, successors = {} }) {
+    noteRenewals(successors);
     Object.assign(me, { person, account: account ?? '', isOwner: !guest, isModerator: moderator, hasRecord: devices });
     openReading(person);
     review();

@@ -51,11 +51,23 @@ export const visits = new Map();
 /** The work that is shown, as JSON. Drawing it again would end a selection of its text. */
 let shownWork = '';
 
+/** @type {Map<string, string>} The present person of each account that has been renewed, by its former ones. */
+let renewals = new Map();
+
 /**
- * Returns the part of an id that stays the same when a guest moves to another member.
+ * Returns the person behind an id, who stays the same through a move to another member or a new sign-in link.
  * @param {string | null | undefined} id
  */
-export const personOf = id => (id ?? '').replace('-', '').slice(0, 12);
+export function personOf(id) {
+  const person = (id ?? '').replace('-', '').slice(0, 12);
+  return renewals.get(person) ?? person;
+}
+
+/** @param {Record<string, string>} successors */
+export function noteRenewals(successors) {
+  renewals = new Map(Object.entries(successors));
+  for (const [former, person] of renewals) if (members.delete(former)) choose(person);
+}
 
 /** @param {string | null | undefined} id */
 export const isMe = id => personOf(id) === me.person;

@@ -4,7 +4,7 @@
 import { isMuted, titleOf } from './conversations.js';
 import { $, face, make, setChildren } from './dom.js';
 import { chosen, keyOf, showDraft } from './drafts.js';
-import { me, members } from './group.js';
+import { me, members, personOf } from './group.js';
 import { attempt, divertAnswers } from './log.js';
 import { place, render } from './message.js';
 import { isPresent } from './presence.js';
@@ -108,7 +108,11 @@ divertAnswers(element => {
   showPrivate();
   return true;
 });
-$('#mute').addEventListener('click', () => toggleMute(chosen()?.person));
+$('#mute').addEventListener('click', () => {
+  // They may have been muted before their account was renewed.
+  const person = chosen()?.person;
+  toggleMute(reading.muted.find(muted => personOf(muted) === person) ?? person);
+});
 $('#private-read').addEventListener('click', () => {
   markRead([...lines.keys()].filter(isUnread));
   toPrivateEnd();

@@ -27,8 +27,8 @@ export const recipientOf = (name, id) => ({ person: personOf(id), name, id });
  * @returns {Recipient}
  */
 export function current(to) {
-  const { name, id } = members.get(to.person) ?? to;
-  return { ...to, name, id };
+  const person = personOf(to.person), { name, id } = members.get(person) ?? to;
+  return { ...to, person, name, id };
 }
 
 /**
@@ -54,7 +54,7 @@ export function noteArrival({ id, name, known }) {
  * Returns whoever is here under the name of somebody who is not.
  * @param {Recipient} to
  */
-export const successorOf = to => (members.has(to.person) ? undefined : memberCalled(to.name));
+export const successorOf = to => (members.has(personOf(to.person)) ? undefined : memberCalled(to.name));
 
 /**
  * Returns true if somebody has a name that was another's, and is not the last to whom this person has written under it.
