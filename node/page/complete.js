@@ -14,7 +14,7 @@ const COMMANDS = [
   { word: '/room', hint: 'List the rooms, or open one' },
   { word: '/ack', hint: 'Take the latest alert' },
   { word: '/hook', hint: 'Manage incoming webhooks', isForOwner: true },
-  { word: '/person', hint: 'Manage accounts', isForOwner: true },
+  { word: '/person', hint: 'Add, renew, confirm or remove accounts', isForOwner: true },
   { word: '/msg', hint: 'Write to one person' },
   { word: '/nick', hint: 'Change your name' },
   { word: '/help', hint: 'List all commands' },
@@ -35,13 +35,12 @@ const begun = () => text.value.slice(0, text.selectionStart).match(/^(\/\w*)$|(?
 
 /** @returns {Choice[]} */
 function candidates() {
-  const known = names(), free = EVERYONE.filter(word => !known.some(name => name.toLowerCase() === word));
-  const people = known.filter(name => name !== me.name).map(name => ({ word: `@${name}` }));
+  const people = names().filter(name => name !== me.name && !EVERYONE.includes(name.toLowerCase())).map(name => ({ word: `@${name}` }));
   // In a private conversation, commands are text and nothing calls everyone.
   if (reader()) return people;
   return [
     ...people,
-    ...free.map(word => ({ word: `@${word}`, hint: 'Calls everyone' })),
+    ...EVERYONE.map(word => ({ word: `@${word}`, hint: 'Calls everyone' })),
     ...COMMANDS.filter(({ isForOwner }) => me.isOwner || !isForOwner),
   ];
 }

@@ -16,6 +16,7 @@ import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
 import { toPrivateEnd } from './private.js';
 import { confirmRecipient, current, lookUpRecipient, recipientOf, successorOf } from './recipients.js';
+import { confirmRemoval, removedBy } from './removal.js';
 import { MAIN, audienceOf, bodyOf, exists, isSupported, roomOf, updateRoom, whyClosed, within } from './rooms.js';
 import { MOVING_TIME, save, tab } from './session.js';
 import { EVERYONE } from './syntax.js';
@@ -65,6 +66,7 @@ async function send(draft) {
   const isCommand = /^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE]);
   if (isCommand || (room && !isPlain(line))) {
     if (room && !isSupported) throw new Error(`Nothing was done: ${obstacle || 'the page is not connected yet.'}`);
+    if (isCommand && removedBy(line) && !(await confirmRemoval(removedBy(line)))) throw new Withheld();
     return run({ ...typed, ...within(roomOf(draft)) });
   }
   if (obstacle) throw new Error(`Nothing was sent: ${obstacle}`);

@@ -174,13 +174,15 @@ function foldable(paragraph, text) {
 }
 
 /**
- * Hides the button on a line of a member who is here. An id does not tell whether an absent author was a guest or has been
- * removed, so the member decides about those.
- * @param {Element} line
+ * Returns true if a message is from a member who is here, and so cannot be taken down. An id does not tell whether an absent
+ * author was a guest or has been removed, so the member decides about those.
+ * @param {Partial<Message>} message
  */
+export const isFromMember = ({ hook, from_id }) => !hook && members.get(personOf(from_id))?.via === 'peer';
+
+/** @param {Element} line */
 export function offerTakedown(line) {
-  const { hook, from_id } = shown.get(line) ?? {};
-  line.querySelector('[name=takedown]')?.toggleAttribute('hidden', !hook && members.get(personOf(from_id))?.via === 'peer');
+  line.querySelector('[name=takedown]')?.toggleAttribute('hidden', isFromMember(shown.get(line) ?? {}));
 }
 
 /**

@@ -1,4 +1,4 @@
-// Managing people. The owner has the accounts and the guest URL, and a moderator can remove guests.
+// Managing people. The owner has the accounts and the guest URL, and a moderator can remove guests and close the URL.
 
 import { act, reason } from './api.js';
 import { $, ask, button, face, find, make } from './dom.js';
@@ -55,6 +55,17 @@ async function remove(name, id) {
   $('#manage .buttons button').focus();
 }
 
+/** @param {string} name */
+async function renew(name) {
+  const what = `The old link ends on every device. ${name} keeps their role and messages.`;
+  if (!(await ask(`Give ${name} a new link?`, [make('p', {}, what)], 'New link'))) return;
+  const reply = await act({ do: 'person', renew: name });
+  // An older member takes this for a request for the list.
+  if (!reply.url) throw new Error('Nothing has changed: this needs version 0.1.4 or later at this member.');
+  tell(`${name} has a new link.${delay(reply)}`);
+  await showSignInLink(`Sign-in link for ${name}, shown only once`, name, reply);
+}
+
 async function toggleUrl() {
   const closes = !isClosed;
   const reply = await act({ do: 'web', [closes ? 'close' : 'open']: true });
@@ -66,32 +77,35 @@ async function toggleUrl() {
 
 /** @param {Person} person */
 function describe({ person, name, nick, role, here, lapsed }) {
-  const state = lapsed ? 'link ended: add again' : here ? 'here' : 'away';
-  return { id: person, name, about: [role, nick && nick !== name && `now called ${nick}`, state].filter(Boolean).join(' · ') };
+  const state = lapsed ? `link ended: type /person confirm ${name}, or give a new one` : here ? 'here' : 'away';
+  const about = [role, nick && nick !== name && `now called ${nick}`, state].filter(Boolean).join(' · ');
+  return { id: person, name, about, isAccount: role !== 'guest' };
 }
 
-/** @param {{ id: string, name: string, about?: string }[]} people */
+/** @param {{ id: string, name: string, about?: string, isAccount?: boolean }[]} people */
 function display(people) {
   if (shown === JSON.stringify(people)) return;
   shown = JSON.stringify(people);
-  $('#manage ul').replaceChildren(...people.map(({ id, name, about = '' }) => {
+  $('#manage ul').replaceChildren(...people.map(({ id, name, about = '', isAccount }) => {
     const remover = button('Remove', () => perform(() => remove(name, id)));
     remover.ariaLabel = `Remove ${name}`;
-    return make('li', { className: 'row' }, face(name), make('span', {}, make('bdi', {}, name), make('small', {}, about)), remover);
+    const renewer = isAccount ? Object.assign(button('New link', () => perform(() => renew(name))), { ariaLabel: `New link for ${name}` }) : '';
+    return make('li', { className: 'row' }, face(name), make('span', {}, make('bdi', {}, name), make('small', {}, about)), renewer, remover);
   }));
   if (!people.length) $('#manage ul').append(make('li', {}, me.isOwner ? 'There are no accounts or guests yet.' : 'No other guest is here.'));
 }
 
 async function refresh() {
   // Only the member knows who has an account, so it decides whom a moderator can remove.
-  if (!me.isOwner) return display([...members.values()].filter(({ id, via }) => via !== 'peer' && !isMe(id)));
-  const reply = await act({ do: 'person' }).catch(error => void tell(reason(error), true));
+  if (!me.isOwner) display([...members.values()].filter(({ id, via }) => via !== 'peer' && !isMe(id)));
+  const reply = await act({ do: me.isOwner ? 'person' : 'web' }).catch(error => void tell(reason(error), true));
   if (!reply) return;
-  isClosed = reply.closed;
+  isClosed = Boolean(reply.closed);
   $('#door span').textContent = isClosed ? 'The guest URL admits nobody new.' : 'Anybody with the guest URL can join.';
   $('#door button').textContent = isClosed ? 'Open the URL' : 'Close the URL';
+  $('#door button').hidden = isClosed && !me.isOwner;
   $('#door').hidden = false;
-  display(reply.people.map(describe));
+  if (me.isOwner) display(reply.people.map(describe));
 }
 
 onPeople(() => {
@@ -100,7 +114,7 @@ onPeople(() => {
 });
 $('#manage-people').addEventListener('click', () => {
   form.hidden = !me.isOwner;
-  tell(me.isOwner ? '' : 'A moderator can remove guests who have no account.');
+  tell(me.isOwner ? '' : 'A moderator can remove guests who have no account, and close the guest URL.');
   refresh();
   dialog.showModal();
 });

@@ -4,7 +4,9 @@
 import { act, newKey, reason } from './api.js';
 import { authorOf, isOwn } from './calls.js';
 import { $, ask, button, closeOnBackdrop, find, make } from './dom.js';
-import { onAction } from './message.js';
+import { mayModerate } from './group.js';
+import { answer } from './log.js';
+import { isFromMember, onAction } from './message.js';
 import { ACK, reactionsTo } from './reactions.js';
 import { list } from './text.js';
 
@@ -32,6 +34,40 @@ const hasGiven = (message, emoji) => [...reactionsTo(message)].some(([each, give
 const toggle = (message, emoji) => act({ do: hasGiven(message, emoji) ? 'unreact' : 'react', message: message.id, with: emoji, key: newKey() });
 
 /**
+ * A complaint at the end of the conversation may be out of sight.
+ * @param {unknown} error
+ */
+const complain = error => ask('That did not work', [make('p', {}, reason(error))]);
+
+/** @param {Message} reaction */
+const mayTakeDown = reaction => mayModerate() && !isOwn(reaction) && !isFromMember(reaction);
+
+/**
+ * Returns who has given an emoji. A reaction that this person may take down has a row of its own.
+ * @param {[string, Message[]]} reactions
+ */
+function rowsOf([emoji, given]) {
+  const rest = given.filter(reaction => !mayTakeDown(reaction));
+  const rows = given.filter(mayTakeDown).map(reaction => {
+    const ariaLabel = `Take down ${emoji} from ${authorOf(reaction)}`;
+    const remover = Object.assign(button('Take down', () => takeDown(reaction.id, `${ariaLabel}?`).catch(complain)), { ariaLabel });
+    return make('li', { className: 'row' }, make('span', {}, `${emoji} ${authorOf(reaction)}`), remover);
+  });
+  return rest.length ? [make('li', {}, `${emoji} ${list(rest.map(authorOf))}`), ...rows] : rows;
+}
+
+/**
+ * @param {string} id
+ * @param {string} question
+ */
+async function takeDown(id, question) {
+  picker.close();
+  if (!(await ask(question, [make('p', {}, 'The reaction disappears for everybody. The message stays.')], 'Take down'))) return;
+  const { unreached = [] } = await act({ do: 'retract', message: id });
+  if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
+}
+
+/**
  * @param {Message} message
  * @param {HTMLElement} opener
  */
@@ -41,8 +77,7 @@ function pick(message, opener) {
   $('#picker div').replaceChildren(...[...COMMON, ACK].map(value =>
     Object.assign(button(value === ACK ? 'Ack' : value, () => choose(value)), { value, ariaPressed: String(hasGiven(message, value)) })));
   // A touch screen has no tooltips that would tell who has reacted.
-  $('#picker ul').replaceChildren(...[...reactionsTo(message)].flatMap(([emoji, given]) =>
-    (given.length ? make('li', {}, `${emoji} ${list(given.map(authorOf))}`) : [])));
+  $('#picker ul').replaceChildren(...[...reactionsTo(message)].flatMap(rowsOf));
   $('#picker .wrong').textContent = '';
   other.value = '';
   $('#picker form').onsubmit = event => {
@@ -58,6 +93,5 @@ function pick(message, opener) {
 }
 
 onAction('react', pick);
-// A complaint at the end of the conversation may be out of sight.
-onAction('toggle', (message, { value }) => toggle(message, value).catch(error => ask('That did not work', [make('p', {}, reason(error))])));
+onAction('toggle', (message, { value }) => toggle(message, value).catch(complain));
 closeOnBackdrop(picker);

@@ -185,7 +185,7 @@ fn shown_link(browser: &Browser) -> String {
 }
 
 fn remove(browser: &Browser, name: &str) {
-    click(browser, &format!("#manage [aria-label~={name}]"));
+    click(browser, &format!("#manage [aria-label^=Remove][aria-label~={name}]"));
     click(browser, AGREE);
     browser.shows(&format!("{name} is removed"));
 }

@@ -43,9 +43,9 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
         "conversations" "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group" "guess"
         "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation" "notifications"
         "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe" "proposals"
-        "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "roomlist" "roommenu" "rooms" "roster"
-        "search" "session" "signin" "signout" "sound" "start" "storage" "syntax" "text" "ticker" "timeline" "topic"
-        "unread" "whispers"
+        "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu" "rooms"
+        "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax" "text" "ticker" "timeline"
+        "topic" "unread" "whispers"
     )
 });
 
