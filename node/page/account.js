@@ -1,7 +1,8 @@
-// This person's own sign-in: adding a device, signing out, and leaving for good.
+// This person's own sign-in: adding a device, saving the link, signing out, and leaving for good.
 
 import { Unanswered, act } from './api.js';
 import { disconnect, isAlive } from './connection.js';
+import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
 import { me, onPeople } from './group.js';
 import { showSignInLink } from './links.js';
@@ -12,6 +13,13 @@ import { leftovers, signOutEverywhere } from './signout.js';
 async function addDevice() {
   const link = await attempt({ do: 'device' });
   if (link) await showSignInLink('Add a device', me.name, link);
+}
+
+async function saveLink() {
+  const why = 'With the link in your password manager, you can sign in again if this browser forgets you. If it does not offer to ' +
+    'save the link, copy it from “Add a device”.';
+  const person = guest && { name: me.account || me.name, token: guest.token };
+  if (person && (await askAndSaveLink('Save your sign-in link', [make('p', {}, why)], 'Save', person))) requestPersistence();
 }
 
 async function signOutHere() {
@@ -54,8 +62,9 @@ $('#sign-out').hidden = !guest;
 onPeople(() => {
   const roles = [me.account && me.account !== me.name && `account ${me.account}`, me.isModerator && 'moderator'].filter(Boolean);
   $('#you h2').replaceChildren('You are ', make('bdi', {}, me.name), ' ', make('small', {}, roles.join(', ')));
-  $('#add-device').hidden = !me.hasRecord;
+  $('#add-device').hidden = $('#save-link').hidden = !me.hasRecord;
   $('#sign-out').hidden = !guest;
 });
 $('#add-device').addEventListener('click', addDevice);
+$('#save-link').addEventListener('click', saveLink);
 $('#sign-out').addEventListener('click', signOutHere);

@@ -5,6 +5,7 @@ import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { isPrivate } from './compose.js';
 import { claim, follow } from './connection.js';
+import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
 import './drawer.js';
@@ -23,8 +24,7 @@ import { reading } from './reading.js';
 import './roommenu.js';
 import './roster.js';
 import './search.js';
-import { distrust, guest, moveTo, save, setGuest, signOut, tab, unsentOf } from './session.js';
-import { pasteForm } from './signin.js';
+import { distrust, guest, hasArrived, moveTo, save, setGuest, signOut, tab, unsentOf } from './session.js';
 import { addDates } from './text.js';
 import { recount } from './unread.js';
 
@@ -107,6 +107,7 @@ async function join() {
     try {
       const { token } = await act({ do: 'join', name: input.value.trim() });
       if (token) setGuest({ link: tab.link, token });
+      requestPersistence();
       isJoining = false;
     } catch (error) {
       $('#join .wrong').textContent = reason(error);
@@ -115,7 +116,7 @@ async function join() {
   claim();
 }
 
-for (const place of ['#signed-out', '#join details']) $(place).append(pasteForm());
+for (const place of ['#signed-out', '#join details']) $(place).append(signInForm());
 $('#invite').addEventListener('click', invite);
 for (const button of $('nav').getElementsByTagName('button')) {
   button.addEventListener('click', () => {
@@ -128,6 +129,7 @@ document.addEventListener('visibilitychange', look);
 setInterval(addDates, DATE_CHECK);
 
 $('#loading').remove();
+if (hasArrived) requestPersistence();
 followAddress();
 restore();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });

@@ -1,5 +1,6 @@
 // Sign-in links. Anybody can send one, so the page names its person and asks before it signs in.
 
+import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
 import { PERSONAL, guestOf, storeGuest, storedGuest } from './identity.js';
 import { refusalOf } from './refusal.js';
@@ -71,28 +72,14 @@ export async function examineLink() {
 async function offer(token, bearer, current) {
   const replaced = current.kind === 'guest' ? storedGuest() : null;
   const loss = `This signs ${nameOf(current)} out of this browser. Coming back takes their own sign-in link.`;
-  const agrees = await ask(`Sign in as ${nameOf(bearer)}?`, [
+  const agrees = await askAndSaveLink(`Sign in as ${nameOf(bearer)}?`, [
     make('p', {}, 'Go on only if this is you. Whoever else has this link can read your private messages.'),
     replaced ? make('p', { className: 'wrong' }, loss) : '',
-  ], 'Sign in');
+  ], 'Sign in', { name: bearer.account ?? bearer.name ?? '', token });
   if (!agrees) return;
   const missed = replaced ? await signOutEverywhere(replaced.token) : [];
   sessionStorage.removeItem('tab');
   storeGuest({ link: PERSONAL + bearer.person, token });
+  requestPersistence();
   if (missed.length) await ask(`${nameOf(current)} is not signed out everywhere`, leftovers(missed));
-}
-
-/** Returns a form that opens a link at this origin. An app on a phone's home screen has no other way to get one. */
-export function pasteForm() {
-  const input = make('input', { ariaLabel: 'Sign-in link', placeholder: 'Paste your link', autocomplete: 'off', spellcheck: false });
-  const complaint = make('small', { role: 'alert', className: 'wrong' });
-  const form = make('form', { className: 'paste' }, input, make('button', {}, 'Open link'), complaint);
-  form.onsubmit = event => {
-    event.preventDefault();
-    const token = input.value.trim().match(/(?:^|#)([\da-f]{32})\b/i)?.[1];
-    if (!token) return void (complaint.textContent = 'That is not a whole link. It ends with # and 32 letters and digits.');
-    input.value = '';
-    location.replace(`#${token}`);
-  };
-  return form;
 }

@@ -83,4 +83,5 @@ function visit(visitor, url, mark) {
 export const leftovers = missed => [
   missed.length ? make('p', { className: 'wrong' }, `Could not sign out at ${list(missed)}. Clear the browser's site data for each address.`) : '',
   make('p', {}, "A link in the browser's history still signs in, and may hold private messages. On a shared device, clear the history too."),
+  make('p', {}, 'A link that you saved in a password manager stays there.'),
 ];

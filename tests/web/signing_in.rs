@@ -110,7 +110,7 @@ fn the_owner_adds_a_moderator_who_pastes_her_link_and_runs_an_incident() {
 
     browser.new_tab(&shared);
     browser.shows("closed to new guests");
-    browser.types("#signed-out input", &format!("{link}\n"));
+    browser.types("#signed-out [type=password]", &format!("{link}\n"));
     until_text(&browser, "Sign in as ana?");
     click(&browser, AGREE);
     click(&browser, "#set-topic");

@@ -40,12 +40,12 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     files!(
         "messages" "narrow" "page";
         "account" "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection"
-        "conversations" "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group" "guess"
-        "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation" "notifications"
-        "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe" "proposals"
-        "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu" "rooms"
-        "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax" "text" "ticker" "timeline"
-        "topic" "unread" "whispers"
+        "conversations" "credentials" "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group"
+        "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation"
+        "notifications" "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe"
+        "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu"
+        "rooms" "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax" "text" "ticker"
+        "timeline" "topic" "unread" "whispers"
     )
 });
 
