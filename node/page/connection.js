@@ -13,7 +13,7 @@ import { guest, hasLeft, tab } from './session.js';
  * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger'} State
  *   `blocked` is held up by a proxy, `nameless` has to join, `closed` may not, and `stranger` has no valid token.
  */
-/** @typedef {{ id: string, url: string, isLost?: boolean }} Listed */
+/** @typedef {{ id: string, url: string, records?: boolean, isLost?: boolean }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
 /** @typedef {{ claim?: number, release?: true, state?: State, move?: string, id?: string, event?: ChatEvent }} Signal */
 
@@ -56,6 +56,12 @@ let holding = null;
 let latestClaim = 0, lastId = '', isDisplaced = false, stopWatchdog = () => {};
 
 export const holdsStream = () => holding !== null;
+
+/**
+ * Returns true if the member at a URL gets a guest's private messages from the group.
+ * @param {string} url
+ */
+export const hasRecords = url => Boolean(known.get(url)?.records);
 
 /**
  * Passes every event and every change of the connection to a listener, from now on.

@@ -4,7 +4,7 @@
 import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { isPrivate } from './compose.js';
-import { claim, follow } from './connection.js';
+import { claim, follow, hasRecords } from './connection.js';
 import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
@@ -72,6 +72,11 @@ function onState(state) {
   if (state === 'stranger') turnAway();
 }
 
+/** @param {string} url */
+function move(url) {
+  moveTo(url, reading, me.hasRecord && hasRecords(url));
+}
+
 function keepOut() {
   isJoining = false;
   find(HTMLDialogElement, '#join').close();
@@ -132,7 +137,7 @@ $('#loading').remove();
 if (hasArrived) requestPersistence();
 followAddress();
 restore();
-follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
+follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: move });
 look();
 // A guest who has moved here takes the place of a revoked one, so that new tabs find them.
 if (tab.guest && (await isRevoked((guestOf(tab.guest.link) ?? storedGuest())?.token ?? ''))) setGuest(guest);

@@ -161,10 +161,13 @@ export function signOut(unsent) {
  * browsers send to no server.
  * @param {string} url
  * @param {Reading} reading
+ * @param {boolean} isRecorded whether that member has the private messages, which then stay out of the browser's history.
+ *   Drafts exist nowhere else, so they travel in any case.
  */
-export function moveTo(url, reading) {
+export function moveTo(url, reading, isRecorded) {
   // The page of a member before 0.1.3 takes a message with a `from_id` for a received one.
-  const whispers = tab.whispers.map(whisper => (whisper.own ? { ...whisper, message: { ...whisper.message, from_id: undefined } } : whisper));
+  const whispers = (isRecorded ? [] : tab.whispers)
+    .map(whisper => (whisper.own ? { ...whisper, message: { ...whisper.message, from_id: undefined } } : whisper));
   const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
   const { drafts, ...state } = keptState();
