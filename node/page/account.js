@@ -24,7 +24,7 @@ async function saveLink() {
 
 async function signOutHere() {
   const agrees = await ask('Sign out here?', [
-    make('p', {}, 'This browser forgets your sign-in, private messages and drafts. Your other devices stay signed in.'),
+    make('p', {}, 'This browser forgets your sign-in, private messages, drafts and unsent messages. Your other devices stay signed in.'),
     make('p', {}, 'To come back as the same person, you need your sign-in link, which “Add a device” shows.'),
   ], 'Sign out');
   if (!agrees || !guest) return;

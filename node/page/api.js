@@ -1,6 +1,6 @@
 // Requests to the member, and the shapes of what it sends.
 
-import { refusalOf } from './refusal.js';
+import { hasEnded, refusalOf } from './refusal.js';
 import { guest, tab } from './session.js';
 import { parseJson } from './storage.js';
 
@@ -35,6 +35,11 @@ import { parseJson } from './storage.js';
 /** A request that may or may not have been carried out. */
 export class Unanswered extends Error {
   message = 'the member does not answer: this may or may not have been done. Look before you do it again';
+}
+
+/** A request whose token the member does not accept, though it may again later. */
+export class TokenRefused extends Error {
+  message = 'nothing was done: this link is not valid at present';
 }
 
 /** A command that the member has answered with an error. */
@@ -106,6 +111,7 @@ export async function act(command, patience = 20_000) {
     clearTimeout(timer);
     abort();
   }
+  if (response.headers.get('Folkmoot-Refusal') === 'no_token') throw new TokenRefused();
   const reply = replyOf(response.status, text), at = Date.parse(reply.at);
   // The member replied at some time during the request. Only what lies outside that is put down to the clocks.
   if (at) tab.skew = at - Math.min(Math.max(at, began), Date.now());
@@ -172,7 +178,7 @@ export async function download(id, progress) {
  */
 export const isRevoked = token =>
   fetch('do', { method: 'POST', headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }, body: '{"do":"leader"}' })
-    .then(refusalOf).then(refusal => refusal === 'stranger', () => false);
+    .then(refusalOf).then(hasEnded, () => false);
 
 /** Returns a key by which readers recognise a message that is sent again. */
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('');

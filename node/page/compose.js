@@ -2,7 +2,7 @@
 
 /** @import { Draft, Outgoing, Recipient } from './session.js' */
 import { leave } from './account.js';
-import { act, memberTime, newKey, reason } from './api.js';
+import { Refused, act, isTemporary, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
@@ -18,7 +18,9 @@ import { toPrivateEnd } from './private.js';
 import { confirmRecipient, current, lookUpRecipient, recipientOf, successorOf } from './recipients.js';
 import { confirmRemoval, removedBy } from './removal.js';
 import { MAIN, audienceOf, bodyOf, exists, isSupported, roomOf, updateRoom, whyClosed, within } from './rooms.js';
+import { keep } from './safekeeping.js';
 import { MOVING_TIME, save, tab } from './session.js';
+import { unstash } from './stash.js';
 import { EVERYONE } from './syntax.js';
 import { list } from './text.js';
 import { clearMarker } from './unread.js';
@@ -33,6 +35,9 @@ const text = find(HTMLTextAreaElement, '#text');
 
 /** @type {Map<string, Promise<unknown>>} The last private line on its way to each reader. A slow reader delays no other. */
 const underWay = new Map();
+
+/** @type {Set<string | undefined>} The keys of the private lines that this tab is sending. */
+export const dispatched = new Set();
 
 /** A message that the person has held back after a warning. */
 class Withheld extends Error {
@@ -50,16 +55,16 @@ export const isPrivate = ({ to, text: line }) => Boolean(to) || /^\s*[@/＠／] 
 
 /** @param {Draft} draft */
 async function send(draft) {
-  const { text: line, command, to, replyTo, room } = draft;
+  const { text: line, command, to, replyTo, room, key } = draft;
   if (draft.editing) return correct(draft);
   // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
   const isBlock = line.trimEnd().includes('\n');
   // Keyboards write full-width signs or add a space, and completion puts `@` before a name.
   const [, name, rest] = line.match(/^\s*[@/＠／] ?msg\s+@?(\S+)\s([^]*\S\s*)$/i) ?? [];
-  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), recipientOf(name));
+  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), recipientOf(name), key);
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();
-  if (to) return sendPrivately(line, to);
+  if (to) return sendPrivately(line, to, key);
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined, room };
   const obstacle = whyClosed(roomOf(draft));
   // The member decides what the line is. This guess only decides whether it may be sent again after a break.
@@ -114,15 +119,16 @@ async function correct(draft) {
  * Sends a private line behind those that are on their way to the same reader.
  * @param {string} line
  * @param {Recipient} to
+ * @param {string} [key]
  */
-function sendPrivately(line, to) {
+function sendPrivately(line, to, key) {
   // What waits for somebody who is known only by name goes to the next of that name.
-  if (to.wasHere && !members.has(to.person) && !successorOf(to)) {
+  if (to.wasHere && !members.has(current(to).person) && !successorOf(to)) {
     to.wasHere = false;
     throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
   }
   const name = to.name.toLowerCase();
-  const request = () => deliver(line, to);
+  const request = () => deliver(line, to, key);
   const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to.name}.`));
   const sent = underWay.get(name)?.then(request, refuse) ?? request();
   underWay.set(name, sent);
@@ -132,13 +138,14 @@ function sendPrivately(line, to) {
 /**
  * @param {string} line
  * @param {Recipient} chosen
+ * @param {string} [key]
  */
-async function deliver(line, chosen) {
+async function deliver(line, chosen, key) {
   const to = current(chosen.person ? chosen : await lookUpRecipient(chosen.name));
   const verdict = await confirmRecipient(to);
   if (verdict !== true) throw new Withheld(verdict || undefined);
   const began = Date.now();
-  const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true });
+  const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true, key });
   const sent_at = new Date(memberTime(began)).toISOString();
   share({ event: 'whispered', message: { id, from: me.name, to: to.name, to_id: to.id, text: line, sent_at, mentions }, own: true, state });
   // With the list in a closed drawer, a `/msg` would leave no trace.
@@ -171,11 +178,29 @@ function submit() {
   if (draft.editing) endEditing();
   else edit({ text: '', replyTo: null });
   if (!draft.to) clearMarker();
-  const forget = remember(draft);
-  return send(draft).then(forget, error => {
-    if (giveBack(draft, error)) forget();
+  return dispatch({ ...draft, key: isPrivate(draft) && !draft.editing ? draft.key ?? newKey() : undefined });
+}
+
+/**
+ * Sends a draft, or gives it back. One with a key outlives the tab until it is sent or refused.
+ * @param {Draft} draft
+ */
+export async function dispatch(draft) {
+  const { key } = draft;
+  const forget = key && keep(key, { draft }) ? () => {} : remember(draft);
+  dispatched.add(key);
+  try {
+    await send(draft);
+    unstash(key);
+    forget();
+  } catch (error) {
+    const isFinal = error instanceof Withheld || (error instanceof Refused && !isTemporary(error));
+    if (isFinal) unstash(key);
+    if (giveBack(isFinal ? { ...draft, key: undefined } : draft, error)) forget();
     else setTimeout(forget, MOVING_TIME);
-  });
+  } finally {
+    dispatched.delete(key);
+  }
 }
 
 /**

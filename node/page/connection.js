@@ -10,8 +10,9 @@ import { refusalOf } from './refusal.js';
 import { guest, hasLeft, tab } from './session.js';
 
 /**
- * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger'} State
+ * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger' | 'lapsed' | 'replaced'} State
  *   `blocked` is held up by a proxy, `nameless` has to join, `closed` may not, and `stranger` has no valid token.
+ *   A member can make a `lapsed` link work again, and has given a new one for a link that is `replaced`.
  */
 /** @typedef {{ id: string, url: string, records?: boolean, isLost?: boolean }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */

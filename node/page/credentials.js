@@ -10,10 +10,10 @@ const MAX_FIELD = 2000;
 /** Asks the browser to spare this origin's storage. Only secure pages can, and the browser may say no. */
 export const requestPersistence = () => void navigator.storage?.persist?.().catch(() => {});
 
-/** Returns the fields that password managers recognise. They have no `name`, so that no form can put them into a URL. */
+/** Returns the fields that password managers recognise. The content security policy keeps any form from sending them. */
 function signInFields(name = '', link = '') {
-  const user = make('input', { autocomplete: 'username', value: name, maxLength: MAX_FIELD, autocapitalize: 'none', spellcheck: false });
-  const password = make('input', { type: 'password', autocomplete: 'current-password', value: link, maxLength: MAX_FIELD });
+  const user = make('input', { name: 'username', autocomplete: 'username', value: name, maxLength: MAX_FIELD, autocapitalize: 'none' });
+  const password = make('input', { name: 'password', type: 'password', autocomplete: 'current-password', value: link, maxLength: MAX_FIELD });
   const labels = [
     make('label', { className: 'field' }, name ? 'Name' : 'Name (optional)', user),
     make('label', { className: 'field' }, 'Sign-in link', password),
@@ -54,7 +54,7 @@ export async function askAndSaveLink(title, content, yes, { name, token }) {
 /** Returns a form that opens a saved or pasted link at this origin. An app on a phone's home screen has no other way to get one. */
 export function signInForm() {
   const { labels, password } = signInFields();
-  password.placeholder = 'Paste it, or use the saved password';
+  password.placeholder = 'Paste your link';
   const complaint = make('small', { role: 'alert', className: 'wrong' });
   const form = make('form', { className: 'paste', method: 'post' }, ...labels, make('button', {}, 'Open link'), complaint);
   form.onsubmit = event => {

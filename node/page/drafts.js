@@ -6,6 +6,7 @@ import { members, personOf } from './group.js';
 import { quote } from './message.js';
 import { MAIN, enter, roomOf } from './rooms.js';
 import { blankDraft, save, tab } from './session.js';
+import { unstash } from './stash.js';
 
 const text = find(HTMLTextAreaElement, '#text');
 
@@ -27,10 +28,20 @@ export const chosen = () => (tab.unverified ? null : tab.draft.to);
 /** @param {Recipient | null} to */
 export const draftFor = (to, room = MAIN) => [tab.draft, ...tab.drafts].find(draft => keyOf(draft.to) === keyOf(to) && roomOf(draft) === room);
 
+/**
+ * Makes an unsent message an ordinary draft, because its text or reader changes.
+ * @param {Draft} draft
+ */
+function dropKey(draft) {
+  unstash(draft.key);
+  delete draft.key;
+}
+
 /** @param {Partial<Draft>} change */
 export function edit(change) {
   text.readOnly = Boolean(tab.unverified);
   if (tab.unverified) return;
+  if ('text' in change && change.text !== tab.draft.text) dropKey(tab.draft);
   Object.assign(tab.draft, change);
   save();
   if (text.value !== tab.draft.text) text.value = tab.draft.text;
@@ -50,6 +61,7 @@ export const cancelReply = () => edit({ replyTo: null });
  */
 export function beginEditing(draft, id, body) {
   draft.editing = { id, parked: draft.editing?.parked ?? { text: draft.text, command: draft.command } };
+  dropKey(draft);
   draft.text = body;
   showDraft();
 }
@@ -111,6 +123,8 @@ export function readdress(from, to) {
   const other = draftFor(to);
   if (!draft || draft === other) return;
   const [kept, dropped] = other === tab.draft ? [other, draft] : [draft, other];
+  // A name that has found its person is still the same reader.
+  if (from.person || other) for (const each of [draft, other ?? draft]) dropKey(each);
   Object.assign(kept, { to, text: [other?.text, draft.text].filter(Boolean).join('\n') });
   tab.drafts = tab.drafts.filter(each => each !== dropped);
   showDraft();

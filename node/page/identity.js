@@ -1,5 +1,6 @@
 // The guests whose tokens this origin stores, and the other pages to which each token has travelled.
 
+import { copies, unstash } from './stash.js';
 import { localStorage, parseJson } from './storage.js';
 
 /** @typedef {{ link: string, token: string }} Guest `link` is the token of the guest URL by which they joined. */
@@ -61,7 +62,7 @@ export function extendTrail(token, urls) {
 }
 
 /**
- * Removes a token from this origin, and returns the pages that may still have it.
+ * Removes a token and its unsent messages from this origin, and returns the pages that may still have it.
  * @param {string} mark
  */
 export function forgetGuest(mark) {
@@ -69,6 +70,7 @@ export function forgetGuest(mark) {
   for (const key of ['guest', ...Object.keys(localStorage).filter(key => key.startsWith('guest:'))]) {
     if (markOf(parseJson(localStorage.getItem(key))?.token ?? '') === mark) localStorage.removeItem(key);
   }
+  for (const copy of copies()) if (copy.mark === mark) unstash(copy.key);
   localStorage.removeItem(`trail:${mark}`);
   return trail.filter(url => url !== THIS_PAGE);
 }

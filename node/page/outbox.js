@@ -2,15 +2,20 @@
 
 /** @import { Message, Room } from './api.js' */
 /** @import { Outgoing } from './session.js' */
-import { Unanswered, act } from './api.js';
+import { TokenRefused, Unanswered, act } from './api.js';
 import { $, make } from './dom.js';
 import { answer } from './log.js';
 import { MAIN, onRooms, openRoom } from './rooms.js';
+import { keep } from './safekeeping.js';
 import { save, tab } from './session.js';
+import { unstash } from './stash.js';
 import { visible } from './text.js';
 
 /** The most messages that wait. */
-const MAX_WAITING = 50;
+export const MAX_WAITING = 50;
+
+/** The age in ms beyond which a message may no longer be true, so that its author must decide. */
+const MAX_DELAY = 15 * 60_000;
 
 /** The pause before another try, in ms. */
 const RETRY = 250;
@@ -33,17 +38,31 @@ const shown = new Map();
 /** @type {(message: Outgoing, error: unknown) => void} */
 let onRefusal = () => {};
 
+let review = () => {};
+
 let isOpen = false, isSending = false, tries = 0;
 
 /** @param {typeof onRefusal} handler */
 export const whenRefused = handler => (onRefusal = handler);
+
+/** @param {typeof review} handler may change the outbox before it resumes, and before it sends an overdue message */
+export const onReview = handler => (review = handler);
+
+/** @param {string} key */
+export const isTaken = key => taken.has(key);
+
+/** @param {Outgoing} message */
+export const isOverdue = ({ writtenAt = Date.now() }) => Math.abs(Date.now() - writtenAt) > MAX_DELAY;
 
 /** @param {Outgoing} message */
 export function post(message) {
   // Without a quorum nothing is confirmed, so messages that the member has taken make room.
   if (tab.outbox.length >= MAX_WAITING && taken.has(tab.outbox[0].key)) remove(tab.outbox[0].key);
   if (tab.outbox.length >= MAX_WAITING) throw new Error(`nothing was sent: ${MAX_WAITING} messages wait already`);
-  tab.outbox.push(message);
+  // The times must differ, since they give the copies their order.
+  const outgoing = { ...message, writtenAt: Math.max(Date.now(), (tab.outbox.at(-1)?.writtenAt ?? 0) + 1) };
+  tab.outbox.push(outgoing);
+  keep(outgoing.key, { outgoing });
   save();
   flush();
 }
@@ -73,6 +92,7 @@ export const pause = () => (isOpen = false);
 export function resume(history) {
   if (history) taken.clear();
   for (const { key } of history ?? []) if (key) remove(key);
+  review();
   isOpen = true;
   flush();
 }
@@ -91,13 +111,15 @@ export function settled(id) {
 /** @param {string} key */
 function remove(key) {
   taken.delete(key);
+  unstash(key);
   if (!tab.outbox.some(message => message.key === key)) return;
   tab.outbox = tab.outbox.filter(message => message.key !== key);
   save();
 }
 
 /** Sends one message or command after the other, so that they keep their order. */
-async function flush() {
+export async function flush() {
+  if (tab.outbox.some(message => isOverdue(message) && !taken.has(message.key))) review();
   display();
   const next = tab.outbox.find(({ key }) => !taken.has(key));
   if (isSending) return;
@@ -114,13 +136,13 @@ async function flush() {
 /** @param {Outgoing} next */
 async function send(next) {
   try {
-    const reply = await act({ do: 'type', ...next, typed: undefined }, PATIENCE * 2 ** Math.min(tries++, 4));
+    const reply = await act({ do: 'type', ...next, typed: undefined, writtenAt: undefined }, PATIENCE * 2 ** Math.min(tries++, 4));
     tries = 0;
     if (reply.shown) answer(reply.shown);
     if (!reply.message) remove(next.key);
     else if (tab.outbox.includes(next) && !taken.has(next.key)) taken.set(next.key, reply.message);
   } catch (error) {
-    if (error instanceof Unanswered) {
+    if (error instanceof Unanswered || error instanceof TokenRefused) {
       await new Promise(resolve => setTimeout(resolve, RETRY * Math.min(tries, 8)));
     } else {
       remove(next.key);

@@ -21,15 +21,24 @@ import * as outbox from './outbox.js';
 import './people.js';
 import './picker.js';
 import { reading } from './reading.js';
+import { hasEnded } from './refusal.js';
 import './roommenu.js';
 import './roster.js';
+import { restoreWithheld, withholdPrivate } from './safekeeping.js';
 import './search.js';
 import { distrust, guest, hasArrived, moveTo, save, setGuest, signOut, tab, unsentOf } from './session.js';
 import { addDates } from './text.js';
 import { recount } from './unread.js';
+import { hideUnsent, packUnsent } from './unsent.js';
 
 /** The time between looks at the date, in ms. A timer for midnight would be late on a device that has slept. */
 const DATE_CHECK = 2000;
+
+/** @type {Partial<Record<State, string>>} What the page says of an account's link that has ended. */
+const ENDINGS = {
+  lapsed: 'Your link has ended. Ask a member to confirm your account, and this page carries on by itself.',
+  replaced: 'Your link has been replaced. Open the new one, or ask a member for it.',
+};
 
 let isJoining = false;
 
@@ -53,11 +62,12 @@ function reportUnsent(lines) {
 /** @param {State} state */
 function onState(state) {
   if (state === 'here' && wasUnknown && !guest) return location.reload();
-  if (state !== 'gone') $('#signed-out').hidden = state !== 'stranger' && state !== 'closed';
+  if (state !== 'gone') $('#signed-out').hidden = !hasEnded(state) && state !== 'closed';
   // A link must not be pasted into the composer by mistake.
   $('#writing').hidden = !guest && !me.person && !$('#signed-out').hidden;
   if (state === 'here' && tab.unverified) {
     delete tab.unverified;
+    restoreWithheld();
     restore();
   }
   if (state !== 'here') outbox.pause();
@@ -69,11 +79,12 @@ function onState(state) {
   if (state === 'blocked') warn('member', 'A proxy answers instead of the chat. Reload if you need to sign in there. Trying again…');
   if (state === 'nameless') join();
   if (state === 'closed') keepOut();
-  if (state === 'stranger') turnAway();
+  if (hasEnded(state)) turnAway(state);
 }
 
 /** @param {string} url */
 function move(url) {
+  packUnsent();
   moveTo(url, reading, me.hasRecord && hasRecords(url));
 }
 
@@ -83,12 +94,18 @@ function keepOut() {
   warn('member', 'This chat is closed to new guests. Ask a member for a sign-in link.');
 }
 
-/** A member that has only just started may not know a guest's token yet, so the page keeps it until the person gives up. */
-function turnAway() {
+/**
+ * The page keeps a refused token until the person gives up. It may be confirmed, or the member may have only just started.
+ * @param {State} state
+ */
+function turnAway(state) {
   wasUnknown = !me.person;
-  if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'You are not signed in. Open this page by its link.');
+  if (!guest && !tab.link) return warn('member', 'You are not signed in. Open this page by its link.');
+  if (!guest) return warn('member', ENDINGS[state] ?? 'This link is not valid any more: open the new one');
   if (isPrivate(tab.draft)) find(HTMLTextAreaElement, '#text').value = '';
-  distrust();
+  distrust(state === 'lapsed');
+  if (state === 'stranger') withholdPrivate();
+  hideUnsent();
   showDraft();
   clearAnswers();
   const label = tab.link.startsWith(PERSONAL) ? 'Sign out' : 'Join again';
@@ -96,7 +113,7 @@ function turnAway() {
     signOut(unsentOf(tab));
     location.reload();
   };
-  return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, label));
+  return warn('member', ENDINGS[state] ?? 'You were removed, or this link is not valid any more', make('button', { onclick }, label));
 }
 
 /** Asks for a name until the group accepts one. */

@@ -4,12 +4,19 @@
 const REFUSALS = { no_token: 'stranger', no_name: 'nameless', name_in_use: 'nameless', closed: 'closed' };
 
 /**
+ * Returns true if a refusal means that the token is not valid.
+ * @param {string | null} [refusal]
+ */
+export const hasEnded = refusal => refusal === 'stranger' || refusal === 'lapsed' || refusal === 'replaced';
+
+/**
  * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses, so
  * the member's code decides.
  * @param {Response} response
  */
 export async function refusalOf(response) {
-  const code = response.headers.get('Folkmoot-Refusal');
+  const code = response.headers.get('Folkmoot-Refusal'), link = response.headers.get('Folkmoot-Link');
+  if (code === 'no_token' && (link === 'lapsed' || link === 'replaced')) return link;
   if (code) return REFUSALS[code] ?? null;
   // Fallback for members before 0.1.3, which send no code. It also serves behind a proxy that drops the header.
   const text = (await response.text()).trim();

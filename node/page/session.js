@@ -10,7 +10,8 @@ import { onSignOut } from './signout.js';
 import { localStorage, parseJson, sessionStorage } from './storage.js';
 
 /**
- * @typedef {{ key: string, line: string, command: boolean, reply_to?: string, room?: string, typed?: string }} Outgoing
+ * @typedef {{ key: string, line: string, command: boolean, reply_to?: string, room?: string, typed?: string,
+ *   writtenAt?: number }} Outgoing
  *   A message's `line` has its room's label, because older members and their pages ignore `room`. `typed` is the draft then.
  */
 /**
@@ -18,20 +19,22 @@ import { localStorage, parseJson, sessionStorage } from './storage.js';
  *   With an `id`, nobody else of that name will do. `wasHere` is true if they were when the conversation was opened.
  */
 /**
- * @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null, room?: string,
+ * @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null, room?: string, key?: string,
  *   editing?: { id: string, parked: { text: string, command: boolean } } }} Draft
  *   The main room's has no `room`. While `text` corrects a message, what was being written before is `parked`.
+ *   A private message that has come back unsent keeps its `key` until its text changes.
  */
 /** @typedef {{ message: Message, own: boolean, state?: string, read?: boolean, repeats?: string[] }} Whisper `repeats` are its other ids. */
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
  *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string,
- *   drafts: Draft[], namesakes: string[] }} Tab
+ *   drafts: Draft[], namesakes: string[], stashed?: string[] }} Tab
  *   `drafts` belong to the conversations that are not open. `namesakes` are people who took a name that was another's.
  *   `unverified` is the token with which this state has moved here, or which was refused, until the member accepts it.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
  *   `unanswered` has the commands and private lines on their way. Unlike `unsent`, they never pass to the next guest.
+ *   `stashed` has the keys of the messages that have had a copy in this origin's storage.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
  *   `skew` is the time in ms by which the member's clock is ahead of this device's.
  */
@@ -60,8 +63,12 @@ const nothingPrivate = () => ({ draft: blankDraft(), drafts: [], whispers: [], u
  */
 const blank = link => ({ link, outbox: [], namesakes: [], ...nothingPrivate() });
 
-/** @param {Partial<Tab>} former */
-export const unsentOf = former => [...(former.unsent ?? []), ...(former.outbox ?? []).map(({ line }) => line)];
+/**
+ * Returns what to show a guest who joins again in the same tab. Whoever came by a sign-in link returns by one instead.
+ * @param {Partial<Tab>} former
+ */
+export const unsentOf = ({ link, unsent = [], outbox = [] }) =>
+  (link && !link.startsWith(PERSONAL) ? [...unsent, ...outbox.map(({ line }) => line)] : []);
 
 /** True if this page has just moved here from another member. */
 export const hasArrived = location.hash.startsWith('#moved=');
@@ -104,8 +111,8 @@ export let guest = tab.guest ?? guestOf(tab.link);
 /** True once this page is on its way to another member, or has signed out. */
 export let hasLeft = false;
 
-/** True if the member has refused the token. */
-let wasRefused = false;
+/** @type {Partial<Tab>} What is stored in the place of private text, once the member has refused the token. */
+let blanks = {};
 
 /** @param {Draft} draft */
 const shortened = draft => ({ ...draft, text: draft.text.slice(0, MAX_KEPT_DRAFT) });
@@ -114,7 +121,7 @@ const keptState = () => ({ ...tab, draft: shortened(tab.draft), drafts: tab.draf
 
 export function save() {
   if (hasLeft) return;
-  const withheld = wasRefused && tab.unverified ? nothingPrivate() : {};
+  const withheld = tab.unverified ? blanks : {};
   // A tab has a few megabytes, and private lines give way first.
   for (const whispers of [tab.whispers, []]) {
     try {
@@ -129,9 +136,10 @@ export function save() {
 /**
  * Takes private text out of the storage, because the token is refused. It stays in memory, since a member that has only just
  * started may not know the token yet.
+ * @param {boolean} keepsDrafts
  */
-export function distrust() {
-  wasRefused = true;
+export function distrust(keepsDrafts) {
+  blanks = keepsDrafts ? { whispers: [] } : nothingPrivate();
   tab.unverified = guest?.token;
   save();
 }

@@ -3,7 +3,7 @@
 import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
 import { PERSONAL, guestOf, storeGuest, storedGuest } from './identity.js';
-import { refusalOf } from './refusal.js';
+import { hasEnded, refusalOf } from './refusal.js';
 import { leftovers, signOutEverywhere } from './signout.js';
 import { parseJson, sessionStorage } from './storage.js';
 
@@ -51,15 +51,15 @@ export async function examineLink() {
   if (!link || link.startsWith('moved=') || link === stored?.link || (kept.guest && link === kept.link)) return;
   const [bearer, current, former] = await Promise.all([link, stored?.token, guestOf(link)?.token].map(identify));
   const isShared = bearer.kind === 'newcomer' || bearer.kind === 'closed';
-  const isInvalid = Boolean(given) && bearer.kind === 'stranger';
+  const isInvalid = Boolean(given) && hasEnded(bearer.kind);
   // Somebody who is signed in stays so, whichever bookmark they open.
   const staysSignedIn = current.kind === 'guest' && former.kind !== 'guest' && (isShared || isInvalid);
-  if (bearer.kind !== 'guest' && !staysSignedIn) return;
-  clearAddress();
   const isForStored = staysSignedIn || link === stored?.token;
+  if (bearer.kind !== 'guest' && !isForStored) return;
+  clearAddress();
   if (kept.link === link || (isForStored && kept.link !== stored?.link)) sessionStorage.removeItem('tab');
   $('#loading').hidden = true;
-  if (isInvalid) await ask('This link is not valid any more', [make('p', {}, `You are still signed in as ${nameOf(current)}.`)]);
+  if (isInvalid && staysSignedIn) await ask('This link is not valid any more', [make('p', {}, `You are still signed in as ${nameOf(current)}.`)]);
   else if (!isForStored) await offer(link, bearer, current);
   $('#loading').hidden = false;
 }

@@ -16,7 +16,7 @@ fn intercept(browser: &Browser, response: &str) {
     ));
 }
 
-fn disconnect(browser: &Browser) {
+pub(crate) fn disconnect(browser: &Browser) {
     intercept(browser, "Promise.reject(new TypeError('offline'))");
     browser.shows("No connection");
 }
@@ -136,5 +136,6 @@ fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
     browser.types("#text", &format!("{typed}\n"));
     browser.run("location.reload()");
     browser.until_anywhere("!window.direct && document.querySelector('#people li')");
-    browser.shows(&format!("This may not have been sent:\n{typed}"));
+    browser.shows("This may not have been sent:\n/nick dorothy");
+    browser.until("/@msg alice one.*@msg alice two/.test(document.querySelector('#unsent').textContent)");
 }

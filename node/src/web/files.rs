@@ -44,8 +44,8 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
         "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation"
         "notifications" "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe"
         "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu"
-        "rooms" "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax" "text" "ticker"
-        "timeline" "topic" "unread" "whispers"
+        "rooms" "roster" "safekeeping" "search" "session" "signin" "signout" "sound" "start" "stash" "storage"
+        "syntax" "text" "ticker" "timeline" "topic" "unread" "unsent" "whispers"
     )
 });
 
