@@ -1,5 +1,7 @@
-//! A real browser without a window, driven over WebDriver: <https://www.w3.org/TR/webdriver2/>.
+//! A real browser, out of sight and driven over WebDriver: <https://www.w3.org/TR/webdriver2/>.
 
+use std::net::{Ipv4Addr, TcpStream};
+use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -12,13 +14,19 @@ use crate::http::{attempt, exchange};
 use crate::ports;
 use crate::process::Process;
 
-/// The programs of Debian's packages `chromium` and `chromium-driver`.
-const DRIVER: &str = "chromedriver";
+/// The programs of Debian's packages `chromium-driver`, `webkit2gtk-driver` and `xvfb`.
+const CHROMIUM_DRIVER: &str = "chromedriver";
+const WEBKIT_DRIVER: &str = "WebKitWebDriver";
+const DISPLAY_SERVER: &str = "Xvfb";
+
+/// The GTK browser's toolbar keeps its window wider than a phone, so the page is magnified by this factor.
+const WEBKIT_SCALE: f64 = 1.5;
 
 /// The longest start of a driver.
 const START: Duration = Duration::from_secs(30);
 
-/// Held while a browser starts.
+/// Held while a browser starts. Several that start at once, and read hundreds of megabytes for the first time, would
+/// each take very long.
 static STARTING: Mutex<()> = Mutex::new(());
 
 /// The time between looks at a page, which reports nothing by itself.
@@ -34,43 +42,71 @@ pub struct Browser {
     port: u16,
     session: String,
     _driver: Process,
+    _display: Option<Process>,
 }
 
 impl Browser {
-    /// Opens a page in a window of this size. Returns `None` where no browser is installed, and says so.
+    /// Opens a page of this size in Chromium. Returns `None` where that is not installed, and says so.
     ///
     /// # Panics
     ///
     /// The browser does not start, or it is missing and `MESH_REQUIRE_TOOLS=1` asks that nothing be skipped.
     pub fn open(url: &str, (width, height): (u32, u32)) -> Option<Self> {
-        if Command::new(DRIVER).arg("--version").output().is_err() {
-            testkit::skip(format!("{DRIVER} is missing (apt-get install chromium chromium-driver)"));
+        if !is_installed(CHROMIUM_DRIVER, "chromium chromium-driver") {
             return None;
         }
-        // Several that start at once, and read hundreds of megabytes for the first time, would each take very long.
         let _alone = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
-        let bell = Arc::<Bell>::default();
-        // With port 0, the driver takes a free port of IPv6, and exits if a connection has that number in IPv4.
-        let port = ports::free();
-        let driver = Process::start(DRIVER, Command::new(DRIVER).arg(format!("--port={port}")), bell.clone(), |_| ());
-        let look = || driver.stdout().into_iter().find(|line| line.contains("started successfully on port"));
-        bell.wait(START, look).unwrap_or_else(|| panic!("{DRIVER} does not start within {START:?}"));
         let size = format!("--window-size={width},{height}");
         // Tests often run as root, where the browser has no sandbox.
         let arguments =
             ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", NO_PRELOADING, &size];
-        let options = json!({"args": arguments});
-        let wanted =
-            json!({"capabilities": {"alwaysMatch": {"acceptInsecureCerts": true, "goog:chromeOptions": options}}});
-        let mut browser = Self { port, session: String::new(), _driver: driver };
-        let session = browser.command("POST", "/session", &wanted);
-        session["sessionId"].as_str().expect("a session has an id").clone_into(&mut browser.session);
+        let capabilities = json!({"acceptInsecureCerts": true, "goog:chromeOptions": {"args": arguments}});
+        let browser = Self::start(&mut Command::new(CHROMIUM_DRIVER), &capabilities, None);
         browser.resize((width, height));
         browser.act("/url", &json!({"url": url}));
         Some(browser)
     }
 
-    /// Gives the page another size.
+    /// Opens a page in the GTK port of Safari's engine, with its caches in an empty directory.
+    ///
+    /// # Panics
+    ///
+    /// See [`Browser::open`], which also says when this returns `None`.
+    pub fn open_webkit(url: &str, (width, height): (u32, u32), home: &Path) -> Option<Self> {
+        if !is_installed(WEBKIT_DRIVER, "webkit2gtk-driver") || !is_installed(DISPLAY_SERVER, "xvfb") {
+            return None;
+        }
+        let _alone = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
+        let (display, name) = start_display();
+        let mut driver = Command::new(WEBKIT_DRIVER);
+        driver.env("HOME", home).env("DISPLAY", name).env("GDK_BACKEND", "x11");
+        driver.env("GDK_DPI_SCALE", WEBKIT_SCALE.to_string());
+        let browser = Self::start(&mut driver, &json!({"acceptInsecureCerts": true}), Some(display));
+        let [width, height] = [width, height].map(|length| (f64::from(length) * WEBKIT_SCALE).round());
+        browser.act("/window/rect", &json!({"width": width, "height": height}));
+        browser.act("/url", &json!({"url": url}));
+        Some(browser)
+    }
+
+    /// Starts a driver, and through it a browser.
+    fn start(command: &mut Command, capabilities: &Value, display: Option<Process>) -> Self {
+        let name = command.get_program().to_string_lossy().into_owned();
+        // With port 0, Chromium's driver takes a free port of IPv6, and exits if a connection has that number in IPv4.
+        let port = ports::free();
+        let driver = Process::start(&name, command.arg(format!("--port={port}")), Arc::default(), |_| ());
+        let began = Instant::now();
+        // Not every driver says when it is ready.
+        while TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_err() {
+            assert!(began.elapsed() < START, "{name} does not start within {START:?}");
+            thread::sleep(POLL);
+        }
+        let mut browser = Self { port, session: String::new(), _driver: driver, _display: display };
+        let session = browser.command("POST", "/session", &json!({"capabilities": {"alwaysMatch": capabilities}}));
+        session["sessionId"].as_str().expect("a session has an id").clone_into(&mut browser.session);
+        browser
+    }
+
+    /// Gives the page another size, in Chromium.
     pub fn resize(&self, (width, height): (u32, u32)) {
         // The window of a browser is never as narrow as a phone, but its page may be.
         let screen = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600});
@@ -115,6 +151,19 @@ impl Browser {
         self.act("/url", &json!({"url": url}));
     }
 
+    /// Closes the tab in use, and only then opens a page in a new one.
+    pub fn replace_tab(&self, url: &str) {
+        let next = self.act("/window/new", &json!({"type": "tab"}));
+        self.command("DELETE", &format!("/session/{}/window", self.session), &json!({}));
+        self.switch_to(&next["handle"]);
+        self.act("/url", &json!({"url": url}));
+    }
+
+    /// Loads the page again.
+    pub fn reload(&self) {
+        self.act("/refresh", &json!({}));
+    }
+
     /// Returns the handle of the tab in use.
     pub fn tab(&self) -> Value {
         self.command("GET", &format!("/session/{}/window", self.session), &json!({}))
@@ -148,7 +197,7 @@ impl Browser {
         self.act("/actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": keys}]}));
     }
 
-    /// Gives a command of the browser's own protocol for developers.
+    /// Gives a command of Chromium's own protocol for developers.
     pub fn develop(&self, command: &str, parameters: &Value) -> Value {
         self.act("/goog/cdp/execute", &json!({"cmd": command, "params": parameters}))
     }
@@ -171,6 +220,27 @@ impl Browser {
         let reply: Value = serde_json::from_str(&answer.body).unwrap_or_default();
         (answer.status, reply["value"].clone())
     }
+}
+
+/// Returns true if a program is installed. Otherwise it says that the test is skipped.
+fn is_installed(program: &str, packages: &str) -> bool {
+    let is_there = Command::new(program).arg("--help").output().is_ok();
+    if !is_there {
+        testkit::skip(format!("{program} is missing (apt-get install {packages})"));
+    }
+    is_there
+}
+
+/// Starts a display without a screen, since the GTK browser cannot do without a window. Returns it with its name.
+fn start_display() -> (Process, String) {
+    let bell = Arc::<Bell>::default();
+    let mut command = Command::new(DISPLAY_SERVER);
+    // It prints a free number. With only an abstract socket, it leaves no file behind when it is killed.
+    command.args(["-displayfd", "1", "-nolisten", "tcp", "-nolisten", "unix", "-screen", "0", "2000x1400x24"]);
+    let display = Process::start(DISPLAY_SERVER, &mut command, bell.clone(), |_| ());
+    let number = bell.wait(START, || display.stdout().pop());
+    let number = number.unwrap_or_else(|| panic!("{DISPLAY_SERVER} does not start within {START:?}"));
+    (display, format!(":{number}"))
 }
 
 impl Drop for Browser {
