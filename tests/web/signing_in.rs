@@ -15,8 +15,8 @@ use crate::working::click;
 pub(crate) const IS_CONNECTED: &str =
     "document.querySelector('#ring .member') && !document.body.classList.contains('away')";
 
-const AGREE: &str = "#ask [value=yes]";
-const DECLINE: &str = "#ask .buttons .quiet";
+pub(crate) const AGREE: &str = "#ask [value=yes]";
+pub(crate) const DECLINE: &str = "#ask .buttons .quiet";
 
 #[test]
 fn a_link_names_its_person_and_asks_and_a_revocation_clears_what_was_private() {
@@ -167,17 +167,17 @@ pub(crate) fn sign_in(page: &str, token: &str, size: (u32, u32)) -> Option<Brows
     Some(browser)
 }
 
-fn until_text(browser: &Browser, text: &str) {
+pub(crate) fn until_text(browser: &Browser, text: &str) {
     browser.until_anywhere(&format!("document.body.innerText.includes('{text}')"));
 }
 
 /// Returns true if the storage of the page's origin has a text.
-fn stores(browser: &Browser, text: &str) -> bool {
+pub(crate) fn stores(browser: &Browser, text: &str) -> bool {
     browser.run(&format!("return JSON.stringify([localStorage, sessionStorage]).includes('{text}')")) == true
 }
 
 /// Returns the sign-in link in the dialog, and closes that.
-fn shown_link(browser: &Browser) -> String {
+pub(crate) fn shown_link(browser: &Browser) -> String {
     browser.shows("This link is a password");
     let link = browser.run("return document.querySelector('#ask svg + p input').value");
     click(browser, DECLINE);
