@@ -7,9 +7,9 @@ use group::service::Level;
 use group::{Ended, Group, Now};
 use keyspace::reserve::Crowd;
 use keyspace::{Command, MAX_SESSIONS, MAX_TTL, Outcome, Refusal, Session, SessionId, Terms};
-use uuid::Uuid;
 
 use super::context::{Context, REQUEST_TIMEOUT};
+use super::handle;
 use super::renewals::{Attempt, Renewals};
 use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
 use crate::output::{Outbox, Output};
@@ -201,7 +201,9 @@ impl Holds {
         let event = match own.and_then(|session| Some((session.token()?, session.terms))) {
             _ if sent < asked_at => return,
             Some((_, terms)) if sent + terms.ttl <= cx.now.instant => return,
-            Some((token, _)) if cx.is_renumbered(token) => LockEvent::Failed(LockError::StaleHandle),
+            Some((token, _)) if cx.is_renumbered(token) || handle::predates(id, token) => {
+                LockEvent::Failed(LockError::StaleHandle)
+            }
             Some((token, terms)) => {
                 let until = sent + terms.ttl;
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
@@ -239,7 +241,7 @@ impl Holds {
                 cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
             } else if failure.is_none() {
                 last_id.1 += 1;
-                hold.enqueue(session_id(last_id.0, last_id.1), cx);
+                hold.enqueue(last_id.0, last_id.1, cx);
             }
             failure.map(|failure| cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(failure)))).is_none()
         });
@@ -305,16 +307,11 @@ impl Hold {
     }
 
     /// Joins the queue once the present history has a watcher, from which the token takes its first part.
-    fn enqueue(&mut self, id: SessionId, cx: &mut Context<'_>) {
-        if cx.keyspace.watcher().is_some_and(|watcher| !cx.predates_takeover(watcher)) {
+    fn enqueue(&mut self, seed: u64, counter: u64, cx: &mut Context<'_>) {
+        if let Some(watcher) = cx.keyspace.watcher().filter(|watcher| !cx.predates_takeover(*watcher)) {
+            let id = handle::create(seed, counter, watcher);
             let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits: self.waits });
             self.ticket = sent.map(|_| Ticket::new(id, Phase::Sent, cx.now.instant));
         }
     }
-}
-
-/// Returns the id of a session. It is also the holder's handle, so it must not follow from the ids of others.
-fn session_id(seed: u64, counter: u64) -> SessionId {
-    let hash = blake3::derive_key("folkmoot lock session v1", Uuid::from_u64_pair(seed, counter).as_bytes());
-    SessionId(Uuid::from_bytes(*hash.first_chunk().expect("a hash has 32 bytes")))
 }

@@ -13,6 +13,7 @@
 //! revocation only makes the leader refuse further renewals, and moves no timer.
 
 mod context;
+mod handle;
 mod holds;
 mod reads;
 mod renewals;

@@ -6,6 +6,7 @@ use group::Now;
 use keyspace::{Command, Session, SessionId};
 
 use super::context::Context;
+use super::handle;
 use super::renewals::{Attempt, Renewals};
 use crate::response::LockEvent;
 
@@ -106,12 +107,15 @@ impl Ticket {
         matches!(self.phase, Phase::Resumed | Phase::Held | Phase::Lost)
     }
 
-    /// Returns true if a waiter needs another session: its own has ended, or has a token from before a takeover.
+    /// Returns true if a waiter needs another session: its own has ended, or dates from before a takeover.
     pub(super) fn is_void(&self, cx: &mut Context<'_>) -> bool {
         match (self.phase, cx.keyspace.session(self.id)) {
             _ if self.is_granted() => false,
             (Phase::Sent, None) => cx.is_due(self.renewed_at + QUEUE_TIMEOUT),
-            (_, session) => session.is_none_or(|it| it.token().is_some_and(|token| cx.predates_takeover(token))),
+            (_, None) => true,
+            (_, Some(session)) => {
+                session.token().is_some_and(|token| cx.predates_takeover(token) || handle::predates(self.id, token))
+            }
         }
     }
 }
