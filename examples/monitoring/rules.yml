@@ -205,8 +205,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Some people in {{ $labels.group }} cannot sign in or be paged
-          description: Run folkmoot person list, and add or remove each lapsed account.
+          summary: Some people in {{ $labels.group }} cannot sign in
+          description: Run folkmoot person list, and confirm, renew or remove each lapsed account.
 
       - alert: FolkmootIsNearALimit
         expr: folkmoot_limit_used_ratio >= 0.8

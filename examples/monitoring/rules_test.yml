@@ -317,7 +317,7 @@ tests:
               summary: The --notify-person command of alice has failed
               description: Run folkmoot doctor at that member, and look for the command's output in its log.
 
-  - name: lapsed accounts are reported unless they are soon added again
+  - name: lapsed accounts are reported unless they are soon confirmed
     interval: 1m
     input_series:
       - series: folkmoot_lapsed_accounts{group="crew", instance="alice"}
@@ -330,5 +330,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, group: crew }
             exp_annotations:
-              summary: Some people in crew cannot sign in or be paged
-              description: Run folkmoot person list, and add or remove each lapsed account.
+              summary: Some people in crew cannot sign in
+              description: Run folkmoot person list, and confirm, renew or remove each lapsed account.
