@@ -1,7 +1,7 @@
 //! Accounts: guests whose names are reserved.
 //!
 //! An account is an ordinary seat, whose token older members honour, and a later fact that is bound to it. That fact
-//! outlasts the seat, so that `doctor` can name the accounts to add again.
+//! outlasts the seat, so a *lapsed* account is still paged, and a member can confirm or renew its link.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +10,7 @@ use group::{Ended, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::fact::Receipt;
 use crate::id::Person;
 use crate::limits::Full;
 
@@ -34,7 +35,7 @@ pub struct Account {
 #[non_exhaustive]
 pub enum AccountError {
     /// An account has that name.
-    #[error("{0} has an account already: add a device on the page, or remove the account first for a new link or role")]
+    #[error("{0} has an account already: add a device on the page, or run `person renew {0}` for a new link or role")]
     Exists(Name),
     /// A member has that name, or somebody who is here.
     #[error("the name {0} is in use: choose another, or if a guest has it, run `person remove {0}` first")]
@@ -63,6 +64,33 @@ pub enum AccountError {
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] Ended),
+    /// No account has that name. It may have been removed, or belong to a plain guest.
+    #[error("there is no account `{}`, or it was removed: `person list` shows the accounts", quote(.0))]
+    NoAccount(String),
+    /// The account has come from a backup.
+    #[error("{0}'s account comes from a backup, and may have been removed since: `person renew {0}` gives a new link")]
+    Restored(Name),
+    /// The guest URL is open while the member accepts several secrets.
+    #[error(
+        "run `web close` first: confirming makes a guest URL that outlasts the old secret, and whoever has that \
+         secret or is a guest can learn it"
+    )]
+    StillOpen,
+}
+
+/// The outcome of [`Chat::confirm_accounts`](crate::Chat::confirm_accounts).
+#[derive(Clone, Debug, Default)]
+pub struct Confirmation {
+    /// The accounts whose links last as long as the secret.
+    pub confirmed: Vec<Name>,
+    /// The id of that secret.
+    pub secret: [u8; 5],
+    /// The accounts that were left out because they have come from a backup.
+    pub restored: Vec<Name>,
+    /// False if all those links belonged to that secret already.
+    pub has_changed: bool,
+    /// The receipts for their seats.
+    pub receipts: Vec<Receipt>,
 }
 
 /// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.
@@ -74,6 +102,11 @@ pub(crate) struct Accounts {
     removed: BTreeSet<Person>,
     /// The account that has replaced each renewed one. If a partition has made two, the lesser counts.
     successors: BTreeMap<Person, Person>,
+    /// The reverse, including the renewals that do not count.
+    predecessors: BTreeMap<Person, BTreeSet<Person>>,
+    pub(crate) restored: BTreeSet<Person>,
+    /// The secrets from and to which links were confirmed.
+    pub(crate) rotations: BTreeSet<([u8; 5], [u8; 5])>,
     /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
     pub(crate) closings: BTreeSet<u64>,
     pub(crate) undone_closings: BTreeSet<u64>,
@@ -101,6 +134,7 @@ impl Accounts {
 
     pub(crate) fn renew(&mut self, old: Person, new: Person) {
         self.remove(old);
+        self.predecessors.entry(new).or_default().insert(old);
         self.successors.entry(old).and_modify(|known| *known = new.min(*known)).or_insert(new);
     }
 
@@ -108,6 +142,22 @@ impl Accounts {
     pub(crate) fn successor(&self, person: Person) -> Option<Person> {
         let next = |person: &Person| self.successors.get(person).copied();
         std::iter::successors(next(&person), next).take(self.successors.len()).find(|last| next(last).is_none())
+    }
+
+    /// Returns a person, followed by all the accounts that were renewed to become them.
+    pub(crate) fn with_predecessors(&self, person: Person) -> Vec<Person> {
+        let mut found = vec![person];
+        let mut next = 0;
+        while let Some(&later) = found.get(next) {
+            let earlier = self.predecessors.get(&later).into_iter().flatten();
+            found.extend(earlier.filter(|old| **old != person && self.successors.get(old) == Some(&later)));
+            next += 1;
+        }
+        found
+    }
+
+    pub(crate) fn renewed(&self) -> impl Iterator<Item = Person> {
+        self.successors.keys().copied()
     }
 
     pub(crate) fn get(&self, person: Person) -> Option<&Account> {

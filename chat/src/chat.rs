@@ -5,7 +5,9 @@ mod commands;
 mod edits;
 mod hooks;
 mod inspect;
+mod links;
 mod names;
+mod sending;
 mod unseen;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,10 +27,11 @@ use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
 use crate::id::{FileId, Person};
 use crate::inbox::{Awaits, Inbox};
-use crate::mailbox::{Kept, KeptState, Mailbox};
+use crate::mailbox::Mailbox;
 use crate::message::{Message, TAG_CHAT};
 use crate::people::{Known, People, Role};
 use crate::record::Record;
+use crate::repeats::Repeats;
 use crate::uploads::Uploads;
 
 /// The longest URL of a page, in bytes.
@@ -44,6 +47,7 @@ pub struct Chat {
     people: People,
     authors: Authors,
     mailbox: Mailbox,
+    repeats: Repeats,
     inbox: Inbox,
     uploads: Uploads,
     alerts: Alerts,
@@ -65,6 +69,7 @@ impl Chat {
             people,
             authors: Authors::default(),
             mailbox,
+            repeats: Repeats::default(),
             inbox,
             uploads,
             alerts,
@@ -73,6 +78,8 @@ impl Chat {
             actions,
         };
         let mut interrupted = Vec::new();
+        // A backup has only these kinds, whether `restore` or a person has put it in place.
+        let is_restored = records.iter().all(|record| [Record::MESSAGE, Record::LATER].contains(&&*record.kind));
         // Version 0.1.1 may have stored a generation of guests before the revocations that it follows from.
         records.sort_by_key(|record| record.kind == Record::ACCESS);
         for Record { kind, key, value } in records {
@@ -85,6 +92,7 @@ impl Chat {
                 Record::KEPT => decode(&value).map(|letter| chat.mailbox.add(letter, now)),
                 Record::UNSEEN => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::AnyReader, now)),
                 Record::UNREAD => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::Person, now)),
+                Record::SENT => decode(&[key, value].concat()).map(|(print, first)| chat.repeats.restore(print, first)),
                 Record::UPLOAD => decode(&[key, value].concat()).map(|upload| interrupted.push(upload)),
                 _ => Ok(()),
             };
@@ -93,6 +101,9 @@ impl Chat {
         }
         chat.unseen().iter().for_each(|private| chat.handle_private(private, me));
         interrupted.into_iter().for_each(|(number, file)| chat.close_upload(number, file, false, now));
+        if is_restored {
+            chat.mark_accounts_as_restored(now);
+        }
         chat.settle(now);
         chat
     }
@@ -196,12 +207,6 @@ impl Chat {
         self.inbox.note_arrival(private, Person::of(reader));
     }
 
-    /// Takes the outcome of a private message, which may be one from [`poll_deliveries`](Self::poll_deliveries).
-    pub fn handle_delivered(&mut self, id: MessageId, delivered: bool) {
-        let kept = self.mailbox.handle_outcome(id, delivered);
-        self.report(kept);
-    }
-
     /// Does the work that is due. An early call changes nothing.
     pub fn handle_timeout(&mut self, now: Now) {
         self.facts.handle_timeout(&mut self.actions, now.instant);
@@ -220,19 +225,6 @@ impl Chat {
     /// Returns the next thing to do.
     pub fn poll_action(&mut self) -> Option<Action> {
         self.actions.pop()
-    }
-
-    /// Returns the waiting messages to send now. `next_id` gives out ids of this run's private messages.
-    pub fn poll_deliveries(&mut self, next_id: impl FnMut() -> MessageId, now: Timestamp) -> Vec<Private> {
-        if !std::mem::take(&mut self.has_mail) {
-            return Vec::new();
-        }
-        let is_gone = |to: &Known| {
-            to.role == Role::Guest && self.people.here(to).is_none() && self.facts.guests().is_gone(Person::of(to.id))
-        };
-        let expired = self.mailbox.expire(is_gone, now);
-        self.report(expired);
-        self.mailbox.poll(&self.people, next_id)
     }
 
     // The ways between the parts.
@@ -298,16 +290,6 @@ impl Chat {
             self.publish_later(&Later::Abandoned(file, number), now);
         }
         self.review_file(file);
-    }
-
-    fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
-        for kept in outcomes {
-            if kept.state != KeptState::Waiting {
-                self.actions.store([Record::delete(Record::KEPT, &kept.id)]);
-                self.has_mail = true;
-            }
-            self.actions.notify(Notice::Kept(kept));
-        }
     }
 
     /// Call this before sending a digest, so that a peer which has the facts knows whether this member takes alerts.

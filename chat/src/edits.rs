@@ -70,30 +70,57 @@ pub(crate) struct Version {
     pub(crate) key: Key,
 }
 
+/// What all versions of a message have in common. An original that was repeated has several ids, but only one key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Origin {
+    Key(Key),
+    Id(MessageId),
+}
+
 /// An index of the facts about edits.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Edits {
     /// The corrections of each original. One that was sent through two members has two ids.
-    corrections: BTreeMap<MessageId, BTreeSet<(Version, MessageId)>>,
+    corrections: BTreeMap<Origin, BTreeSet<(Version, MessageId)>>,
     versions: BTreeMap<MessageId, Version>,
     /// The messages that were retracted for good, and not to make way for a correction.
     withdrawn: BTreeSet<MessageId>,
+    withdrawn_keys: BTreeSet<Key>,
+    /// The keys of the messages that any fact names.
+    keys: BTreeMap<MessageId, Key>,
     /// The corrections that this run of the member has found safe.
     finished: BTreeSet<MessageId>,
     /// The messages of which some version may have become obsolete.
     to_review: BTreeSet<MessageId>,
 }
 
+impl Origin {
+    fn of((id, key): Keyed) -> Self {
+        key.map_or(Self::Id(id), Self::Key)
+    }
+}
+
 impl Edits {
     pub(crate) fn add(&mut self, version: Version, id: MessageId) {
-        self.corrections.entry(version.original.0).or_default().insert((version, id));
+        self.note_key(version.original);
+        self.corrections.entry(Origin::of(version.original)).or_default().insert((version, id));
         self.versions.insert(id, version);
         self.to_review.insert(id);
     }
 
     pub(crate) fn withdraw(&mut self, id: MessageId) {
         self.withdrawn.insert(id);
+        self.withdrawn_keys.extend(self.keys.get(&id));
         self.to_review.insert(id);
+    }
+
+    pub(crate) fn note_key(&mut self, (id, key): Keyed) {
+        if let Some(key) = key
+            && self.keys.insert(id, key).is_none()
+            && self.withdrawn.contains(&id)
+        {
+            self.withdraw(id);
+        }
     }
 
     pub(crate) fn finish(&mut self, correction: MessageId) {
@@ -105,7 +132,10 @@ impl Edits {
     pub(crate) fn poll_obsolete(&mut self) -> Option<Vec<Keyed>> {
         let id = self.to_review.pop_first()?;
         let all = self.all(id);
-        if all.iter().any(|(id, _)| self.withdrawn.contains(id)) {
+        let is_withdrawn = |(id, key): &Keyed| {
+            self.withdrawn.contains(id) || key.is_some_and(|key| self.withdrawn_keys.contains(&key))
+        };
+        if all.iter().any(is_withdrawn) {
             return Some(all);
         }
         let finished = all.iter().rfind(|(id, _)| self.finished.contains(id));
@@ -135,8 +165,8 @@ impl Edits {
     }
 
     fn corrections_of(&self, id: MessageId) -> impl DoubleEndedIterator<Item = &(Version, MessageId)> {
-        let original = self.versions.get(&id).map_or(id, |version| version.original.0);
-        self.corrections.get(&original).into_iter().flatten()
+        let original = self.versions.get(&id).map_or((id, self.keys.get(&id).copied()), |version| version.original);
+        self.corrections.get(&Origin::of(original)).into_iter().flatten()
     }
 }
 
@@ -148,4 +178,32 @@ pub(crate) fn corrects(key: MessageKey, text: &str, original: Keyed) -> bool {
 fn correction_key(original: Keyed, number: u32, text: &str) -> MessageKey {
     let hash = blake3::derive_key("folkmoot edit key v1", &encode(&(original, number, text)));
     MessageKey(*hash.first_chunk().expect("a hash has 32 bytes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use history::Session;
+
+    use super::*;
+
+    #[test]
+    fn a_retraction_reaches_the_correction_of_a_repeat_in_any_order_of_the_facts() {
+        let [first, repeat, correction] =
+            [1, 2, 3].map(|number| MessageId { session: Session::new(Default::default()), number });
+        let key = (Person([1; 6]), MessageKey([2; 16]));
+        let version = Edits::default().next((repeat, Some(key)), key.0, "corrected").unwrap();
+        let facts: [&dyn Fn(&mut Edits); 3] =
+            [&|edits| edits.add(version, correction), &|edits| edits.withdraw(first), &|edits| {
+                edits.note_key((first, Some(key)))
+            }];
+        for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+            let mut edits = Edits::default();
+            let mut obsolete = Vec::new();
+            for fact in order {
+                facts[fact](&mut edits);
+                obsolete.extend(std::iter::from_fn(|| edits.poll_obsolete()).flatten());
+            }
+            assert!(obsolete.contains(&(correction, Some(version.key))), "{order:?}");
+        }
+    }
 }

@@ -95,8 +95,13 @@ pub(crate) enum Later {
     /// Its author has retracted this message in all its versions, including those that their member did not know.
     /// [`Fact::Retracted`] cannot say that, because an edit publishes the same fact.
     Withdrawn(MessageId),
-    /// The first account had lapsed, and was added again as the second, which inherits its private messages.
+    /// The first account has ended, and the second is the same person with a new link.
     AccountRenewed(Person, Person),
+    /// A backup has brought this account back. It may have been removed since, so its lapsed link is never confirmed.
+    AccountRestored(Person),
+    /// Accounts were confirmed away from the first secret to the second. A member that accepts both, and has yet to
+    /// promote the second, must not move them back.
+    SecretSucceeded([u8; 5], [u8; 5]),
 }
 
 /// A file with the message that brings it.

@@ -13,6 +13,7 @@ use tracing::debug;
 
 use crate::accounts::Accounts;
 use crate::action::Actions;
+use crate::alignment::{Alignment, Missing};
 use crate::annotation::Keyed;
 use crate::edits::Edits;
 use crate::fact::{Access, Fact, Later, LaterFact, Receipt};
@@ -65,6 +66,7 @@ pub(crate) struct Facts {
     removed: BTreeMap<Person, Name>,
     /// The removed guests who may have files that are not retracted yet.
     to_clear: BTreeSet<Person>,
+    alignment: Alignment,
     hooks: Hooks,
     rooms: Arc<RoomList>,
     edits: Edits,
@@ -83,6 +85,7 @@ impl Facts {
             revocations: Revocations::default(),
             removed: BTreeMap::new(),
             to_clear: BTreeSet::new(),
+            alignment: Alignment::default(),
             hooks: Hooks::default(),
             rooms: Arc::default(),
             edits: Edits::default(),
@@ -160,6 +163,7 @@ impl Facts {
             let obsolete = self.index(fact.clone());
             obsolete.iter().for_each(|fact| self.released.remove(fact));
             actions.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
+            self.alignment.note_obsolete(&obsolete);
         }
         is_news
     }
@@ -236,6 +240,12 @@ impl Facts {
                 actions,
                 now,
             );
+        }
+        while let Some(missing) = self.alignment.poll(&self.guests, |guest| self.removed.contains_key(&guest)) {
+            match missing {
+                Missing::Released(fact) => self.publish(fact, actions, now),
+                Missing::Later(fact) => self.publish_later(&fact, actions, now),
+            };
         }
         while let Some(guest) = self.to_clear.pop_first() {
             for message in self.hidden.messages_with_files(guest) {
@@ -328,13 +338,19 @@ impl Facts {
             Fact::Retracted(id, key) if self.hidden.has_retraction((id, key)) => {}
             Fact::Retracted(id, key) => self.index_retraction((id, key), None),
             Fact::Repeated(..) if self.revocations.add(&fact) => {}
-            Fact::Repeated(key, id) => self.hidden.note_original(key, id),
+            Fact::Repeated(key, id) => {
+                self.edits.note_key((id, Some(key)));
+                self.hidden.note_original(key, id);
+            }
             Fact::Attached(file, id, key) => {
                 self.hidden.attach(file, (id, key));
                 self.note_file(file, key.map(|(author, _)| author));
             }
             Fact::Access(generation, access) => {
                 self.changes.push(Change::Guests);
+                if let Access::Guest(seat) = &access {
+                    self.alignment.review(seat.person());
+                }
                 return Arc::make_mut(&mut self.guests).apply(generation, access);
             }
         }
@@ -365,9 +381,11 @@ impl Facts {
             Later::HookRevoked(id) => self.hooks.revoke(id),
             Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
-            Later::Account(account) => self.change_accounts().add(account),
-            Later::AccountRemoved(person) => self.change_accounts().remove(person),
-            Later::AccountRenewed(old, new) => self.change_accounts().renew(old, new),
+            Later::Account(account) => self.change_account(account.person()).add(account),
+            Later::AccountRemoved(person) => self.change_account(person).remove(person),
+            Later::AccountRenewed(old, new) => self.change_account(old).renew(old, new),
+            Later::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
+            Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
             Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
             Later::Overflow(Fact::Access(..)) => {}
@@ -383,6 +401,7 @@ impl Facts {
             Later::GuestRemoved(guest, by) => {
                 self.removed.entry(guest).or_insert(by);
                 self.to_clear.insert(guest);
+                self.alignment.review(guest);
                 self.changes.extend([Change::GuestRemoved(guest), Change::Guests]);
             }
             Later::Abandoned(file, _) => {
@@ -393,12 +412,18 @@ impl Facts {
         None
     }
 
+    fn change_account(&mut self, person: Person) -> &mut Accounts {
+        self.alignment.review(person);
+        self.change_accounts()
+    }
+
     fn change_accounts(&mut self) -> &mut Accounts {
         self.changes.push(Change::Guests);
         Arc::make_mut(&mut Arc::make_mut(&mut self.guests).accounts)
     }
 
     fn index_retraction(&mut self, message: Keyed, by: Option<Name>) {
+        self.edits.note_key(message);
         self.changes.push(Change::Retracted(message, by));
         self.changes.extend(self.hidden.retract(message).into_iter().map(Change::File));
     }

@@ -13,6 +13,20 @@ use crate::id::{Person, Token};
 /// The id of one of the group's secrets.
 pub type SecretTag = [u8; 5];
 
+/// The home of an account that no member serves.
+pub(crate) fn nowhere() -> PeerId {
+    PeerId::new(Default::default())
+}
+
+/// Why an account's link is refused, although the person was not removed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EndedLink {
+    /// It has ended with its guest URL, and a member can confirm it.
+    Lapsed,
+    /// The account has a newer one.
+    Replaced,
+}
+
 /// The guests of a group, as far as one member knows.
 #[derive(Clone, Debug, Default)]
 pub struct Guests {
@@ -83,7 +97,7 @@ impl Guests {
         self.is_revoked(person) || self.seat(person).is_none_or(|seat| self.revoked_links.contains(&seat.link))
     }
 
-    /// Returns true if nobody can ever read a guest's private messages. A lapsed account can still be added again.
+    /// Returns true if nobody can ever read a guest's private messages. A lapsed account can still be renewed.
     pub fn is_gone(&self, person: Person) -> bool {
         match self.accounts.successor(person) {
             Some(successor) => self.accounts.is_removed(successor),
@@ -95,12 +109,85 @@ impl Guests {
     pub fn lapsed(&self, person: Person) -> Option<Guest> {
         let account =
             self.accounts.get(person).filter(|account| !self.is_valid(account) && !self.is_revoked(person))?;
-        Some(Guest { person, name: account.name.clone(), home: PeerId::new(Default::default()), version: 0 })
+        Some(Guest { person, name: account.name.clone(), home: nowhere(), version: 0 })
     }
 
     /// Returns the account that inherits a lapsed account's private messages, once this member knows enough about it.
     pub fn successor(&self, person: Person) -> Option<Person> {
         self.accounts.successor(person).filter(|successor| self.has_had_account(*successor))
+    }
+
+    /// Returns who somebody is today, after any renewals of their account.
+    #[doc(hidden)]
+    pub fn current(&self, person: Person) -> Person {
+        self.successor(person).unwrap_or(person)
+    }
+
+    /// Returns every identity of a person, from the current one to the first.
+    #[doc(hidden)]
+    pub fn identities(&self, person: Person) -> Vec<Person> {
+        self.accounts.with_predecessors(self.current(person))
+    }
+
+    /// Returns the former identities of all who still have an account, each with the current one.
+    #[doc(hidden)]
+    pub fn successors(&self) -> impl Iterator<Item = (Person, Person)> {
+        let all = self.accounts.renewed().filter_map(|former| Some((former, self.successor(former)?)));
+        all.filter(|(_, current)| !self.is_revoked(*current))
+    }
+
+    /// Returns true if somebody was removed or has left for good. A lapse or a renewal is neither.
+    #[doc(hidden)]
+    pub fn is_removed(&self, person: Person) -> bool {
+        self.is_revoked(self.accounts.successor(person).unwrap_or(person))
+    }
+
+    /// Returns a number that changes when somebody is removed or renewed.
+    #[doc(hidden)]
+    pub fn removal_count(&self) -> usize {
+        self.parts.values().map(|part| part.revoked.len()).sum::<usize>() + self.successors().count()
+    }
+
+    /// Explains a token that is refused, if its account lives on.
+    #[doc(hidden)]
+    pub fn ended_link(&self, token: Token) -> Option<EndedLink> {
+        let person = token.person();
+        if self.accounts.successor(person).is_some() {
+            return (!self.is_removed(person)).then_some(EndedLink::Replaced);
+        }
+        self.accounts.get(person).filter(|account| account.digest == token.digest())?;
+        self.lapsed(person).map(|_| EndedLink::Lapsed)
+    }
+
+    /// Returns the account that a name means: the one for which it is reserved, or else a lapsed one.
+    #[doc(hidden)]
+    pub fn account_named(&self, name: &str) -> Option<&Account> {
+        let lapsed = || self.accounts.named(name).filter(|account| !self.is_revoked(account.person())).min();
+        self.reserved(name).or_else(lapsed)
+    }
+
+    /// Returns the accounts that can sign in, and one lapsed account for each other name.
+    #[doc(hidden)]
+    pub fn all_accounts(&self) -> impl Iterator<Item = &Account> {
+        self.accounts.iter().filter(|it| self.is_valid(it) || self.account_named(it.name.as_str()) == Some(it))
+    }
+
+    /// Returns the accounts that can sign in only until a secret is dropped that is no longer in use.
+    #[doc(hidden)]
+    pub fn unconfirmed_accounts(&self) -> impl Iterator<Item = &Account> {
+        self.accounts().filter(|account| self.lasting_seat(account.person()).is_none())
+    }
+
+    /// Returns true for a lapsed account from a backup, whose link cannot be confirmed.
+    #[doc(hidden)]
+    pub fn is_restored(&self, person: Person) -> bool {
+        self.accounts.restored.contains(&person) && self.seat(person).is_none()
+    }
+
+    /// Returns the token of a guest URL that was issued under the secret that will remain.
+    #[doc(hidden)]
+    pub fn lasting_link(&self) -> Option<Token> {
+        self.valid_links().find(|link| self.is_lasting(*link))
     }
 
     /// Returns a guest's account, unless their access is revoked.
@@ -153,6 +240,31 @@ impl Guests {
     /// Returns the token of the guest URL. If several are valid, all members name the same.
     pub fn link(&self) -> Option<Token> {
         self.valid_links().next()
+    }
+
+    /// Returns the secret that will remain after a rotation: the one in use, unless accounts have already left that.
+    pub(crate) fn lasting_secret(&self) -> SecretTag {
+        let succeeds = |other: &SecretTag| self.accounts.rotations.contains(&(self.secret(), *other));
+        self.secrets.iter().copied().find(succeeds).unwrap_or_else(|| self.secret())
+    }
+
+    /// Returns the secret under which a guest can sign in.
+    pub(crate) fn secret_of(&self, person: Person) -> Option<SecretTag> {
+        let seat = self.get(person).and(self.seat(person))?;
+        self.links.iter().find(|(link, _)| *link == seat.link).map(|(_, secret)| *secret)
+    }
+
+    /// Returns a guest's seat, if it belongs to a URL of the secret that will remain.
+    pub(crate) fn lasting_seat(&self, person: Person) -> Option<&Seat> {
+        self.seat(person).filter(|seat| self.is_lasting(seat.link))
+    }
+
+    fn is_lasting(&self, link: Token) -> bool {
+        self.links.contains(&(link, self.lasting_secret())) && !self.revoked_links.contains(&link)
+    }
+
+    pub(crate) fn is_rotating(&self) -> bool {
+        self.secrets.len() > 1
     }
 
     fn is_valid(&self, account: &Account) -> bool {

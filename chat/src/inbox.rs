@@ -9,23 +9,11 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
 use crate::id::Person;
-use crate::limits::Room;
 use crate::record::Record;
-
-/// How long a message is kept.
-const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
-
-/// The same for one that awaits a person, whose laptop may stay closed for a long holiday.
-const UNREAD_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
+use crate::retention::{MAX_UNSEEN, MAX_UNSEEN_PER_USER, UNREAD_LIFETIME, age};
 
 /// The time between two looks for messages that are over. A timer of a week would miss the time of a suspension.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
-
-/// The most messages from members, and the most from users, with the bytes of each.
-const MAX_UNSEEN: Room = Room(1000, 2 << 20);
-
-/// The same for one user.
-const MAX_UNSEEN_PER_USER: Room = Room(100, 256 << 10);
 
 /// The number of latest messages, to this member or its users, that can be replied to by their ids.
 const MAX_ANSWERABLE: usize = 4096;
@@ -60,13 +48,6 @@ impl Unseen {
         match self.awaits {
             Awaits::AnyReader => Record::UNSEEN,
             Awaits::Person => Record::UNREAD,
-        }
-    }
-
-    fn lifetime(&self) -> Duration {
-        match self.awaits {
-            Awaits::AnyReader => LIFETIME,
-            Awaits::Person => UNREAD_LIFETIME,
         }
     }
 
@@ -117,8 +98,8 @@ impl Inbox {
     pub(crate) fn add(&mut self, private: Private, is_from_user: bool, awaits: Awaits, now: Now) -> Option<Record> {
         let Private { id, from, from_id, to, text, sent_at } = private;
         let own = self.messages.iter().filter(|other| is_from_user && Person::of(other.from.0) == Person::of(from_id));
-        let share = MAX_UNSEEN_PER_USER.used_by(own.map(|other| &other.text).chain([&text]));
-        if share.max(MAX_UNSEEN.used_by(self.texts(is_from_user).chain([&text]))) > 1.0 {
+        let share = MAX_UNSEEN_PER_USER.used_by(own.map(|other| other.text.len()).chain([text.len()]));
+        if share.max(MAX_UNSEEN.used_by(self.sizes(is_from_user).chain([text.len()]))) > 1.0 {
             return None;
         }
         let unseen = Unseen {
@@ -149,9 +130,7 @@ impl Inbox {
         if self.due.take_if(|due| *due <= now.instant).is_none() {
             return Vec::new();
         }
-        let age =
-            |unseen: &Unseen| Duration::from_millis(now.wall.as_millis().saturating_sub(unseen.arrived_at.as_millis()));
-        let over = self.messages.extract_if(.., |unseen| age(unseen) + EXPIRY_INTERVAL >= unseen.lifetime());
+        let over = self.messages.extract_if(.., |it| age(it.arrived_at, now.wall) + EXPIRY_INTERVAL >= UNREAD_LIFETIME);
         let deletions = over.map(|unseen| unseen.deletion()).collect();
         self.due = (!self.messages.is_empty()).then(|| now.instant + EXPIRY_INTERVAL);
         deletions
@@ -188,10 +167,10 @@ impl Inbox {
 
     /// Returns the part of the room that is used.
     pub(crate) fn usage(&self) -> f64 {
-        MAX_UNSEEN.used_by(self.texts(true)).max(MAX_UNSEEN.used_by(self.texts(false)))
+        MAX_UNSEEN.used_by(self.sizes(true)).max(MAX_UNSEEN.used_by(self.sizes(false)))
     }
 
-    fn texts(&self, from_users: bool) -> impl Iterator<Item = &String> {
-        self.messages.iter().filter(move |unseen| unseen.is_from_user == from_users).map(|unseen| &unseen.text)
+    fn sizes(&self, from_users: bool) -> impl Iterator<Item = usize> {
+        self.messages.iter().filter(move |unseen| unseen.is_from_user == from_users).map(|unseen| unseen.text.len())
     }
 }

@@ -17,6 +17,7 @@
 mod accounts;
 mod action;
 mod alerts;
+mod alignment;
 mod annotation;
 mod authors;
 mod chat;
@@ -42,12 +43,17 @@ mod mentioned;
 mod message;
 mod people;
 mod record;
+mod repeats;
+#[doc(hidden)]
+pub mod retention;
 mod revocations;
 mod rooms;
 mod syntax;
 mod topic;
 mod uploads;
 
+#[doc(hidden)]
+pub use crate::accounts::Confirmation;
 pub use crate::accounts::{Account, AccountError};
 pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
@@ -56,6 +62,8 @@ pub use crate::chat::Chat;
 pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;
+#[doc(hidden)]
+pub use crate::guests::EndedLink;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
 #[doc(hidden)]
 pub use crate::handle::MessageHandle;
@@ -71,6 +79,8 @@ pub use crate::message::{
 };
 pub use crate::people::Role;
 pub use crate::record::Record;
+#[doc(hidden)]
+pub use crate::repeats::{Fingerprint, FirstSending, Progress};
 pub use crate::rooms::{Room, RoomChange, RoomError, RoomList};
 pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};

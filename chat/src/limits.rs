@@ -67,18 +67,6 @@ pub(crate) fn ratio(used: usize, most: usize) -> f64 {
     used as f64 / most as f64
 }
 
-/// A limit on a number of texts, and on their bytes.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Room(pub(crate) usize, pub(crate) usize);
-
-impl Room {
-    /// Returns the part of it that some texts use. More than 1 means that they do not fit.
-    pub(crate) fn used_by<'a>(self, texts: impl Iterator<Item = &'a String>) -> f64 {
-        let (count, bytes) = texts.fold((0, 0), |(count, bytes), text| (count + 1, bytes + text.len()));
-        ratio(count, self.0).max(ratio(bytes, self.1))
-    }
-}
-
 /// A token bucket for each key.
 #[derive(Clone, Debug)]
 pub(crate) struct Shares<K> {

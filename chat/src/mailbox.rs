@@ -1,6 +1,6 @@
 //! Private messages that wait at their sender until the recipient is back.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use group::text::TextError;
@@ -11,21 +11,11 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::id::Person;
-use crate::limits::Room;
 use crate::people::{Known, People};
 use crate::record::Record;
-
-/// How long a message waits.
-const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
-
-/// The most messages of the member itself that wait, and the bytes of their texts. No user can take this room.
-const MAX_OWN: Room = Room(100, 8 << 20);
-
-/// The same for all its users together.
-const MAX_WAITING: Room = Room(1000, 8 << 20);
-
-/// The same for one user, who thus leaves room for the others.
-const MAX_PER_USER: Room = Room(100, 1 << 20);
+use crate::retention::{
+    LIFETIME, MAX_OWN, MAX_OWN_TO_ONE, MAX_PER_USER, MAX_PER_USER_TO_ONE, MAX_WAITING, RESERVED_MESSAGES, age,
+};
 
 /// The pause before another attempt to reach somebody who is here. Receivers remember a message for longer than that, so
 /// they show it once.
@@ -51,6 +41,9 @@ pub struct Kept {
     pub sent_at: Timestamp,
     /// What has become of it.
     pub state: KeptState,
+    /// True if another member holds it for its recipient, so that it no longer depends on this one.
+    #[doc(hidden)]
+    pub is_deposited: bool,
 }
 
 /// What has become of a private message that may wait.
@@ -90,8 +83,8 @@ pub enum KeepError {
     /// The name is that of both an account and a member.
     #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
     Ambiguous(String),
-    /// The recipient's account has ended with the guest URL, and has not been added again.
-    #[error("{0} cannot sign in until a member runs `person add {0}`: nothing was sent")]
+    /// The recipient's account has ended with the guest URL, and is neither confirmed nor renewed.
+    #[error("{0} cannot sign in until a member confirms or renews their link, as `doctor` explains: nothing was sent")]
     Lapsed(Name),
     /// The recipient is a member that the group has removed.
     #[error("{0} was removed from the group: nothing was sent")]
@@ -110,6 +103,8 @@ pub(crate) struct Letter {
     pub(crate) sent_as: Option<MessageId>,
     #[serde(skip)]
     pub(crate) attempt: Attempt,
+    #[serde(skip)]
+    pub(crate) is_deposited: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -140,7 +135,13 @@ impl Letter {
             to_id: self.to.id,
             sent_at: self.sent_at,
             state,
+            is_deposited: self.is_deposited,
         }
+    }
+
+    pub(crate) fn private(&self) -> Private {
+        let Self { id, from: (from_id, from), to, text, sent_at, .. } = self.clone();
+        Private { id, from, from_id, to: to.name, text, sent_at }
     }
 
     fn author(&self) -> Person {
@@ -157,21 +158,46 @@ impl Mailbox {
     /// Checks that there is room for a message at the member `me`. One to somebody who `is_here` may not have to wait at
     /// all, so it has twice the room.
     pub(crate) fn check_room(&self, letter: &Letter, me: PeerId, is_here: bool) -> Result<(), KeepError> {
-        let all = || self.letters.iter().chain([letter]);
-        let own = all().filter(|other| other.author() == letter.author()).map(|other| &other.text);
-        let used = if letter.from.0 == me {
-            MAX_OWN.used_by(own)
+        let all = self.letters.iter().chain([letter]);
+        let by_author = all.clone().filter(|other| other.author() == letter.author());
+        let to_recipient = by_author.clone().filter(|other| other.to.is(&letter.to));
+        let recent = sizes(to_recipient.clone().filter(|other| age(other.sent_at, letter.sent_at) < LIFETIME));
+        let (share, total) = if letter.from.0 == me {
+            (MAX_OWN_TO_ONE.used_by(recent), MAX_OWN.used_by(sizes(by_author)))
         } else {
-            let of_users = all().filter(|other| other.from.0 != me).map(|other| &other.text);
-            MAX_PER_USER.used_by(own).max(MAX_WAITING.used_by(of_users))
+            let of_users = MAX_WAITING.used_by(sizes(all.filter(|other| other.from.0 != me)));
+            (MAX_PER_USER_TO_ONE.used_by(recent), MAX_PER_USER.used_by(sizes(by_author)).max(of_users))
         };
-        if used <= if is_here { 2.0 } else { 1.0 } { Ok(()) } else { Err(KeepError::Full) }
+        let room = if is_here || to_recipient.count() <= RESERVED_MESSAGES { 2.0 } else { 1.0 };
+        if share.max(total) <= room { Ok(()) } else { Err(KeepError::Full) }
     }
 
-    /// Returns the part of the room at the member `me` that is used.
+    /// Returns the used part of the nearest limit at the member `me`.
     pub(crate) fn usage(&self, me: PeerId) -> f64 {
-        let texts = |own| self.letters.iter().filter(move |it| (it.from.0 == me) == own).map(|it| &it.text);
-        MAX_OWN.used_by(texts(true)).max(MAX_WAITING.used_by(texts(false)))
+        let (own, of_users): (Vec<_>, Vec<_>) = self.letters.iter().partition(|letter| letter.from.0 == me);
+        let latest = own.last().map(|letter| letter.sent_at).unwrap_or_default();
+        let mut shares: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for letter in own.iter().filter(|letter| age(letter.sent_at, latest) < LIFETIME) {
+            shares.entry(letter.to.key()).or_default().push(letter.text.len());
+        }
+        let total = MAX_OWN.used_by(sizes(own.into_iter())).max(MAX_WAITING.used_by(sizes(of_users.into_iter())));
+        shares.into_values().map(|share| MAX_OWN_TO_ONE.used_by(share.into_iter())).fold(total, f64::max)
+    }
+
+    pub(crate) fn letters(&self) -> impl Iterator<Item = &Letter> {
+        self.letters.iter()
+    }
+
+    /// Notes whether another member holds a message. Returns it, unless it no longer waits or was known to be held.
+    pub(crate) fn set_deposited(&mut self, id: MessageId, is_deposited: bool) -> Option<&Letter> {
+        let letter = self.letters.iter_mut().find(|letter| letter.id == id)?;
+        let was_deposited = std::mem::replace(&mut letter.is_deposited, is_deposited);
+        (!was_deposited).then_some(letter)
+    }
+
+    /// Ends the wait of a message that another member has delivered. An attempt that is under way reports that itself.
+    pub(crate) fn end_as_delivered(&mut self, id: MessageId) -> Vec<Kept> {
+        self.end_all(KeptState::Delivered, |letter| letter.id == id && letter.attempt != Attempt::UnderWay)
     }
 
     /// Gives up the messages of an author, and returns them.
@@ -209,9 +235,8 @@ impl Mailbox {
             busy.push((letter.author(), to.id));
             if letter.attempt == Attempt::Due {
                 letter.attempt = Attempt::UnderWay;
-                let (id, (from_id, from)) = (*letter.sent_as.get_or_insert_with(&mut next_id), letter.from.clone());
-                let (to, text, sent_at) = (to.name.clone(), letter.text.clone(), letter.sent_at);
-                due.push(Private { id, from, from_id, to, text, sent_at });
+                let id = *letter.sent_as.get_or_insert_with(&mut next_id);
+                due.push(Private { id, to: to.name.clone(), ..letter.private() });
             }
         }
         due
@@ -233,12 +258,10 @@ impl Mailbox {
         failed.for_each(|letter| letter.attempt = Attempt::Due);
     }
 
-    /// Gives up the messages that have waited for too long or whose recipient `is_gone` for good, and returns them.
-    pub(crate) fn expire(&mut self, is_gone: impl Fn(&Known) -> bool, now: Timestamp) -> Vec<Kept> {
-        let is_over = |letter: &Letter| {
-            let age = Duration::from_millis(now.as_millis().saturating_sub(letter.sent_at.as_millis()));
-            (age >= LIFETIME || is_gone(&letter.to)) && letter.attempt != Attempt::UnderWay
-        };
+    /// Gives up the messages that have waited for as long as their recipients allow, and returns them.
+    pub(crate) fn expire(&mut self, lifetime: impl Fn(&Known) -> Duration, now: Timestamp) -> Vec<Kept> {
+        let is_over =
+            |letter: &Letter| age(letter.sent_at, now) >= lifetime(&letter.to) && letter.attempt != Attempt::UnderWay;
         self.end_all(KeptState::Expired, is_over)
     }
 
@@ -276,4 +299,8 @@ impl Mailbox {
         }
         kept
     }
+}
+
+fn sizes<'a>(letters: impl Iterator<Item = &'a Letter>) -> impl Iterator<Item = usize> {
+    letters.map(|letter| letter.text.len())
 }

@@ -33,12 +33,12 @@ impl Mentioned {
     fn has_earlier_version(&self, message: &Message, annotation: &Annotation) -> bool {
         // Every correction has a key.
         let Some((author, key)) = annotation.key.filter(|(author, _)| *author != Person::HOOK) else { return false };
-        let mut earlier = self.0.iter().rev().filter(|(person, _)| *person == author).map(|(_, keyed)| *keyed);
+        let earlier = self.0.iter().rev().filter(|(person, _)| *person == author).map(|(_, keyed)| *keyed);
         if annotation.replaces.is_empty() {
             // After a reconnection, a correction can arrive before the fact that links it to its original.
             earlier.take(MAX_COMPARED).any(|original| edits::corrects(key, &message.text, original))
         } else {
-            earlier.any(|(id, _)| annotation.replaces.contains(&id))
+            self.0.iter().any(|(_, (id, _))| annotation.replaces.contains(id))
         }
     }
 }

@@ -73,7 +73,7 @@ impl Known {
     }
 
     /// Returns what stays the same when this person returns. The space keeps it apart from every name.
-    fn key(&self) -> String {
+    pub(crate) fn key(&self) -> String {
         match self.role {
             Role::Member | Role::Guest => format!("person {}", Person::of(self.id)),
             Role::Diskless | Role::User => self.name.key(),

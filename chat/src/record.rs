@@ -35,6 +35,8 @@ impl Record {
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
     pub(crate) const PERSON: &str = "person";
+    /// The fingerprints of private messages that were sent with keys.
+    pub(crate) const SENT: &str = "sent";
     pub(crate) const UNSEEN: &str = "unseen";
     /// Unseen messages that a terminal has received. Versions up to 0.1.3 ignore these, and so replay none to a program.
     pub(crate) const UNREAD: &str = "unread";

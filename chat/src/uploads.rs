@@ -7,7 +7,6 @@ use group::Now;
 
 use crate::fact::Sent;
 use crate::file::charge;
-use crate::hidden::Hidden;
 use crate::id::{FileId, MessageKey, Person};
 use crate::limits::{Full, Shares};
 use crate::record::Record;
@@ -59,31 +58,31 @@ impl Uploads {
 
     /// Checks that a guest's quota has room for a file, beside their earlier files and those under way. One that has its
     /// size and `key` is probably the same file, sent again.
-    pub(crate) fn check_quota(
+    pub(crate) fn check_quota<'a>(
         &self,
         guest: Person,
         (size, key): (u64, Option<MessageKey>),
-        hidden: &Hidden,
+        earlier: impl Iterator<Item = &'a Sent>,
         has_expired: impl Fn(FileId) -> bool,
         now: Now,
     ) -> Result<(), Full> {
         let is_same = |sent: &Sent| sent.size == size && key.is_some_and(|key| sent.key == Some((guest, key)));
         let coming = self.open.values().filter(|upload| upload.author == guest).map(|upload| upload.size);
-        let others = hidden.files_of(guest).filter(|sent| !is_same(sent) && !has_expired(sent.file));
+        let others = earlier.filter(|sent| !is_same(sent) && !has_expired(sent.file));
         self.check_fit(size, others, coming, now)
     }
 
     /// Checks the quota again for a stored upload, since its guest may have sent files through other members meanwhile.
-    pub(crate) fn check_stored(
+    pub(crate) fn check_stored<'a>(
         &self,
         number: u64,
         file: FileId,
-        hidden: &Hidden,
+        earlier: impl Iterator<Item = &'a Sent>,
         has_expired: impl Fn(FileId) -> bool,
         now: Now,
     ) -> Result<(), Full> {
         let Some(upload) = self.open.get(&number) else { return Ok(()) };
-        let others = hidden.files_of(upload.author).filter(|sent| sent.file != file && !has_expired(sent.file));
+        let others = earlier.filter(|sent| sent.file != file && !has_expired(sent.file));
         self.check_fit(upload.size, others, std::iter::empty(), now)
     }
 

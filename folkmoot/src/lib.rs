@@ -69,7 +69,7 @@ pub use crate::events::{Events, Updates};
 pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
 pub use crate::messaging::query::{Original, Post, Posts, Query};
 pub use crate::messaging::user::User;
-pub use crate::node::people::{People, Spread};
+pub use crate::node::people::{ConfirmedAccounts, People, Spread};
 pub use crate::node::{
     Archive, Builder, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker, Turn,
 };

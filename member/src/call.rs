@@ -6,6 +6,10 @@ use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
+/// The text in a page to somebody who cannot sign in.
+const LINK_ENDED: &str =
+    "You were called in the chat, but your sign-in link has ended: ask a member to confirm or renew it.";
+
 /// Names a call, in the same way at every member.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -49,6 +53,14 @@ impl Call {
             from,
             to,
             content: Some(Content { from_id, text, sent_at, annotation }),
+        }
+    }
+
+    /// Leaves only the id, the time and the sender. After a restore, a lapsed account may be one that was removed.
+    pub(crate) fn redact(&mut self) {
+        if let Some(content) = &mut self.content {
+            content.text = LINK_ENDED.into();
+            content.annotation = Annotation::default();
         }
     }
 

@@ -28,6 +28,10 @@ pub const TAG_PAGING: u16 = group::extension::FIRST_TAG + 11;
 #[doc(hidden)]
 pub const TAG_TAKEOVER: u16 = group::extension::FIRST_TAG + 12;
 
+/// The tag of the private messages that a sender leaves with other members, and of the questions about them.
+#[doc(hidden)]
+pub const TAG_DEPOSITS: u16 = group::extension::FIRST_TAG + 13;
+
 /// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
 /// and an old candidacy would misreport where the work runs.
 pub fn envelope_class(tag: u16) -> Class {

@@ -1,5 +1,6 @@
 //! Whom a name belongs to, and whom it means.
 
+use chat::mention::EVERYONE;
 use chat::{Chat, Hook, Person, Role};
 use group::{Group, Name};
 use overlay::PeerId;
@@ -28,13 +29,15 @@ pub(crate) fn absent_owner(name: &Name, chat: &Chat, group: &Group) -> Option<Pe
 
 /// Returns true for a guest who asks for the name of a member with a data directory. If that member is here, it may be
 /// gone by the time that the leader decides. Nor may anybody ask for a name like that of a hook, or for
-/// the name of somebody else's account.
+/// the name of somebody else's account. A guest called `all` would capture the word that calls everyone.
 pub(crate) fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) -> bool {
     if let Some(account) = chat.guests().reserved(name.as_str()) {
         return account.person() != Person::of(user);
     }
     let is_held = || chat.is_here(name.as_str()) && matches!(chat.find(name.as_str()), Some((_, Role::Member)));
-    Hook::is_author(name) || chat.is_guest(Person::of(user)) && (is_held() || absent_owner(name, chat, group).is_some())
+    let is_protected =
+        || EVERYONE.contains(&name.key().as_str()) || is_held() || absent_owner(name, chat, group).is_some();
+    Hook::is_author(name) || chat.is_guest(Person::of(user)) && is_protected()
 }
 
 pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<Removable> {

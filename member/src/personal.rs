@@ -62,7 +62,7 @@ pub struct Marks {
     pub index: u64,
     /// When it was. A merge of histories can give a later message an index that was read.
     pub time: Timestamp,
-    /// The latest calls that were read, and when.
+    /// The latest calls and private messages that were read, and when.
     pub read: BTreeMap<MessageId, Timestamp>,
     /// When each conversation was last muted (true) or unmuted.
     pub mutes: BTreeMap<String, (Timestamp, bool)>,
@@ -129,8 +129,14 @@ impl Entry {
         let is_repeat = self.id.session != other.id.session
             && self.sent_at == other.sent_at
             && self.author() == other.author()
-            && self.text == other.text;
+            && (self.text == other.text || self.is_tombstone() || other.is_tombstone());
         self.is_own == other.is_own && (self.id == other.id || is_repeat)
+    }
+
+    /// Returns true once the text is deleted. The rest stays for a while, so that no older copy brings the message back.
+    /// Version 0.1.3 drops such entries.
+    pub(crate) fn is_tombstone(&self) -> bool {
+        self.text.is_empty()
     }
 
     pub(crate) fn author(&self) -> Person {
@@ -151,6 +157,12 @@ impl fmt::Debug for Entry {
 }
 
 impl Marks {
+    /// Returns when a message was read. If its mark has given way, that was before all the marks that remain.
+    pub(crate) fn read_time(&self, id: MessageId) -> Option<Timestamp> {
+        let oldest = || self.read.values().min().filter(|_| self.read.len() >= MAX_READ);
+        self.read.get(&id).or_else(oldest).copied()
+    }
+
     /// Returns true if that has changed anything.
     pub(crate) fn merge(&mut self, other: Self) -> bool {
         let before = self.clone();

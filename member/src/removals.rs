@@ -53,7 +53,7 @@ impl Removals {
     ) {
         let Some(mut removal) = self.0.remove(&request) else { return };
         if let Some(message) = removal.unchecked.pop()
-            && author.map(Person::of) == Some(removal.guest)
+            && author.is_some_and(|author| chat.guests().identities(removal.guest).contains(&Person::of(author)))
         {
             // A retraction needs only the key from an annotation, and this message has none.
             chat.take_down(message, &Annotation::default(), removal.by.clone(), now);

@@ -148,9 +148,12 @@ const handlers = {
     review();
     for (const name of absent) away.add(name);
   },
-  /** @param {{ away: string[] }} event */
-  away({ away: absent }) {
+  /** @param {{ away: string[], successors?: Record<string, string> }} event */
+  away({ away: absent, successors = {} }) {
+    noteRenewals(successors);
+    away.clear();
     for (const name of absent) away.add(name);
+    review();
   },
   reply: reply => replies[reply.ref]?.(reply),
   /** @param {Member} member */

@@ -4,7 +4,7 @@
 import { isMuted, titleOf } from './conversations.js';
 import { $, face, make, setChildren } from './dom.js';
 import { chosen, keyOf, showDraft } from './drafts.js';
-import { me, members, personOf } from './group.js';
+import { away, me, members, personOf } from './group.js';
 import { attempt, divertAnswers } from './log.js';
 import { place, render } from './message.js';
 import { isPresent } from './presence.js';
@@ -40,7 +40,8 @@ function showReaders(to) {
   $('#compose button').textContent = to ? 'Send privately' : tab.draft.editing ? 'Save' : 'Send';
   $('#private h2').replaceChildren(...(to ? [face(to.name), make('span', {}, 'Private with ', make('bdi', {}, titleOf(to)))] : []));
   if (!to) return;
-  $('#private small').textContent = members.has(to.person) ? 'Here' : 'Away: messages wait for their return';
+  const absence = away.has(to.name) ? 'Away: messages wait for their return' : 'No longer in the chat';
+  $('#private small').textContent = members.has(to.person) ? 'Here' : absence;
   Object.assign($('#mute'), { hidden: !to.person, textContent: isMuted(to) ? 'Unmute' : 'Mute' });
 }
 

@@ -7,7 +7,8 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Later, Receipt};
+use crate::fact::{Later, Receipt, Seat};
+use crate::guests::nowhere;
 use crate::hooks::Hook;
 use crate::id::{Person, Token};
 use crate::mention::EVERYONE;
@@ -29,18 +30,12 @@ impl Chat {
         now: Now,
     ) -> Result<Receipt, AccountError> {
         self.check_new_account(&name)?;
-        let seated = self.enrol(token, link, name.clone(), now.instant)?;
-        let lapsed: Vec<_> = self.guests().accounts.named(name.as_str()).map(Account::person).collect();
-        let wanted = |account: &&Account| !self.guests().is_revoked(account.person());
-        if let Some(former) = self.guests().accounts.named(name.as_str()).filter(wanted).min() {
-            self.publish_later(&Later::AccountRenewed(former.person(), token.person()), now.instant);
-        }
-        for person in lapsed {
-            self.revoke(person, now.instant);
-        }
-        let account = Account { created: now.wall, digest: token.digest(), name, is_moderator };
-        let later = self.publish_later(&Later::Account(account), now.instant).later;
-        Ok(Receipt { later, ..seated })
+        // Private messages follow the home, so a member that cannot serve the person must not become that.
+        let home = if self.pages.contains_key(&self.me) || self.pages.is_empty() { self.me } else { nowhere() };
+        let digest = token.digest();
+        let seat = self.checked_seat(Seat { digest, version: 0, link, name: name.clone(), home })?;
+        let receipts = self.publish_account(Account { created: now.wall, digest, name, is_moderator }, now.instant);
+        Ok(Receipt { later: receipts[0].later, ..self.publish(seat, now.instant) })
     }
 
     /// Revokes everybody with the name of an account, or else the one guest with a name or id. Returns a receipt for each.
@@ -54,7 +49,7 @@ impl Chat {
         if let Some(account) = guests.reserved(given) {
             people.extend(self.earlier_visits(account.person()));
         } else {
-            let id = given.parse().ok().or(Name::id_in(given).map(Person::of));
+            let id = given.parse().ok().or(Name::id_in(given).map(Person::of)).map(|id| guests.current(id));
             let key = Name::key_of(given);
             let mut meant = guests.iter().filter(|guest| Some(guest.person) == id || guest.name.key() == key);
             people
@@ -118,7 +113,7 @@ impl Chat {
     pub(super) fn resolve(&self, name: &str) -> Option<Known> {
         let guests = self.guests();
         let account = match Name::id_in(name).map(Person::of) {
-            Some(person) => guests.account(guests.successor(person).unwrap_or(person)),
+            Some(person) => guests.account(guests.current(person)),
             None => guests.reserved(name),
         };
         let Some(account) = account else { return self.find_person(name) };

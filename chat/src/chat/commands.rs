@@ -12,7 +12,6 @@ use crate::fact::{Access, Fact, Later, Receipt, Seat, Sent};
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
-use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
 use crate::message::{Message, TAG_CHAT};
 use crate::people::Role;
 use crate::rooms::{Room, RoomChange, RoomError};
@@ -101,7 +100,7 @@ impl Chat {
         now: Now,
     ) -> Result<(), Full> {
         if self.is_guest(author) {
-            self.uploads.check_quota(author, (size, key), self.facts.hidden(), has_expired, now)?;
+            self.uploads.check_quota(author, (size, key), self.files_of(author), has_expired, now)?;
         }
         self.charge(author, now.instant).map(|()| self.uploads.begin(number, author, size))
     }
@@ -123,8 +122,8 @@ impl Chat {
         has_expired: impl Fn(FileId) -> bool,
         now: Now,
     ) -> Result<(), Full> {
-        let is_guest = self.uploads.author(number).is_some_and(|author| self.is_guest(author));
-        if is_guest { self.uploads.check_stored(number, file, self.facts.hidden(), has_expired, now) } else { Ok(()) }
+        let Some(guest) = self.uploads.author(number).filter(|author| self.is_guest(*author)) else { return Ok(()) };
+        self.uploads.check_stored(number, file, self.files_of(guest), has_expired, now)
     }
 
     /// Ends an upload. Unless a message has announced it, all members delete their copies.
@@ -147,38 +146,6 @@ impl Chat {
             let sent = Sent { file: file.id, message, key: annotation.key, size: file.size, sent_at: now.wall };
             self.publish_later(&Later::GuestFile(Person::of(author), sent), now.instant);
         }
-    }
-
-    // Private messages.
-
-    /// Takes a private message, under an id of this run, that waits for as long as its recipient is away. `to` is a name
-    /// or an id.
-    ///
-    /// # Errors
-    ///
-    /// See [`KeepError`].
-    pub fn keep(&mut self, id: MessageId, from: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
-        group::text::check(&text)?;
-        let author = self.people.get(from).filter(|_| !self.facts.is_removed(Person::of(from)));
-        let from = (from, author.ok_or(group::Ended)?.name.clone());
-        if self.is_ambiguous(to) {
-            return Err(KeepError::Ambiguous(to.into()));
-        }
-        let Some(to) = self.resolve(to) else {
-            let lapsed = self.guests().lapsed_accounts().find(|account| account.name.key() == Name::key_of(to));
-            return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
-        };
-        if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
-            let lapsed = self.guests().lapsed(Person::of(to.id));
-            return Err(lapsed.map_or(KeepError::Revoked(to.name), |account| KeepError::Lapsed(account.name)));
-        }
-        let letter = Letter { id, from, to, text, sent_at: now.wall, sent_as: Some(id), attempt: Attempt::Due };
-        self.mailbox.check_room(&letter, self.me, self.people.here(&letter.to).is_some())?;
-        let kept = letter.kept(KeptState::Waiting);
-        self.actions.store([letter.record()]);
-        self.mailbox.add(letter, now.instant);
-        self.has_mail = true;
-        Ok(kept)
     }
 
     // Guests.
@@ -216,8 +183,7 @@ impl Chat {
     ///
     /// There is no room for another guest.
     pub fn enrol(&mut self, token: Token, link: Token, name: Name, now: Instant) -> Result<Receipt, Full> {
-        let seat = self.access(Access::Guest(Seat { digest: token.digest(), version: 0, link, name, home: self.me }));
-        self.facts.check_room(&seat, 1)?;
+        let seat = self.checked_seat(Seat { digest: token.digest(), version: 0, link, name, home: self.me })?;
         Ok(self.publish(seat, now))
     }
 
@@ -239,20 +205,36 @@ impl Chat {
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes
     /// those of which it hears later. Also returns the number of files so far.
     pub fn remove_guest(&mut self, person: Person, by: Name, now: Instant) -> (Receipt, usize) {
+        let person = self.guests().current(person);
+        let identities = self.guests().identities(person);
         for visit in self.earlier_visits(person) {
             self.revoke(visit, now);
         }
         let revoked = self.revoke(person, now);
-        let files = self.facts.hidden().messages_with_files(person);
+        let files: Vec<_> = identities.iter().flat_map(|it| self.facts.hidden().messages_with_files(*it)).collect();
         // The retractions go first, or each peer would publish them too.
         for message in &files {
             self.with_facts(now, |facts, actions| facts.take_down(*message, by.clone(), actions, now));
         }
-        let later = self.publish_later(&Later::GuestRemoved(person, by), now).later;
+        let mut later = None;
+        for identity in identities.into_iter().rev() {
+            later = self.publish_later(&Later::GuestRemoved(identity, by.clone()), now).later;
+        }
         (Receipt { later, ..revoked }, files.len())
     }
 
-    fn access(&self, access: Access) -> Fact {
+    /// Returns the files that a guest has sent under any of their links.
+    fn files_of(&self, guest: Person) -> impl Iterator<Item = &Sent> {
+        self.guests().identities(guest).into_iter().flat_map(|identity| self.facts.hidden().files_of(identity))
+    }
+
+    /// Returns the fact for a seat, if there is room for it.
+    pub(super) fn checked_seat(&self, seat: Seat) -> Result<Fact, Full> {
+        let fact = self.access(Access::Guest(seat));
+        self.facts.check_room(&fact, 1).map(|()| fact)
+    }
+
+    pub(super) fn access(&self, access: Access) -> Fact {
         Fact::Access(self.guests().generation(), access)
     }
 }

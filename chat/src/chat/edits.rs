@@ -28,7 +28,7 @@ impl Chat {
         send: impl FnOnce(String, &Annotation) -> Result<MessageId, SayError>,
         now: Instant,
     ) -> Result<MessageId, EditError> {
-        if Person::of(message.from_id) != author {
+        if self.guests().current(Person::of(message.from_id)) != author {
             return Err(EditError::NotAuthor(message.from.clone()));
         }
         let text = self.corrected_text(message, annotation, body)?;

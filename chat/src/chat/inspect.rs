@@ -181,9 +181,10 @@ impl Chat {
     pub fn away(&self) -> Vec<Name> {
         let authors = self.absent_authors();
         let mut away: Vec<_> = self.people.away().chain(&authors).collect();
+        away.retain(|known| !self.guests().is_removed(Person::of(known.id)) && !self.is_removed(Person::of(known.id)));
         away.sort_by_key(|known| std::cmp::Reverse(known.seen));
         let mut listed: BTreeSet<_> = self.people.present().map(|known| known.name.key()).collect();
-        let reserved = self.guests().accounts().map(|account| &account.name);
+        let reserved = self.guests().all_accounts().map(|account| &account.name);
         reserved
             .chain(away.into_iter().map(|known| &known.name))
             .filter(|name| listed.insert(name.key()))

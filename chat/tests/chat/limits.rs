@@ -125,15 +125,15 @@ fn a_failed_upload_spares_the_same_file_while_another_upload_needs_it() {
 }
 
 #[test]
-fn an_unseen_message_stays_until_it_is_seen_or_a_week_old() {
+fn an_unseen_message_stays_until_it_is_seen_or_ninety_days_old() {
     let (mut alice, now) = (Stored::start(0, Vec::new()), after(Duration::ZERO));
     assert!([1, 2].into_iter().all(|number| alice.chat.receive(private(number, peer(1)), peer(1), now)));
     alice.chat.mark_seen(message(1));
     let mut alice = alice.restart();
-    alice.chat.handle_timeout(after(6 * DAY));
+    alice.chat.handle_timeout(after(89 * DAY));
     assert_eq!(alice.chat.unseen(), [private(2, peer(1))]);
     assert_eq!(alice.chat.private_author(message(2), Person::of(peer(0))), Some(peer(1)));
-    alice.chat.handle_timeout(after(7 * DAY));
+    alice.chat.handle_timeout(after(90 * DAY));
     assert_eq!(alice.restart().chat.unseen(), []);
 }
 

@@ -61,10 +61,10 @@ fn a_message_that_is_refused_holds_up_only_its_own_author() {
 }
 
 #[test]
-fn a_message_expires_after_a_week_and_its_author_is_told() {
+fn a_message_to_a_member_expires_after_ninety_days_and_its_author_is_told() {
     let mut chat = without_bob();
     chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();
-    for (number, expected) in [(6, None), (8, Some(KeptState::Expired))] {
+    for (number, expected) in [(89, None), (90, Some(KeptState::Expired))] {
         chat.handle_timeout(day(number));
         assert_eq!(texts(&mut chat, day(number)), [""; 0]);
         let told = std::iter::from_fn(|| chat.poll_action()).find_map(|action| match action {
@@ -74,7 +74,7 @@ fn a_message_expires_after_a_week_and_its_author_is_told() {
         assert_eq!(told, expected);
     }
     join(&mut chat, 1, "bob");
-    assert_eq!(texts(&mut chat, day(8)), [""; 0]);
+    assert_eq!(texts(&mut chat, day(90)), [""; 0]);
 }
 
 #[test]
@@ -83,4 +83,31 @@ fn the_mailbox_takes_a_bounded_number_and_none_for_strangers() {
     let mut keep = |number, to| chat.keep(message(number), peer(0), to, "psst".into(), day(0));
     assert!(matches!(keep(1, "eve"), Err(KeepError::Unknown(_))));
     assert_eq!((1..1000).take_while(|number| keep(*number, "bob").is_ok()).count(), 100);
+}
+
+#[test]
+fn full_shares_block_neither_other_recipients_nor_the_next_week() {
+    let mut chat = without_bob();
+    let mut number = 0;
+    let mut fill = |chat: &mut Chat, to: &str, now| {
+        let sent = std::iter::repeat_with(|| {
+            number += 1;
+            chat.keep(message(number), peer(0), to, "psst".into(), now)
+        });
+        sent.take_while(Result::is_ok).count()
+    };
+    assert_eq!([0, 6, 7].map(|number| fill(&mut chat, "bob", day(number))), [100, 0, 100]);
+    let taken = Vec::from_iter((2..22).map(|other| {
+        let name = format!("m{other}");
+        join(&mut chat, other, &name);
+        let left = Event::Left {
+            id: peer(other),
+            name: name.parse().unwrap(),
+            reason: LeftReason::Left,
+            detail: String::new(),
+        };
+        chat.handle_event(&left, day(7));
+        fill(&mut chat, &name, day(7))
+    }));
+    assert_eq!(taken, [&[100; 18][..], &[10; 2]].concat());
 }

@@ -32,7 +32,7 @@ pub(crate) struct Replies {
     /// The `oneshot::Sender` of each open request, whose type is that of the request's answer.
     requests: BTreeMap<u64, Box<dyn Any + Send + Sync>>,
     next_request: u64,
-    deliveries: BTreeMap<MessageId, oneshot::Sender<Delivery>>,
+    deliveries: BTreeMap<MessageId, Vec<oneshot::Sender<Delivery>>>,
     /// The callers that wait until the group confirms their entries.
     entries: BTreeMap<MessageId, oneshot::Sender<Result<Index, AppendError>>>,
     /// The callers that wait until this member has confirmed the history up to an index.
@@ -44,7 +44,7 @@ pub(crate) struct Replies {
     /// The callers that wait until other members have copied a file, by the number of its upload.
     uploads: BTreeMap<u64, Upload>,
     /// The callers that wait for the first attempt to deliver a private message that may wait.
-    attempts: BTreeMap<MessageId, oneshot::Sender<Kept>>,
+    attempts: BTreeMap<MessageId, Vec<oneshot::Sender<Kept>>>,
     /// The callers that wait until the member has left.
     ends: Vec<oneshot::Sender<()>>,
 }
@@ -84,9 +84,9 @@ impl Replies {
     }
 
     /// Returns the channel for the outcome of a private message.
-    pub(super) fn await_delivery(&mut self, id: MessageId) -> oneshot::Receiver<Delivery> {
+    pub(crate) fn await_delivery(&mut self, id: MessageId) -> oneshot::Receiver<Delivery> {
         let (reply, delivery) = oneshot::channel();
-        self.deliveries.insert(id, reply);
+        self.deliveries.entry(id).or_default().push(reply);
         delivery
     }
 
@@ -111,7 +111,9 @@ impl Replies {
     }
 
     pub(crate) fn await_attempt(&mut self, id: MessageId, caller: oneshot::Sender<Kept>) {
-        self.attempts.insert(id, caller);
+        let callers = self.attempts.entry(id).or_default();
+        callers.retain(|earlier| !earlier.is_canceled());
+        callers.push(caller);
     }
 
     pub(crate) fn await_end(&mut self, caller: oneshot::Sender<()>) {
@@ -154,14 +156,15 @@ impl Replies {
 
     /// Answers the caller whose private message has an outcome.
     pub(super) fn handle_delivered(&mut self, message: MessageId, delivered: bool) {
-        if let Some(reply) = self.deliveries.remove(&message) {
+        for reply in self.deliveries.remove(&message).unwrap_or_default() {
             let _ = reply.send(Delivery { message, delivered });
         }
     }
 
     /// Answers the caller that waits for this attempt. Returns false if there is none.
     pub(super) fn handle_attempt(&mut self, kept: &Kept) -> bool {
-        self.attempts.remove(&kept.id).is_some_and(|caller| caller.send(kept.clone()).is_ok())
+        let callers = self.attempts.remove(&kept.id).unwrap_or_default();
+        callers.into_iter().filter_map(|caller| caller.send(kept.clone()).ok()).count() > 0
     }
 
     /// Answers the caller whose entry is confirmed.

@@ -127,6 +127,12 @@ impl Lobby<'_> {
         self.0.call(|cx| cx.member.chat_mut().serve_page(url)).await
     }
 
+    /// Returns the members to which a guest can move without bringing their private messages along.
+    #[doc(hidden)]
+    pub async fn record_keepers(self) -> Result<Vec<PeerId>, Ended> {
+        self.0.call(|cx| cx.member.record_keepers()).await
+    }
+
     /// Returns the reachable members that serve a page, each with its URL.
     #[doc(hidden)]
     pub async fn pages(self) -> Result<Vec<(PeerId, String)>, Ended> {

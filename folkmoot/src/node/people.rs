@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use chat::{AccountError, KeepError, Person, Receipt, Token};
+use chat::{Account, AccountError, KeepError, Person, Receipt, Token};
 use futures::future::try_join_all;
 use group::{Ended, Name};
 use overlay::PeerId;
+use secure::SecretId;
 use serde::Serialize;
 
 use super::Node;
+use crate::driver::follow_secrets;
 
 /// The accounts of a group, through one member: see [`Node::people`]. [`Guests`](crate::Guests) lists them.
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +24,24 @@ pub struct Spread {
     pub unreached: Vec<Name>,
     /// Those that serve a page with version 0.1.2 or before, which reserves no name and cannot close the guest URL.
     pub older: Vec<Name>,
+}
+
+/// The outcome of [`People::confirm`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ConfirmedAccounts {
+    /// The accounts whose links last as long as the secret.
+    pub confirmed: Vec<Name>,
+    /// The id of that secret. It is the one in use, unless another member has already confirmed under its successor.
+    #[serde(skip)]
+    pub secret: SecretId,
+    /// The accounts that were left out because they have come from a backup. They need [`People::renew`].
+    pub restored: Vec<Name>,
+    /// False if all those links belonged to that secret already.
+    pub changed: bool,
+    /// The members that lack the confirmation.
+    #[serde(flatten)]
+    pub spread: Spread,
 }
 
 impl Node {
@@ -39,9 +59,47 @@ impl People<'_> {
     /// The name is not free, or there is no room.
     pub async fn add(self, name: Name, is_moderator: bool) -> Result<(Token, Spread), AccountError> {
         let token = Token(rand::random());
-        let link = self.0.lobby().link().await?;
+        let link = self.link().await?;
         let receipt = self.0.call(move |cx| cx.member.add_account(token, link, name, is_moderator, cx.now)).await??;
         Ok((token, self.spread(vec![receipt]).await?))
+    }
+
+    /// Gives an account a new token, and ends the old one. The person keeps their messages, and without `is_moderator`
+    /// their role.
+    ///
+    /// # Errors
+    ///
+    /// No account has that name, or there is no room.
+    pub async fn renew(self, name: &str, is_moderator: Option<bool>) -> Result<(Account, Token, Spread), AccountError> {
+        let token = Token(rand::random());
+        let link = self.link().await?;
+        let name = name.to_owned();
+        let renewed =
+            self.0.call(move |cx| cx.member.chat_mut().renew_account(&name, token, link, is_moderator, cx.now.instant));
+        let (account, receipts) = renewed.await??;
+        Ok((account, token, self.spread(receipts).await?))
+    }
+
+    /// Keeps the tokens of the named accounts, or of all, valid under the secret in use. That carries them through a
+    /// rotation of the secret, and revives those that have ended with their guest URL.
+    ///
+    /// # Errors
+    ///
+    /// A name is unknown or from a backup, the guest URL is open while several secrets are accepted, or there is no room.
+    pub async fn confirm(self, names: Option<Vec<String>>) -> Result<ConfirmedAccounts, AccountError> {
+        let spare = Token(rand::random());
+        let done = self.0.call(move |cx| {
+            follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
+            cx.member.chat_mut().confirm_accounts(names.as_deref(), spare, cx.now.instant)
+        });
+        let chat::Confirmation { confirmed, secret, restored, has_changed, receipts } = done.await??;
+        Ok(ConfirmedAccounts {
+            confirmed,
+            secret: SecretId(secret),
+            restored,
+            changed: has_changed,
+            spread: self.spread(receipts).await?,
+        })
     }
 
     /// Signs an account or a guest out on every device, and keeps their messages and files. Returns the members that have
@@ -86,6 +144,12 @@ impl People<'_> {
             found => found.map(|(id, _)| id).ok_or(KeepError::Unknown(name)),
         });
         found.await?
+    }
+
+    /// Returns the guest URL for a new token. After a confirmation, that is the one which outlasts the rotation.
+    async fn link(self) -> Result<Token, Ended> {
+        let any = self.0.lobby().link().await?;
+        self.0.call(move |cx| cx.member.chat().guests().lasting_link().unwrap_or(any)).await
     }
 
     async fn spread(self, receipts: Vec<Receipt>) -> Result<Spread, Ended> {

@@ -5,9 +5,12 @@ use std::io::Read;
 use std::time::Duration;
 
 use chat::file::Attachment;
-use chat::{Annotation, EditError, Full, KeepError, Kept, MessageKey, Person, Reaction, ReactionError, RoomError};
+use chat::{
+    Annotation, EditError, Full, KeepError, Kept, KeptState, MessageKey, Person, Progress, Reaction, ReactionError,
+    RoomError,
+};
 use futures::channel::oneshot;
-use group::{Ended, HistoryError, Name, SayError, Timestamp, text};
+use group::{Delivery, Ended, HistoryError, MsgError, Name, SayError, Timestamp, text};
 use history::MessageId;
 use overlay::PeerId;
 use thiserror::Error;
@@ -24,6 +27,9 @@ use crate::transfer::files::FileError;
 
 /// The longest wait for a first attempt to reach somebody who is here. It is longer if earlier messages go first.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(5500);
+
+/// The longest wait for another member to store a message to an account that is away.
+const DEPOSIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A member or one of its users as an author: see [`Node::speaker`].
 #[derive(Clone, Copy, Debug)]
@@ -101,6 +107,7 @@ impl<'a> Speaker<'a> {
     }
 
     /// Gives a public message a random key. Readers then get it once, however often and wherever its author sends it.
+    /// A repeat of a private message is recognised by the same member, for a day.
     #[must_use]
     pub fn with_key(self, key: impl Into<Option<MessageKey>>) -> Self {
         Self { key: key.into(), ..self }
@@ -207,7 +214,7 @@ impl<'a> Speaker<'a> {
             let is_by_user = is_by_user || Person::of(message.from_id) == Person::HOOK;
             let may_take_down = is_by_user || member.group().register().is_barred(message.from_id);
             let chat = member.chat_mut();
-            match (Person::of(message.from_id) == speaker, by.filter(|_| may_take_down)) {
+            match (chat.guests().current(Person::of(message.from_id)) == speaker, by.filter(|_| may_take_down)) {
                 (true, _) if is_new => chat.charge(speaker, now.instant)?,
                 (false, None) => return Err(PostError::NotAuthor(message.from)),
                 (false, Some(by)) if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
@@ -228,19 +235,44 @@ impl<'a> Speaker<'a> {
     /// See [`KeepError`].
     pub async fn keep(self, to: &str, text: &str) -> Result<Kept, KeepError> {
         let (from, to, text, (caller, mut attempt)) = (self.id(), to.to_owned(), text.to_owned(), oneshot::channel());
+        let key = self.key;
         let kept = self.node.call(move |cx| {
-            let kept = cx.member.keep(from, &to, text, cx.now)?;
-            if cx.member.chat().is_here(&to) {
-                cx.outputs.replies.await_attempt(kept.id, caller);
-            }
-            Ok::<_, KeepError>(kept)
+            let kept = cx.member.keep_once(from, &to, text, key, cx.now)?;
+            let patience = match kept.state {
+                KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
+                KeptState::Waiting if cx.member.is_depositing(&kept) => DEPOSIT_TIMEOUT,
+                _ => return Ok((kept, Duration::ZERO)),
+            };
+            cx.outputs.replies.await_attempt(kept.id, caller);
+            Ok::<_, KeepError>((kept, patience))
         });
-        let waiting = kept.await??;
-        let outcome = runtime::timeout(ATTEMPT_TIMEOUT, &mut attempt).await.and_then(Result::ok);
+        let (waiting, patience) = kept.await??;
+        let outcome = runtime::timeout(patience, &mut attempt).await.and_then(Result::ok);
         attempt.close();
         let kept = outcome.or_else(|| attempt.try_recv().ok().flatten()).unwrap_or(waiting);
         self.node.stored().await?;
         Ok(kept)
+    }
+
+    /// Sends a private message as [`Node::msg`] does. A repeat with the same key gets the first message's id.
+    #[doc(hidden)]
+    pub async fn msg_once(self, to: &str, text: &str, key: MessageKey) -> Result<Delivery, MsgError> {
+        text::check(text)?;
+        let from = self.id();
+        let to = to.to_owned();
+        let text = text.to_owned();
+        let sent = self.node.call(move |cx| {
+            let first = cx.member.msg_once(from, &to, text, key, cx.now)?;
+            let Progress::UnderWay(attempt) = first.progress else { return Ok((first, None)) };
+            Ok::<_, MsgError>((first, Some(cx.outputs.replies.await_delivery(attempt))))
+        });
+        let (first, attempt) = sent.await??;
+        let delivered = match attempt {
+            Some(attempt) => attempt.await.map_err(|_| Ended)?.delivered,
+            None => first.progress == Progress::Delivered,
+        };
+        self.node.stored().await?;
+        Ok(Delivery { message: first.id, delivered })
     }
 
     /// Returns who wrote a recent private message to this speaker, so that [`keep`](Self::keep) can reply to them.

@@ -1,13 +1,27 @@
-//! The finding about accounts whose tokens have ended with their guest URL (pure).
+//! The findings about accounts whose links have ended with their guest URL, or soon will (pure).
 
-use chat::Guests;
+use std::collections::BTreeSet;
+
+use chat::{Account, Guests};
 
 use super::diagnosis::{Finding, FindingKind};
 
-pub(crate) fn diagnose(guests: &Guests) -> Option<Finding> {
-    let mut names: Vec<_> = guests.lapsed_accounts().map(|account| account.name.as_str()).collect();
-    names.sort_unstable();
-    let cause = "since `web new`, a change of the secret or a restore";
-    let problem = format!("these accounts cannot sign in or be paged {cause}: {}", names.join(", "));
-    (!names.is_empty()).then(|| Finding::new(FindingKind::LapsedAccounts, Vec::new(), problem))
+const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove NAME` for each";
+
+pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
+    let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
+    let unconfirmed = guests.unconfirmed_accounts().collect();
+    let findings = [
+        about(lapsed, FindingKind::LapsedAccounts, "cannot sign in since `web new` or a change of the secret"),
+        about(restored, FindingKind::LapsedAccounts, "cannot sign in since a restore")
+            .map(|finding| Finding { remedy: RENEW, ..finding }),
+        about(unconfirmed, FindingKind::UnconfirmedAccounts, "will be signed out when the old secret is dropped"),
+    ];
+    findings.into_iter().flatten()
+}
+
+fn about(accounts: Vec<&Account>, kind: FindingKind, problem: &str) -> Option<Finding> {
+    let names: BTreeSet<_> = accounts.into_iter().map(|account| account.name.as_str()).collect();
+    let listed = Vec::from_iter(names).join(", ");
+    (!listed.is_empty()).then(|| Finding::new(kind, Vec::new(), format!("these accounts {problem}: {listed}")))
 }

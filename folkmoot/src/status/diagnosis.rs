@@ -95,7 +95,7 @@ pub enum FindingKind {
     DamagedFile,
     /// A restore has brought back hooks, which may have been revoked after the backup.
     RestoredHooks,
-    /// Accounts can no longer sign in or be paged, because their guest URL has ended.
+    /// Accounts can no longer sign in, because their guest URL has ended.
     LapsedAccounts,
     /// This member's `--notify-person` command has failed.
     PagingFailed,
@@ -117,6 +117,8 @@ pub enum FindingKind {
     SecondGroup,
     /// Members of another group are in reach and kept out, such as those from before a restore.
     ForeignMembers,
+    /// The links of accounts belong to a secret that is still accepted, but no longer in use.
+    UnconfirmedAccounts,
 }
 
 impl Finding {
@@ -143,6 +145,7 @@ impl FindingKind {
                 | Self::FilesElsewhere
                 | Self::WithheldWrites
                 | Self::ForeignMembers
+                | Self::UnconfirmedAccounts
         )
     }
 
@@ -223,7 +226,13 @@ impl FindingKind {
             Self::RestoredHooks => "run `folkmoot hook confirm NAME` or `folkmoot hook revoke NAME` for each",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
-            Self::LapsedAccounts => "run `folkmoot person add NAME` or `folkmoot person remove NAME` for each",
+            Self::LapsedAccounts => {
+                "run `folkmoot person remove NAME` for those who have left, and then `folkmoot person confirm --all` to \
+                 keep the others' links, or `folkmoot person renew NAME` for a new one"
+            }
+            Self::UnconfirmedAccounts => {
+                "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
+            }
             Self::NotifyFailed | Self::PagingFailed => {
                 "check the command, and read the chat for the calls that it missed"
             }

@@ -9,7 +9,7 @@ use super::engine::Engine;
 use super::layers::VERSION;
 use super::timeline::{HistoryQuery, Lookup, Searchable, Selection};
 use crate::condition::Condition;
-use crate::envelope::{HEADLESS, IDENTITIES, PEOPLE};
+use crate::envelope::{HEADLESS, IDENTITIES, LASTING_RECORDS, PEOPLE};
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
 use crate::filter::TextFilter;
@@ -203,6 +203,12 @@ impl Group {
     /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account for a plain guest.
     pub fn predates_accounts(&self, peer: PeerId) -> bool {
         self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, PEOPLE)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.3 or before, which deletes every private message after a week.
+    #[doc(hidden)]
+    pub fn predates_lasting_records(&self, peer: PeerId) -> bool {
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, LASTING_RECORDS)
     }
 
     /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.

@@ -2,6 +2,7 @@
 
 mod commands;
 mod people;
+mod private;
 mod rooms;
 mod runs;
 mod takeovers;
@@ -160,9 +161,8 @@ impl Member {
                 return Some(released);
             }
             let output = self.outbox.pop_front()?;
-            if !self.with_people(now, |people, cx| people.intercept(&output, cx))
-                && let Some(output) = self.embargo.filter(output, &self.group)
-            {
+            self.with_people(now, |people, cx| people.observe(&output, cx));
+            if let Some(output) = self.embargo.filter(output, &self.group) {
                 return Some(output);
             }
         }
@@ -424,7 +424,7 @@ impl Member {
                 _ => {}
             }
             if !self.takeovers.handle_output(&output, now.instant) {
-                chat.handle_output(output, group, outbox, now);
+                self.route_output(output, now);
             }
             return true;
         }

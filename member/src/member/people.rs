@@ -1,15 +1,12 @@
-//! The commands and questions about people: accounts, moderators, devices, private messages and pages.
+//! The commands and questions about people: accounts, moderators, devices and pages.
 
-use std::collections::BTreeMap;
-
-use chat::{AccountError, Annotation, KeepError, Kept, Person, Receipt, Token};
-use group::{Message, MsgError, Name, Now, Private, Timestamp};
-use history::MessageId;
+use chat::{AccountError, Annotation, Person, Receipt, Token};
+use group::{Message, Name, Now};
 use overlay::PeerId;
 
 use super::Member;
 use crate::call::CallId;
-use crate::identity::{self, Removable};
+use crate::identity::Removable;
 use crate::people::{Context, People};
 use crate::personal::{Changes, Device, Report};
 
@@ -69,60 +66,6 @@ impl Member {
         self.removals.begin(request, guest, by, self.chat.get_mut(), &mut self.outbox, now.instant);
     }
 
-    /// Sends a private message, as [`group::Group::msg`] does. A reserved name means its account, whatever its nick.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`group::Group::msg`]. A name that is [ambiguous](chat::Chat::is_ambiguous) counts as unknown.
-    pub fn msg(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<MessageId, MsgError> {
-        let unknown = || MsgError::UnknownMember(to.into());
-        if self.chat().is_ambiguous(to) {
-            return Err(unknown());
-        }
-        let account = self.chat().guests().reserved(to).and_then(|_| self.chat().find(to));
-        let address = account.map_or_else(|| to.into(), |(id, _)| id.to_string());
-        match self.group.msg(author, &address, text.clone(), now) {
-            Err(MsgError::UnknownMember(_)) => Err(unknown()),
-            sent => sent.inspect(|id| _ = self.note_sent(*id, author, to, text, false, now)),
-        }
-    }
-
-    /// Sends a private message that waits here for as long as its recipient is away.
-    ///
-    /// # Errors
-    ///
-    /// See [`KeepError`].
-    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
-        if let Some(name) = identity::removed_member(to, self.chat(), &self.group) {
-            return Err(KeepError::Removed(name));
-        }
-        let id = self.group.next_private_id();
-        let kept = self.chat_mut().keep(id, author, to, text.clone(), now)?;
-        self.note_sent(id, author, to, text, true, now);
-        Ok(kept)
-    }
-
-    /// Takes the outcome of an [`Output::Acknowledge`](crate::Output::Acknowledge).
-    #[doc(hidden)]
-    pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool) {
-        self.chat.handle_kept(sender, id, is_stored, &mut self.group);
-    }
-
-    /// Notes that this member's owner has read a private message.
-    #[doc(hidden)]
-    pub fn handle_read(&mut self, id: MessageId) {
-        self.chat.handle_read(id, &mut self.group);
-    }
-
-    /// Notes that the owner has read a private message and all before it.
-    #[doc(hidden)]
-    pub fn handle_read_through(&mut self, last: MessageId) {
-        // The inbox may have had no room for the last.
-        for id in self.chat().unseen_through(last).into_iter().chain([last]) {
-            self.handle_read(id);
-        }
-    }
-
     /// Notes that a guest's device has connected. While a sharing one stays, this member takes the guest from any home
     /// that is unreachable or has no device, and the driver must then admit them as a user.
     pub fn connect_device(&mut self, person: Person, device: Device) {
@@ -164,21 +107,6 @@ impl Member {
         self.chat().guests().get(person).and_then(|_| self.people.devices.changes(person, after))
     }
 
-    /// Returns the author of a recent private message to a reader.
-    pub fn private_author(&self, id: MessageId, reader: Person) -> Option<PeerId> {
-        self.chat().private_author(id, reader).or_else(|| self.people.devices.author(id, reader))
-    }
-
-    /// Returns when this member or a guest sent each of their recent private messages, including the latest.
-    pub fn sent_privately(&self, author: Person) -> BTreeMap<MessageId, Timestamp> {
-        let mut sent = BTreeMap::new();
-        sent.extend(self.people.last_own.filter(|_| author == Person::of(self.group.me().id)));
-        sent.extend(self.chat().kept(author).into_iter().map(|kept| (kept.id, kept.sent_at)));
-        let record = self.record_changes(author, 0).unwrap_or_default().added;
-        sent.extend(record.into_iter().filter(|entry| entry.is_own).map(|entry| (entry.id, entry.sent_at)));
-        sent
-    }
-
     /// Returns the used part of [`Capacity::Unread`](chat::Capacity::Unread).
     pub fn unread_usage(&self) -> f64 {
         self.people.devices.usage()
@@ -187,22 +115,5 @@ impl Member {
     pub(super) fn with_people<T>(&mut self, now: Now, act: impl FnOnce(&mut People, &mut Context<'_>) -> T) -> T {
         let Self { people, chat, group, outbox, peers_with_accounts: peers, .. } = self;
         act(people, &mut Context { chat: chat.get_mut(), group, outbox, peers, now })
-    }
-
-    fn note_sent(
-        &mut self,
-        id: MessageId,
-        from_id: PeerId,
-        to: &str,
-        text: String,
-        may_wait: bool,
-        now: Now,
-    ) -> Option<()> {
-        let (from, _) = self.chat().person(from_id)?;
-        let (to_id, _) = self.chat().find(to)?;
-        let (to, _) = self.chat().person(to_id)?;
-        let private = Private { id, from, from_id, to, text, sent_at: now.wall };
-        self.with_people(now, |people, cx| people.handle_sent(private, to_id, may_wait, cx));
-        Some(())
     }
 }

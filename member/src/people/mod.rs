@@ -3,20 +3,23 @@
 //! It watches the member's outputs on their way to the driver, so it sees exactly the messages that readers do.
 
 mod context;
+mod deposits;
 mod devices;
 mod paging;
 
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use chat::{Annotation, KeptState, Notice, Person};
+use chat::{Annotation, Chat, KeptState, Notice, Person};
 use group::extension::Extension;
 use group::{Event, Message, Now, Private, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 pub(crate) use self::context::Context;
+use self::deposits::Deposits;
 use self::devices::Devices;
+pub(crate) use self::devices::keepers;
 use self::paging::Paging;
 use crate::call::{Call, CallId};
 use crate::output::Output;
@@ -26,10 +29,11 @@ use crate::setup::Setup;
 #[derive(Clone, Debug)]
 pub(crate) struct People {
     pub(crate) devices: Devices,
+    deposits: Deposits,
     paging: Paging,
     serves_devices: bool,
-    /// The authors of the private messages whose only attempt is under way.
-    attempts: BTreeMap<MessageId, Person>,
+    /// The messages from or to guests whose only attempt is under way, each with its recipient.
+    attempts: BTreeMap<MessageId, (Private, PeerId)>,
     /// The latest private message of the member itself, which has no record.
     pub(crate) last_own: Option<(MessageId, Timestamp)>,
 }
@@ -38,6 +42,7 @@ impl People {
     pub(crate) fn new(setup: &Setup, has_disk: bool, seed: u64, now: Now) -> Self {
         Self {
             devices: Devices::new(&setup.records, has_disk, seed, now.instant),
+            deposits: Deposits::default(),
             paging: Paging::new(&setup.records, setup.is_pager, now),
             serves_devices: setup.serves_devices,
             attempts: BTreeMap::new(),
@@ -59,28 +64,39 @@ impl People {
             }
             _ => {}
         }
-        self.devices.handle_envelope(extension, cx) || self.paging.handle_envelope(extension, cx)
+        self.devices.handle_envelope(extension, cx)
+            || self.deposits.handle_envelope(extension, &mut self.devices, cx)
+            || self.paging.handle_envelope(extension, cx)
     }
 
-    /// Looks at an output. Returns true if the driver must not get it.
-    pub(crate) fn intercept(&mut self, output: &Output, cx: &mut Context<'_>) -> bool {
+    /// Takes the outcome of an attempt to deliver a private message.
+    pub(crate) fn handle_delivered(&mut self, id: MessageId, is_delivered: bool, cx: &mut Context<'_>) {
+        let Some((private, to_id)) = self.attempts.remove(&id) else { return };
+        let state = if is_delivered { EntryState::Delivered } else { EntryState::Unknown };
+        self.devices.note_outcome(Person::of(private.from_id), private.id, state);
+        // The account is paged about it, and must then be able to read it.
+        if !is_delivered && cx.chat.guests().has_had_account(Person::of(to_id)) {
+            Deposits::deposit(private, to_id, &mut self.devices, cx);
+        }
+    }
+
+    /// Looks at an output on its way to the driver.
+    pub(crate) fn observe(&mut self, output: &Output, cx: &mut Context<'_>) {
         match output {
-            Output::Group(group::Output::Direct(direct)) if self.has_record(direct.user, cx) => {
-                self.devices.receive(direct.clone(), cx);
-                return true;
-            }
-            Output::Group(group::Output::Delivered(id, is_delivered)) => {
-                if let Some(author) = self.attempts.remove(id) {
-                    let state = if *is_delivered { EntryState::Delivered } else { EntryState::Unknown };
-                    self.devices.note_outcome(author, *id, state);
-                }
-            }
             Output::Notice(Notice::Kept(kept)) if kept.state != KeptState::Waiting => {
                 let state =
                     if kept.state == KeptState::Delivered { EntryState::Delivered } else { EntryState::Expired };
                 self.devices.note_outcome(kept.author, kept.id, state);
+                if kept.state == KeptState::Retracted {
+                    self.paging.close(vec![CallId { message: kept.id, person: Person::of(kept.to_id) }], cx);
+                }
             }
-            Output::Guests(_) | Output::Notice(Notice::Pages) => self.devices.review_all(),
+            Output::Guests(_) | Output::Notice(Notice::Pages) => {
+                self.devices.review_all();
+                if self.serves_devices {
+                    self.deposits.hurry(cx.now.instant);
+                }
+            }
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
             Output::Omitted(_) if self.paging.is_pager() => cx.outbox.push_back(Output::CallsMissed),
             Output::Group(group::Output::News(news)) if self.paging.is_pager() => {
@@ -94,7 +110,6 @@ impl People {
             }
             _ => {}
         }
-        false
     }
 
     /// Notes a private message that this member has accepted from its author.
@@ -107,12 +122,21 @@ impl People {
         if private.from_id == cx.me() {
             self.last_own = Some((private.id, private.sent_at));
         }
-        if may_wait && self.has_record(to_id, cx) {
-            self.devices.deposit(Entry::new(private.clone(), to_id, false, cx.now.wall), cx);
+        if self.has_record(private.from_id, cx.chat) {
+            self.devices.note_sent(Entry::new(private.clone(), to_id, true, cx.now.wall), cx.now.wall);
         }
-        if self.has_record(private.from_id, cx) {
-            self.attempts.extend((!may_wait).then_some((private.id, author)));
-            self.devices.note_sent(Entry::new(private, to_id, true, cx.now.wall), cx.now.wall);
+        if !may_wait {
+            self.handle_attempt(private.id, private, to_id, cx.chat);
+        } else if self.has_record(to_id, cx.chat) {
+            Deposits::deposit(private, to_id, &mut self.devices, cx);
+            self.deposits.hurry(cx.now.instant);
+        }
+    }
+
+    /// Notes an attempt to deliver a message that does not wait.
+    pub(crate) fn handle_attempt(&mut self, attempt: MessageId, private: Private, to_id: PeerId, chat: &Chat) {
+        if self.has_record(private.from_id, chat) || self.has_record(to_id, chat) {
+            self.attempts.insert(attempt, (private, to_id));
         }
     }
 
@@ -139,14 +163,18 @@ impl People {
 
     /// Returns true if there was work.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
-        self.devices.poll(cx) || self.paging.poll(cx)
+        self.devices.poll(cx) || self.deposits.poll(&mut self.devices, cx) || self.paging.poll(cx)
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.devices.poll_timeout().into_iter().chain(self.paging.poll_timeout()).min()
+        [self.devices.poll_timeout(), self.deposits.poll_timeout(), self.paging.poll_timeout()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
-    fn has_record(&self, user: PeerId, cx: &Context<'_>) -> bool {
-        self.serves_devices && cx.chat.is_guest(Person::of(user))
+    /// Returns true if a user's private messages go to a record, and not to the driver.
+    pub(crate) fn has_record(&self, user: PeerId, chat: &Chat) -> bool {
+        self.serves_devices && chat.is_guest(Person::of(user))
     }
 }

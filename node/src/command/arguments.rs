@@ -29,6 +29,12 @@ pub(crate) trait Arguments {
     /// Returns a name that a person types after the name of its field, as in `new NAME`, or `None` without one.
     fn keyword(&mut self, field: &str) -> Result<Option<String>, String>;
 
+    /// Returns one or more such names, which end a typed line.
+    fn keyword_list(&mut self, field: &str) -> Result<Option<Vec<String>>, String>;
+
+    /// Returns whether a setting is turned on or off, if it is given. A person types its name, or `no-` and its name.
+    fn setting(&mut self, field: &str) -> Result<Option<bool>, String>;
+
     /// Returns the path of a file, which ends a typed line.
     fn path(&mut self, field: &str) -> Result<PathBuf, String>;
 
@@ -119,6 +125,13 @@ pub(crate) enum PeopleCommand {
         is_moderator: bool,
     },
     Remove(String),
+    /// Without `is_moderator`, the role stays.
+    Renew {
+        name: String,
+        is_moderator: Option<bool>,
+    },
+    /// Keeps the links of these accounts, or of all.
+    Confirm(Option<Vec<String>>),
     /// Closes the guest URL to newcomers (true), or opens it.
     SetClosed(bool),
 }

@@ -41,18 +41,26 @@ impl<'a> Author<'a> {
         if let Some(id) = reply_to
             && let Some(author) = self.speaker.private_author(id).await?
         {
-            return self.keep(author.to_string(), text.into()).await;
+            return self.keep(author.to_string(), text.into(), key).await;
         }
         Ok(Reply::Said { message: self.speaker.with_key(key).replying_to(reply_to).say(text).await? })
     }
 
-    pub(super) async fn keep(self, to: String, text: String) -> Outcome {
-        let Kept { id: message, state, to: name, .. } = self.speaker.keep(&to, &text).await?;
-        if state == KeptState::Waiting && has_disk_failed(self.node).await {
+    pub(super) async fn keep(self, to: String, text: String, key: Option<MessageKey>) -> Outcome {
+        let Kept { id: message, state, to: name, is_deposited, .. } =
+            self.speaker.with_key(key).keep(&to, &text).await?;
+        if state == KeptState::Waiting && !is_deposited && has_disk_failed(self.node).await {
             return Err(CommandError::UnstoredMessage);
         }
         let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
-        Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
+        Ok(Reply::Sent {
+            message,
+            delivered: state == KeptState::Delivered,
+            state: Some(state),
+            is_deposited,
+            to,
+            text,
+        })
     }
 
     pub(super) async fn waiting(self) -> Outcome {
@@ -111,8 +119,9 @@ impl<'a> Author<'a> {
     }
 
     async fn own_last(self) -> Result<MessageId, CommandError> {
-        let me = Person::of(self.speaker.id());
-        let is_own = |post: &Post| Person::of(post.line.message.from_id) == me && post.parts().reaction.is_none();
+        let me = self.node.lobby().guests().identities(Person::of(self.speaker.id()));
+        let is_own =
+            |post: &Post| me.contains(&Person::of(post.line.message.from_id)) && post.parts().reaction.is_none();
         let latest = posts(self.node, self.room, Query::Last(MAX_LINES)).await?.posts;
         let own = latest.into_iter().rfind(is_own).map(|post| post.line.message);
         let private = self.speaker.sent_privately().await?.into_values().max();

@@ -385,9 +385,9 @@ fn account_code(error: &AccountError) -> &'static str {
     match error {
         AccountError::Exists(_) | AccountError::Taken(_) => "name_in_use",
         AccountError::Special(_) => "bad_name",
-        AccountError::Unknown(_) | AccountError::Ambiguous(_) => "unknown_member",
+        AccountError::Unknown(_) | AccountError::NoAccount(_) | AccountError::Ambiguous(_) => "unknown_member",
         AccountError::Protected => "not_removable",
-        AccountError::NotModerator => "bad_command",
+        AccountError::NotModerator | AccountError::Restored(_) | AccountError::StillOpen => "bad_command",
         AccountError::Ended(_) => "left",
         _ => "quota",
     }

@@ -45,6 +45,7 @@ pub(super) fn of_sent<S: Serializer>(
     message: &MessageId,
     delivered: &bool,
     state: &Option<KeptState>,
+    _is_deposited: &bool,
     _to: &str,
     _text: &str,
     serializer: S,

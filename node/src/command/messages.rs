@@ -5,8 +5,8 @@ use std::io;
 use std::path::PathBuf;
 
 use folkmoot::{
-    Delivery, FileError, HistoryError, Index, MessageId, MsgError, Node, PostError, Posts, Query, SentFile, Speaker,
-    Timestamp, User,
+    Delivery, FileError, HistoryError, Index, MessageId, MessageKey, MsgError, Node, PostError, Posts, Query, SentFile,
+    Speaker, Timestamp, User,
 };
 use transport::runtime;
 
@@ -15,13 +15,23 @@ use super::paging::{self, MAX_FILES};
 use super::reply::{Outcome, Reply};
 
 /// Sends a private message that does not wait, for a user or for the member.
-pub(super) async fn msg(node: &Node, user: Option<&User>, to: String, text: String) -> Outcome {
-    let sent = match user {
-        Some(user) => async { Ok(user.msg(&to, &text).await?.await?) }.await,
-        None => node.msg(&to, &text).await,
+pub(super) async fn msg(
+    node: &Node,
+    user: Option<&User>,
+    to: String,
+    text: String,
+    key: Option<MessageKey>,
+) -> Outcome {
+    let sent = match (user, key) {
+        (Some(user), Some(key)) => node.speaker().for_user(user).msg_once(&to, &text, key).await,
+        (None, Some(key)) => node.speaker().msg_once(&to, &text, key).await,
+        (Some(user), None) => async { Ok(user.msg(&to, &text).await?.await?) }.await,
+        (None, None) => node.msg(&to, &text).await,
     };
     match sent {
-        Ok(Delivery { message, delivered }) => Ok(Reply::Sent { message, delivered, state: None, to, text }),
+        Ok(Delivery { message, delivered }) => {
+            Ok(Reply::Sent { message, delivered, state: None, is_deposited: false, to, text })
+        }
         Err(MsgError::UnknownMember(_)) if node.lobby().guests().reserved(&to).is_some() => {
             // This fails if a member has the name too.
             node.people().find(to.clone()).await?;

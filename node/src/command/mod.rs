@@ -69,6 +69,13 @@ pub(crate) enum Command {
         to: String,
         text: String,
     },
+    /// A private message of either kind that is safe to repeat at the same member.
+    KeyedMsg {
+        to: String,
+        text: String,
+        may_wait: bool,
+        key: MessageKey,
+    },
     Waiting,
     Retract {
         message: Target,
@@ -226,7 +233,7 @@ impl Command {
             }
             Self::Room(RoomCommand::Change(..)) => (MembersOnly, false),
             Self::Room(_) => (Question, false),
-            Self::Edit { .. } => (Personal, true),
+            Self::Edit { .. } | Self::KeyedMsg { .. } => (Personal, true),
             Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
             Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
@@ -287,6 +294,7 @@ impl Command {
             Self::Topic(Some(_))
                 | Self::Room(RoomCommand::Change(..))
                 | Self::Remove { .. }
+                | Self::People(PeopleCommand::SetClosed(true))
                 | Self::Retract { message: Target::Id(_) | Target::Index(_) | Target::Handle(_) }
         )
     }
@@ -304,13 +312,21 @@ impl Command {
             Self::Room(command) => command.run(node, Some(name)).await,
             Self::Retract { message } => Author::new(node, None, None).take_down(moderator, message).await,
             Self::Remove { name } => removal::remove_as(node, moderator, name).await,
+            Self::People(close @ PeopleCommand::SetClosed(true)) => close.run(node).await,
             _ => Err(members_only(node).await),
         }
     }
 
     /// Returns true if nothing happens twice when the command is carried out again.
     pub(crate) fn is_repeatable(&self) -> bool {
-        !matches!(self.inner(), Self::Say { .. } | Self::Post { key: None, .. } | Self::Msg { .. } | Self::Keep { .. })
+        !matches!(
+            self.inner(),
+            Self::Say { .. }
+                | Self::Post { key: None, .. }
+                | Self::Msg { .. }
+                | Self::Keep { .. }
+                | Self::KeyedMsg { .. }
+        )
     }
 
     /// Returns true if the reply is a page of the history, which may be long.
@@ -322,14 +338,19 @@ impl Command {
     fn grants_access(&self) -> bool {
         matches!(
             self,
-            Self::Web | Self::NewWeb | Self::People(PeopleCommand::Add { .. }) | Self::Invite { .. } | Self::InviteAll
+            Self::Web
+                | Self::NewWeb
+                | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. } | PeopleCommand::Confirm(_))
+                | Self::Invite { .. }
+                | Self::InviteAll
         )
     }
 
     fn durability(&self) -> Durability {
         match self.inner() {
             Self::Hook(HookCommand::List) | Self::People(PeopleCommand::List) => Durability::Unchecked,
-            Self::Hook(HookCommand::New { .. }) | Self::People(PeopleCommand::Add { .. }) => Durability::Required,
+            Self::Hook(HookCommand::New { .. })
+            | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. }) => Durability::Required,
             Self::Hook(_)
             | Self::People(_)
             | Self::NewWeb
@@ -365,8 +386,10 @@ impl Command {
             Self::InRoom(..) => return Err(CommandError::Invalid("a command takes only one room".into())),
             Self::Say { text } => author.post(&text, None, None).await?,
             Self::Post { text, reply_to, key } => author.post(&text, reply_to, key).await?,
-            Self::Msg { to, text } => messages::msg(node, user, to, text).await?,
-            Self::Keep { to, text } => author.keep(to, text).await?,
+            Self::Msg { to, text } => messages::msg(node, user, to, text, None).await?,
+            Self::Keep { to, text } => author.keep(to, text, None).await?,
+            Self::KeyedMsg { to, text, may_wait: true, key } => author.keep(to, text, Some(key)).await?,
+            Self::KeyedMsg { to, text, key, .. } => messages::msg(node, user, to, text, Some(key)).await?,
             Self::Waiting => author.waiting().await?,
             Self::Retract { message } => author.retract(message).await?,
             Self::Edit { message, text } => author.edit(message, &text).await?,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Token};
+use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
@@ -18,6 +18,8 @@ impl PeopleCommand {
         Ok(Reply::People(match self {
             Self::List => PeopleReply::Listed { people: list(node).await?, closed: is_closed() },
             Self::Add { name, is_moderator } => add(node, name, is_moderator).await?,
+            Self::Renew { name, is_moderator } => renew(node, &name, is_moderator).await?,
+            Self::Confirm(names) => confirm(node, names).await?,
             Self::Remove(name) => {
                 PeopleReply::Removed { unreached: node.people().remove(&name).await?, closed: is_closed(), name }
             }
@@ -53,15 +55,33 @@ async fn add(node: &Node, given: String, moderator: bool) -> Result<PeopleReply,
         given.parse().map_err(|invalid| CommandError::of_name(given, NameRefusal::Invalid(invalid).into()))?;
     let page = any_page(node).await?;
     let (token, spread) = node.people().add(name.clone(), moderator).await?;
+    Ok(sign_in_link(name, moderator, &page, token, spread, false))
+}
+
+async fn renew(node: &Node, name: &str, moderator: Option<bool>) -> Result<PeopleReply, CommandError> {
+    let page = any_page(node).await?;
+    let (account, token, spread) = node.people().renew(name, moderator).await?;
+    Ok(sign_in_link(account.name, account.is_moderator, &page, token, spread, true))
+}
+
+fn sign_in_link(
+    name: Name,
+    moderator: bool,
+    page: &str,
+    token: Token,
+    spread: Spread,
+    is_renewal: bool,
+) -> PeopleReply {
     let url = format!("{page}#{token}");
-    Ok(PeopleReply::Added {
-        name,
-        token: token.to_string(),
-        qr: qr::rows(&url).unwrap_or_default(),
-        url,
-        moderator,
-        spread,
-    })
+    let qr = qr::rows(&url).unwrap_or_default();
+    PeopleReply::Added { name, token: token.to_string(), url, qr, moderator, spread, is_renewal }
+}
+
+async fn confirm(node: &Node, names: Option<Vec<String>>) -> Result<PeopleReply, CommandError> {
+    let outcome = node.people().confirm(names).await?;
+    let secrets = node.status().await?.secrets;
+    let secret = (!secrets.is_empty()).then(|| outcome.secret.to_string());
+    Ok(PeopleReply::Confirmed { outcome, secret, is_rotating: secrets.len() > 1 })
 }
 
 /// Lists the accounts, and then the plain guests.
@@ -70,7 +90,15 @@ async fn list(node: &Node) -> Result<Vec<Listed>, CommandError> {
     let guests = node.lobby().guests();
     let describe = |person: Person, name: Name, role| {
         let nick = guests.get(person).map(|guest| guest.name);
-        Listed { person: person.to_string(), name, role, here: here.contains(&person), lapsed: nick.is_none(), nick }
+        Listed {
+            person: person.to_string(),
+            name,
+            role,
+            here: here.contains(&person),
+            lapsed: nick.is_none(),
+            is_restored: guests.is_restored(person),
+            nick,
+        }
     };
     let of_account = |account: &Account| {
         describe(account.person(), account.name.clone(), if account.is_moderator { "moderator" } else { "account" })

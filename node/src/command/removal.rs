@@ -15,6 +15,10 @@ const GUEST_CLEARED: &str = "their files and waiting messages are retracted";
 const MAY_RETURN: &str =
     "; whoever has the guest URL can join again: @web new revokes it, and @web close signs nobody out";
 
+/// The same for a moderator, who can neither replace the guest URL nor open it.
+const MAY_RETURN_FOR_MODERATOR: &str =
+    "; whoever has the guest URL can join again: @web close stops that until a member opens it, and signs nobody out";
+
 /// The notice about a removed member of a group with a secret, which the remedy follows.
 const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id";
 
@@ -99,7 +103,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&guest_cleared(node), owner, &hooks_kept].concat(),
+        notice: [&guest_cleared(node, MAY_RETURN), owner, &hooks_kept].concat(),
         files,
         unreached,
         hooks,
@@ -109,11 +113,18 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
 
 pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
-    Ok(Reply::GuestRemoved { id, notice: guest_cleared(node), files, unreached, hooks: Vec::new(), name: given })
+    Ok(Reply::GuestRemoved {
+        id,
+        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR),
+        files,
+        unreached,
+        hooks: Vec::new(),
+        name: given,
+    })
 }
 
-fn guest_cleared(node: &Node) -> String {
-    [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { MAY_RETURN }].concat()
+fn guest_cleared(node: &Node, while_open: &str) -> String {
+    [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { while_open }].concat()
 }
 
 /// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.

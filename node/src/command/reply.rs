@@ -37,6 +37,7 @@ pub(crate) enum Reply {
         delivered: bool,
         /// Only for a message that may wait.
         state: Option<KeptState>,
+        is_deposited: bool,
         to: String,
         text: String,
     },
@@ -252,6 +253,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
         Ok(Reply::Sent { delivered: true, to, text, .. }) => return Some(format::delivered(to, text, now)),
+        Ok(Reply::Sent { state: Some(KeptState::Waiting), is_deposited: true, to, .. }) => {
+            return Some(notices::deposited(&escape(to)));
+        }
         Ok(Reply::Sent { state: Some(state), to, .. }) => return Some(notices::kept(&escape(to), *state)),
         Ok(Reply::Sent { to, .. }) => {
             let to = escape(to);

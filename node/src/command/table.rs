@@ -101,7 +101,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("say", "TEXT", "says a text to everyone", say).in_shell(&["text"], "Say a text to everyone"),
     define("msg", "NAME TEXT", "private: reaches that member alone", |given| {
         let (to, text) = (given.name("to")?, given.text("text")?);
-        Ok(if given.switch("keep")? { Command::Keep { to, text } } else { Command::Msg { to, text } })
+        Ok(match (given.switch("keep")?, key(given)?) {
+            (may_wait, Some(key)) => Command::KeyedMsg { to, text, may_wait, key },
+            (true, None) => Command::Keep { to, text },
+            (false, None) => Command::Msg { to, text },
+        })
     })
     .in_shell(&["to", "text"], "Send a private message")
     .reports(Report::Delivery),
@@ -243,11 +247,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
         .in_shell(&["switch"], "Print the guest URL, revoke it and its guests (new), or close or open it to newcomers"),
     define(
         "person",
-        "[add|remove NAME]",
-        "lists, adds or removes accounts; add NAME moderator gives that role",
+        "[add|renew|remove NAME]",
+        "manages accounts; also add NAME moderator, and confirm NAME or --all",
         person,
     )
-    .in_shell(&[], "List accounts and guests, add an account and print its link, or remove one"),
+    .in_shell(&[], "List accounts and guests, add or remove an account, or renew or confirm its link"),
     define(
         "hook",
         "[new|revoke NAME]",

@@ -47,7 +47,7 @@ fn the_guide_lists_every_command() {
 fn each_reply_has_its_fields() {
     let (message, to, text) = (message_id(), "bob".to_owned(), "Hi".to_owned());
     has(Reply::Said { message }, json!({ "message": format!("{ID}:7") }));
-    let sent = Reply::Sent { message, delivered: false, state: None, to, text };
+    let sent = Reply::Sent { message, delivered: false, state: None, is_deposited: false, to, text };
     has(sent, json!({ "message": format!("{ID}:7"), "delivered": false }));
     has(Reply::Renamed { name: "zoe".into() }, json!({ "name": "zoe" }));
     has(Reply::Proposed { proposal: message }, json!({ "proposal": format!("{ID}:7") }));

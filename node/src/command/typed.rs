@@ -274,6 +274,20 @@ impl Arguments for Words<'_> {
         is_given.then(|| self.name(field).and_then(|_| self.name(field))).transpose()
     }
 
+    fn keyword_list(&mut self, field: &str) -> Result<Option<Vec<String>>, String> {
+        let is_given = first_word(self.rest).0.eq_ignore_ascii_case(field);
+        is_given.then(|| self.name(field).and_then(|_| self.names(field))).transpose()
+    }
+
+    fn setting(&mut self, field: &str) -> Result<Option<bool>, String> {
+        match self.next().to_lowercase().trim_start_matches("--") {
+            "" => Ok(None),
+            word if word == field => Ok(Some(true)),
+            word if word.strip_prefix("no-") == Some(field) => Ok(Some(false)),
+            _ => Err(self.usage()),
+        }
+    }
+
     /// Takes a path as people type it, or as a terminal writes it when a file is dropped there.
     fn path(&mut self, field: &str) -> Result<PathBuf, String> {
         let typed = self.text(field)?;

@@ -6,6 +6,7 @@ use folkmoot::text;
 
 use super::answers::{self, Answers, Next};
 use super::attendant::Refusal;
+use super::question::{Question, means_guest};
 use super::{Console, lost, shorthand, takeover};
 use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
@@ -85,6 +86,11 @@ impl Console {
                     Ok(command) => return self.carry_out(command, tasks).await,
                     Err(why_not) => self.printer.complain(why_not),
                 }
+            }
+            Typed::Command(Command::Remove { name })
+                if self.attendant.is_some() && means_guest(&name, &self.node).await =>
+            {
+                self.question = Some(Question::about_guest(&name, &self.printer));
             }
             Typed::Command(Command::Remove { name }) if self.awaited.is_some() => {
                 self.question = tasks.run_until(lost::remove_and_ask(name, &self.node, &self.printer)).await;

@@ -1,33 +1,13 @@
 //! The question that a terminal asks before it gives up a lost laptop.
 
-use std::time::Instant;
-
 use folkmoot::{Node, PeerId};
 
 use super::printer::Printer;
+use super::question::Question;
 use super::takeover::VALID;
 use crate::command::text::format::Ids;
 use crate::command::{Command, CommandError, Outcome, Reply, reply};
 use crate::display::clock::now;
-
-/// An open question, which only the very next line can answer.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Question {
-    member: PeerId,
-    until: Instant,
-}
-
-impl Question {
-    /// Returns the command that a line confirms, or why it confirms none. Returns `None` if the line is no answer.
-    pub(super) fn answer(self, line: &str, now: Instant) -> Option<Result<Command, &'static str>> {
-        match line.trim().to_lowercase().as_str() {
-            "yes" | "y" if now < self.until => Some(Ok(Command::RemoveLost { name: self.member.to_string() })),
-            "yes" | "y" => Some(Err("nothing was given up: the answer came too late, so repeat the command")),
-            "no" | "n" | "" => Some(Err("nothing was given up")),
-            _ => None,
-        }
-    }
-}
 
 /// Asks before `@remove NAME --lost`, or says why that does not apply.
 pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Question> {
@@ -64,7 +44,7 @@ fn pose(member: PeerId, name: &str, printer: &Printer) -> Question {
          be renumbered.\nType `yes` within {} s to go on without it; anything else leaves it.",
         VALID.as_secs()
     ));
-    Question { member, until: Instant::now() + VALID }
+    Question::new(Command::RemoveLost { name: member.to_string() }, "nothing was given up")
 }
 
 fn show(outcome: &Outcome, node: &Node, printer: &Printer) {

@@ -21,6 +21,7 @@ mod present;
 mod printer;
 mod privacy;
 mod prompt;
+mod question;
 mod quorum;
 mod recent;
 mod rooms;
@@ -129,7 +130,7 @@ struct Console {
     /// The takeover that the person began, and must confirm.
     asked: Option<takeover::Asked>,
     /// The question whether a laptop is gone for good.
-    question: Option<lost::Question>,
+    question: Option<question::Question>,
     /// `None` for pipes, and with fixed voters.
     awaited: Option<AwaitedNotices>,
     /// The unsent draft with which the next prompt begins.

@@ -27,7 +27,7 @@ impl Undelivered {
 
     pub(super) async fn refresh(&self, node: &Node) {
         if let Ok(mut all) = node.speaker().kept().await {
-            all.retain(|kept| kept.state == KeptState::Waiting);
+            all.retain(|kept| kept.state == KeptState::Waiting && !kept.is_deposited);
             // Staying would not help a message to a removed member, which waits only in case they are let back in.
             if !all.is_empty()
                 && let Ok(status) = node.status().await

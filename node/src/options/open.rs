@@ -28,7 +28,8 @@ OPTIONS:
     --new                 Create the group without asking
     --invite-file <PATH>  Join by the invitation in this file without asking
     --new-secret          Replace the group's secret, and print an invitation.
-                          This signs out all guests and accounts
+                          This signs out all guests and accounts;
+                          `person confirm` lets accounts back in
     --rejoin              Follow the group to its new secret, by that invitation
     --name <NAME>         Your name, which is saved
     --json                Speak JSON instead of the console

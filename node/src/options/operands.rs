@@ -52,6 +52,15 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
     if let Some(action) = given.value_of("action") {
         fields[action] = given.value_of("name").map_or(json!(true), |name| json!(name));
     }
+    if given.is_present("no-moderator") {
+        fields["moderator"] = json!(false);
+    }
+    // With another action than `confirm`, this field makes the command invalid.
+    let has_several = given.is_present("more") || given.is_present("all");
+    if command.form.name == "person" && (has_several || given.value_of("action") == Some("confirm")) {
+        let names = ["name", "more"].into_iter().flat_map(|operand| given.values_of(operand).unwrap_or_default());
+        fields["confirm"] = names.chain(given.is_present("all").then_some("all")).collect();
+    }
     fields
 }
 
@@ -113,11 +122,12 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
             room("Take the latest alert of this room").conflicts_with("alert"),
         ],
         "person" => vec![
-            action(&["add", "remove", "list"]),
-            name.required_ifs(&[("action", "add"), ("action", "remove")]),
-            option(
-                "--moderator 'Let the new account manage rooms and topics, take messages down and remove plain guests'",
-            ),
+            action(&["add", "renew", "confirm", "remove", "list"]),
+            name.required_ifs(&[("action", "add"), ("action", "renew"), ("action", "remove")]),
+            Arg::with_name("more").value_name("NAMES").multiple(true).help("With confirm, further names"),
+            option("--all 'With confirm, keep the links of all accounts'").conflicts_with("name").requires("action"),
+            option("--moderator 'Let the account manage rooms and topics, take messages down and keep guests out'"),
+            option("--no-moderator 'With renew, take that role away'").conflicts_with("moderator"),
         ],
         "hook" => vec![
             action(&["new", "move", "revoke", "confirm"]).requires("name"),

@@ -14,7 +14,9 @@ TO CHANGE THE SECRET of a running group, nobody has to leave:
                                      other members, but to no removed one
     2. folkmoot secret promote PATH  everywhere, once @status shows that all
                                      members accept the new secret
-    3. folkmoot secret drop PATH ID  everywhere, with the id of the old secret
+    3. folkmoot web close            at one member, if people have accounts:
+       folkmoot person confirm --all the next step would sign them out
+    4. folkmoot secret drop PATH ID  everywhere, with the id of the old secret
 
 Members notice a changed file within 5 seconds.";
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, pages, rooms, send, versions};
+use super::{fetch, pages, people, rooms, send, versions};
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
 use crate::command::wire::{Closed, Diagnosis, Finding, Leadership, Sent, SentState, Text};
@@ -44,6 +44,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         }
         Question::Command { name, mut handling, mut fields, check, stdin } => {
             rooms::check_arguments(name, &fields)?;
+            if name == "person" {
+                people::check_arguments(&fields)?;
+            }
             if stdin {
                 fields["text"] = json!(read_text()?);
             }
@@ -55,6 +58,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             }
             if name == "upgrade" && fields.get("to").is_some() {
                 versions::require_option("--to", &mut member, json)?;
+            }
+            if let Some(action) = people::newer_action(&fields).filter(|_| name == "person") {
+                versions::require_option(&format!("person {action}"), &mut member, json)?;
             }
             if name == "remove" && fields.get("lost").is_some() {
                 versions::require_option("--lost", &mut member, json)?;

@@ -16,6 +16,7 @@ pub(crate) mod lock;
 mod member;
 pub(crate) mod once;
 mod pages;
+mod people;
 mod progress;
 pub(crate) mod restore;
 mod rooms;

@@ -33,16 +33,21 @@ pub(crate) fn run(command: SecretCommand) -> Result<(), Failure> {
             id.to_string()
         }
         SecretCommand::Promote { path } => {
-            return change(SecretFile::open(path)?, |secrets| {
+            change(SecretFile::open(path)?, |secrets| {
                 secrets.promote();
                 Ok(())
-            });
+            })?;
+            crate::stdio::stderr::write(
+                "to keep accounts signed in, run `folkmoot web close` and `folkmoot person confirm --all` before \
+                 `secret drop`",
+            );
+            return Ok(());
         }
         SecretCommand::Drop { path, id } => {
             change(SecretFile::open(path)?, |secrets| secrets.drop(id))?;
             crate::stdio::stderr::write(
-                "this signs out all guests and accounts, unless `web new` was run under a later secret: \
-                 `folkmoot doctor` names the accounts to add again, and only those keep their private messages",
+                "this signs out all guests and accounts of that secret, except those that `person confirm` has kept: \
+                 `folkmoot doctor` names the accounts that you can still confirm",
             );
             return Ok(());
         }

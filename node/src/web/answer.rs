@@ -149,10 +149,13 @@ pub(super) fn file(file: File, known: Option<&HeaderValue>) -> Response<Content>
 }
 
 /// Returns the reason of a refusal.
-pub(super) fn refusal(Refusal { status, why, code }: Refusal) -> Response<Content> {
+pub(super) fn refusal(Refusal { status, why, code, link }: Refusal) -> Response<Content> {
     let mut answer = text(status, "text/plain; charset=utf-8", format!("{why}\n"), None);
     if let Some(code) = code {
         answer.headers_mut().insert(REFUSAL, HeaderValue::from_static(code));
+    }
+    if let Some(link) = link {
+        answer.headers_mut().insert("folkmoot-link", HeaderValue::from_static(link));
     }
     if status == StatusCode::UNAUTHORIZED {
         answer.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));

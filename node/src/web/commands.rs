@@ -10,7 +10,10 @@ use std::time::Duration;
 
 use chat::TAG_GUEST_COMMAND;
 use folkmoot::internal::Asked;
-use folkmoot::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Person, Token, UserRefusal};
+use folkmoot::mention::EVERYONE;
+use folkmoot::{
+    AccountError, Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Person, Token, UserRefusal,
+};
 use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
 use futures::future::Either;
@@ -339,6 +342,9 @@ impl Commands {
         };
         let name: Name = given.parse().map_err(|invalid| refuse(NameRefusal::Invalid(invalid)))?;
         let known = if let Caller::Guest(guest) = caller { Some(guest.person) } else { None };
+        if EVERYONE.contains(&name.key().as_str()) {
+            return Err(AccountError::Special(name).into());
+        }
         // Without this look, each attempt at a name that is taken would use up one of the URL's guests.
         if self.seats.is_taken(&name, known).await {
             let in_use = refuse(NameRefusal::InUse);

@@ -22,11 +22,13 @@ pub(super) struct Refusal {
     pub(super) why: &'static str,
     /// A stable word, where a client must tell this refusal from others with its status, such as a proxy's.
     pub(super) code: Option<&'static str>,
+    /// What has become of a sign-in link whose account lives on.
+    pub(super) link: Option<&'static str>,
 }
 
 impl Refusal {
     pub(super) const fn new(status: StatusCode, why: &'static str) -> Self {
-        Self { status, why, code: None }
+        Self { status, why, code: None, link: None }
     }
 
     pub(super) const fn with_code(self, code: &'static str) -> Self {

@@ -18,11 +18,15 @@ const PART: usize = 16 * 1024;
 /// The most private messages to the owner whose receipts are awaited. The member keeps fewer than these unseen.
 const MAX_OWNER_RECEIPTS: usize = 4096;
 
-/// The beginning of the event for a private line.
-const PRIVATE: &str = r#"{"event":"private","#;
-
-/// The same for a message to everyone.
-const MESSAGE: &str = r#"{"event":"message","#;
+/// What an event is about, where the journal treats it differently.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Subject {
+    /// A message to everyone, which may be retracted.
+    Message(MessageId),
+    /// A private message to the member itself. Those of guests come from their records.
+    OwnersPrivate,
+    Other,
+}
 
 /// A person who reads events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -35,6 +39,7 @@ pub(super) enum Reader {
 
 #[derive(Debug)]
 struct Entry {
+    subject: Subject,
     /// The only reader; `None`: everybody reads it.
     only: Option<Reader>,
     /// The only kind of device at which they do.
@@ -98,12 +103,16 @@ impl Journal {
 
     /// Adds an event. Streams go on after [`Journal::wake`].
     pub(super) fn push(&mut self, only: Option<Reader>, line: String) {
-        self.add(Entry { only, device: None, presumed: None, line });
+        self.push_about(Subject::Other, only, line);
+    }
+
+    pub(super) fn push_about(&mut self, subject: Subject, only: Option<Reader>, line: String) {
+        self.add(Entry { subject, only, device: None, presumed: None, line });
     }
 
     /// Adds an event for a guest, and perhaps for only one kind of their devices.
     pub(super) fn push_to(&mut self, guest: Person, device: Option<Device>, line: String) {
-        self.add(Entry { only: Some(Reader::Guest(guest)), device, presumed: None, line });
+        self.add(Entry { subject: Subject::Other, only: Some(Reader::Guest(guest)), device, presumed: None, line });
     }
 
     fn add(&mut self, entry: Entry) {
@@ -113,7 +122,7 @@ impl Journal {
             let Some(oldest) = self.entries.pop_front() else { return };
             self.bytes -= oldest.line.len() + OVERHEAD;
             match oldest.only {
-                Some(Reader::Owner) if oldest.line.starts_with(PRIVATE) => self.keep_for_owner(oldest.line),
+                _ if oldest.subject == Subject::OwnersPrivate => self.keep_for_owner(oldest.line),
                 Some(reader) => drop(self.unseen.remove(&(reader, self.first))),
                 None => {}
             }
@@ -134,10 +143,7 @@ impl Journal {
 
     /// Removes a retracted message, so that a stream which goes on after a break does not get it.
     pub(super) fn retract(&mut self, id: MessageId) {
-        let field = format!(r#","id":"{id}","#);
-        // Quotes within a text are escaped, so only the field itself can match.
-        let is_it = |entry: &&mut Entry| entry.line.starts_with(MESSAGE) && entry.line.contains(&field);
-        if let Some(entry) = self.entries.iter_mut().rfind(is_it) {
+        for entry in self.entries.iter_mut().filter(|entry| entry.subject == Subject::Message(id)) {
             self.bytes -= std::mem::take(&mut entry.line).len();
         }
     }
@@ -187,11 +193,10 @@ impl Journal {
         self.entries.iter().filter(|entry| entry.only == Some(reader)).filter_map(|entry| entry.presumed).collect()
     }
 
-    /// Returns a reader's private messages that are still here.
-    pub(super) fn private(&self, reader: Reader) -> Vec<String> {
-        let older = self.owners.0.iter().filter(|_| reader == Reader::Owner);
-        let own = self.entries.iter().filter(|entry| entry.only == Some(reader) && entry.line.starts_with(PRIVATE));
-        older.chain(own.map(|entry| &entry.line)).cloned().collect()
+    /// Returns the owner's private messages that are still here.
+    pub(super) fn owners_private(&self) -> Vec<String> {
+        let recent = self.entries.iter().filter(|entry| entry.subject == Subject::OwnersPrivate);
+        self.owners.0.iter().chain(recent.map(|entry| &entry.line)).cloned().collect()
     }
 
     /// Returns the number of streams that wait.
@@ -304,10 +309,9 @@ mod tests {
     #[test]
     fn public_chat_does_not_push_out_the_owners_private_messages() {
         let mut journal = Journal::new(7);
-        journal.push(Some(Reader::Owner), PRIVATE.into());
+        journal.push_about(Subject::OwnersPrivate, Some(Reader::Owner), "hi".into());
         journal.push(None, "x".repeat(MAX_BYTES));
-        assert_eq!(journal.private(Reader::Owner), [PRIVATE]);
-        assert!(journal.private(Reader::Guest(Person([1; 6]))).is_empty());
+        assert_eq!(journal.owners_private(), ["hi"]);
     }
 
     #[test]

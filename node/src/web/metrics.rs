@@ -223,7 +223,7 @@ impl Scrape<'_> {
         let failing = pagers.map(|(option, kind)| (vec![("option", option.to_owned())], concerns::has(kind).into()));
         several(registry, "pager_failing", "1 while a paging command fails or may have missed calls", failing);
         let lapsed = self.node.lobby().guests().lapsed_accounts().count() as f64;
-        number(registry, "lapsed_accounts", "Accounts that cannot sign in or be paged until added again", lapsed);
+        number(registry, "lapsed_accounts", "Accounts that cannot sign in until confirmed or renewed", lapsed);
         self.fill_links(registry);
         self.fill_work(registry);
         self.fill_bottlenecks(registry);

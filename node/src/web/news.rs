@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use folkmoot::mention::Audience;
-use folkmoot::{Event, Leader, Name, Node, PeerId, Person, Report, Update};
-use serde_json::json;
+use folkmoot::{Event, Guests, Leader, Name, Node, PeerId, Person, Report, Update};
+use serde_json::{Value, json};
 
 use super::journal::Reader;
 use crate::command::json::{EventLines, Object, line};
@@ -46,12 +46,14 @@ impl News {
         (only, self.form.of_update(update).collect())
     }
 
-    /// Notes the members that serve a page, and returns the line about them.
-    pub(super) fn handle_pages(&mut self, pages: &[(PeerId, String)]) -> String {
-        let listed: Vec<_> = pages.iter().map(|(id, url)| json!({ "id": id.to_string(), "url": url })).collect();
+    /// Notes the members that serve a page, and those that keep records. Returns the line about them if it has changed.
+    pub(super) fn handle_pages(&mut self, pages: &[(PeerId, String)], keepers: &[PeerId]) -> Option<String> {
+        let describe =
+            |(id, url): &(PeerId, String)| json!({ "id": id.to_string(), "url": url, "records": keepers.contains(id) });
+        let listed: Vec<_> = pages.iter().map(describe).collect();
         let listed = line("pages", Object([("pages", json!(listed))]));
-        self.pages = (pages.iter().map(|(id, _)| *id).collect(), Some(listed.clone()));
-        listed
+        self.pages.0 = pages.iter().map(|(id, _)| *id).collect();
+        (self.pages.1.replace(listed.clone()).as_ref() != Some(&listed)).then_some(listed)
     }
 
     pub(super) fn serves_page(&self, member: PeerId) -> bool {
@@ -88,9 +90,13 @@ impl News {
     }
 }
 
-/// Returns the line that names the people who are away.
-pub(super) fn away(names: &[Name]) -> String {
-    line("away", Object([("away", json!(names))]))
+/// Returns the line that names the people who are away, and those whose accounts were renewed.
+pub(super) fn away(names: &[Name], guests: &Guests) -> String {
+    line("away", Object([("away", json!(names)), ("successors", successors(guests))]))
+}
+
+pub(super) fn successors(guests: &Guests) -> Value {
+    guests.successors().map(|(old, new)| (old.to_string(), new.to_string())).collect()
 }
 
 #[cfg(test)]

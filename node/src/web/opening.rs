@@ -12,7 +12,7 @@ use super::callers::{Caller, Pass};
 use super::commands::Commands;
 use super::guard::Refusal;
 use super::journal::Reader;
-use super::news::News;
+use super::news::{News, successors};
 use super::records::Backlog;
 use super::refusals::{CROWDED, FULL, GONE, NAME_TAKEN};
 use super::seats::Presence;
@@ -104,9 +104,7 @@ impl Opener<'_> {
         let _coming = guest.map(|_| self.openings.add(MAX_PAGE_BYTES));
         let Backlog { lines: private, receipt, next } = match guest {
             Some(guest) => guest.seat().record.advance(Some(guest.device()), node, journal).await?,
-            None => {
-                Backlog { lines: journal.borrow().private(self.reader), receipt: None, next: journal.borrow().end() }
-            }
+            None => Backlog { lines: journal.borrow().owners_private(), receipt: None, next: journal.borrow().end() },
         };
         // What changes from here on is in the stream as well. To read of a change twice does no harm.
         let mut lines = vec![ready(node, &node.present().await?, Ways::default()), self.you().await?];
@@ -129,6 +127,7 @@ impl Opener<'_> {
             ("away", json!(node.away().await?)),
             ("account", json!(guests.reserved_for(person))),
             ("moderator", json!(guests.moderator(person).is_some())),
+            ("successors", successors(&guests)),
             ("devices", json!(self.reader != Reader::Owner)),
         ];
         Ok(line("you", Object(fields)))

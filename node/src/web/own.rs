@@ -67,6 +67,10 @@ impl Draft {
     /// would make that public.
     pub(super) fn complete(self, command: Command) -> Result<Command, BadCommand> {
         let key = self.key.as_ref().and_then(|key| key.parse().ok());
+        let command = match (command, key) {
+            (Command::Msg { to, text }, Some(key)) => Command::KeyedMsg { to, text, may_wait: false, key },
+            (other, _) => other,
+        };
         let command = match command {
             Command::Say { text } => {
                 let say = json!({ "do": "say", "text": text, "key": self.key, "reply_to": self.reply_to });

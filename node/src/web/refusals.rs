@@ -1,12 +1,14 @@
 //! The refusals of the routes that need a token.
 
+use chat::EndedLink;
+use folkmoot::{Guests, Token};
 use hyper::StatusCode;
 
 use super::guard::Refusal;
 
 /// A page that was loaded from a member before 0.1.3 knows no codes. It recognises this refusal by its first four words,
 /// and those about names by their last.
-pub(super) const NO_TOKEN: Refusal =
+const NO_TOKEN: Refusal =
     Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link")
         .with_code("no_token");
 pub(super) const NO_NAME: Refusal =
@@ -19,6 +21,26 @@ pub(super) const FULL: Refusal =
     Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member has too many users: open the page of another");
 pub(super) const GONE: Refusal =
     Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
-pub(super) const CLOSED: Refusal =
+const CLOSED: Refusal =
     Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a sign-in link: the guest URL admits nobody new")
         .with_code("closed");
+const LAPSED: Refusal = Refusal {
+    why: "this needs the token of a link, and this one has ended: ask a member to confirm or renew it",
+    link: Some("lapsed"),
+    ..NO_TOKEN
+};
+const REPLACED: Refusal = Refusal {
+    why: "this needs the token of a link, and this one has ended: open the account's new link",
+    link: Some("replaced"),
+    ..NO_TOKEN
+};
+
+/// Returns the refusal for a token that admits nobody.
+pub(super) fn of_token(token: Option<Token>, guests: &Guests) -> Refusal {
+    match token.and_then(|token| guests.ended_link(token)) {
+        Some(EndedLink::Lapsed) => LAPSED,
+        Some(EndedLink::Replaced) => REPLACED,
+        None if token.is_some_and(|token| guests.is_link(token)) => CLOSED,
+        None => NO_TOKEN,
+    }
+}

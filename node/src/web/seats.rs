@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
 use folkmoot::internal::{Budget, Connected};
+use folkmoot::mention::EVERYONE;
 use folkmoot::{Ended, Name, NameRefusal, Node, Person, User, UserRefusal};
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
@@ -248,7 +249,8 @@ impl Seats {
     /// Returns true if somebody other than `person` has a name, has reserved it, or is a member that may return to it.
     pub(super) async fn is_taken(&self, name: &Name, person: Option<Person>) -> bool {
         let (key, present) = (name.key(), self.node.present().await.unwrap_or_default());
-        present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
+        EVERYONE.contains(&key.as_str())
+            || present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
             || match self.node.lobby().guests().reserved(name.as_str()) {
                 Some(account) => Some(account.person()) != person,
                 None => self.node.lobby().absent_owner(name.clone()).await.is_some(),

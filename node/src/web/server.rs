@@ -19,12 +19,12 @@ use super::callers::{Caller, Pass};
 use super::commands::Commands;
 use super::guard::{self, Guard, Refusal};
 use super::health::{Question, facts};
-use super::journal::{Journal, Reader, Receipt};
+use super::journal::{Journal, Reader, Receipt, Subject};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
 use super::news::News;
 use super::opening::Opener;
-use super::refusals::{CLOSED, FULL, GONE, NO_NAME, NO_TOKEN};
+use super::refusals::{self, FULL, GONE, NO_NAME};
 use super::tally::Tally;
 use super::{downloads, files, hooks, uploads};
 use crate::command::json;
@@ -140,8 +140,8 @@ impl Server {
         body: Incoming,
         ends: Ends,
     ) -> Result<Response<Content>, Refusal> {
-        let is_link = || guard::token(&head.headers).is_some_and(|token| self.node.lobby().guests().is_link(token));
-        let pass = pass.ok_or_else(|| if is_link() { CLOSED } else { NO_TOKEN })?;
+        let refusal = || refusals::of_token(guard::token(&head.headers), &self.node.lobby().guests());
+        let pass = pass.ok_or_else(refusal)?;
         let path = self.guard.route(head.uri.path());
         let work = async {
             if path == "/do" {
@@ -160,7 +160,7 @@ impl Server {
             }
             downloads::answer(&self.node, path.trim_start_matches("/files/"), head).await
         };
-        let answer = pass.authorize(&self.commands.seats, Box::pin(work)).await.ok_or(NO_TOKEN)??;
+        let answer = pass.authorize(&self.commands.seats, Box::pin(work)).await.ok_or_else(refusal)??;
         Ok(answer.map(|content| Content::Restricted(content.into(), pass.into())))
     }
 
@@ -172,7 +172,12 @@ impl Server {
         if let Update::Retracted(id) = update {
             journal.retract(*id);
         }
-        lines.into_iter().for_each(|line| journal.push(only, line));
+        let subject = match update {
+            Update::Event(Event::Message(message)) | Update::Annotated(message, _) => Subject::Message(message.id),
+            Update::Event(Event::Private(_)) => Subject::OwnersPrivate,
+            _ => Subject::Other,
+        };
+        lines.into_iter().for_each(|line| journal.push_about(subject, only, line));
         if let Update::Event(Event::Private(private)) = update {
             journal.await_receipt(Reader::Owner, Receipt::Owner(self.node.clone(), private.id));
         }

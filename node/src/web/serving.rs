@@ -82,7 +82,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
     news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
     let journal = Rc::new(RefCell::new(Journal::new(rand::random())));
     let latest = Rc::new(Latest::new(node.clone()));
-    news.handle_pages(&node.lobby().pages().await?);
+    news.handle_pages(&node.lobby().pages().await?, &node.lobby().record_keepers().await?);
     let metrics = Metrics::new(node.group(), node.id(), leader, Instant::now());
     let commands = Commands {
         node: node.clone(),
@@ -102,6 +102,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
 async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>) {
     let accounts = || Vec::from_iter(server.node.lobby().guests().accounts().map(Account::person));
     let mut known = Vec::new();
+    let mut removals = server.node.lobby().guests().removal_count();
     while let Some(first) = updates.next().await {
         let mut has_lagged = false;
         let mut has_new_names = false;
@@ -116,6 +117,12 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
                 if std::mem::replace(&mut known, accounts()) != known {
                     refresh_audience(server).await;
                 }
+                let count = server.node.lobby().guests().removal_count();
+                has_new_names |= std::mem::replace(&mut removals, count) != count;
+            }
+            // A page lists whoever leaves as away, unless it hears otherwise.
+            if let Update::Event(Event::Left { id, .. }) = &update {
+                has_new_names |= server.node.lobby().guests().is_removed(Person::of(*id));
             }
             if update == Update::Authors {
                 refresh_audience(server).await;
@@ -137,7 +144,7 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
             server.commands.seats.follow_records(None);
         }
         if has_new_names && let Ok(names) = server.node.away().await {
-            server.journal.borrow_mut().push(None, super::news::away(&names));
+            server.journal.borrow_mut().push(None, super::news::away(&names, &server.node.lobby().guests()));
         }
         wake_streams(&server.journal, count > EVENTS_AT_ONCE).await;
     }
@@ -170,20 +177,23 @@ fn settle_seats(server: &Rc<Server>) {
 /// Keeps the list of pages and the file with the guest URL up to date.
 async fn follow_lobby(changed: Receiver<()>, server: Rc<Server>, data_dir: Option<PathBuf>) {
     let (lobby, mut kept) = (server.node.lobby(), None);
-    let mut listed = lobby.pages().await.unwrap_or_default();
-    server.news.borrow_mut().handle_pages(&listed);
     while changed.recv().await.is_ok()
-        && let (Ok(pages), Ok(link)) = (lobby.pages().await, lobby.link().await)
+        && let Ok(link) = lobby.link().await
     {
-        if pages != listed {
-            let line = server.news.borrow_mut().handle_pages(&pages);
-            server.journal.borrow_mut().push(None, line);
-            server.journal.borrow_mut().wake();
-            listed = pages;
-        }
+        announce_pages(&server).await;
         if let (Some((links, data_dir)), true) = (links().zip(data_dir.clone()), kept.replace(link) != Some(link)) {
             let _ = runtime::spawn_blocking(move || address::keep(links, link, &data_dir)).await;
         }
+    }
+}
+
+async fn announce_pages(server: &Server) {
+    let lobby = server.node.lobby();
+    if let (Ok(pages), Ok(keepers)) = futures::join!(lobby.pages(), lobby.record_keepers())
+        && let Some(line) = server.news.borrow_mut().handle_pages(&pages, &keepers)
+    {
+        server.journal.borrow_mut().push(None, line);
+        server.journal.borrow_mut().wake();
     }
 }
 
@@ -239,5 +249,7 @@ async fn sweep(server: Rc<Server>) {
         runtime::sleep(SWEEP_INTERVAL).await;
         server.commands.seats.handle_timeout(Instant::now());
         settle_seats(&server);
+        // No update says that a member's disk has caught up or failed.
+        announce_pages(&server).await;
     }
 }

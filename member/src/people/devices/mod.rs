@@ -5,6 +5,7 @@
 //! the return of a former home with messages on its disk. A copy without a device goes once it is as safe at the home,
 //! unless its member is the record's [`standby`].
 
+pub(super) mod custody;
 mod link;
 mod record;
 mod replica;
@@ -13,6 +14,7 @@ mod standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use chat::retention::MAX_TOTAL_BYTES;
 use chat::{Guest, Person, Record};
 use group::extension::Extension;
 use group::{Direct, Now, Timestamp};
@@ -20,16 +22,16 @@ use history::MessageId;
 use overlay::{PeerId, decode};
 use tracing::warn;
 
+use self::custody::Custody;
 use self::link::{Ack, Message, Standing};
 use self::record::{ChangeLog, PersonalRecord};
 use self::replica::Replica;
+pub(crate) use self::standby::keepers;
 use super::context::Context;
 use crate::envelope::{self, TAG_DEVICES};
+use crate::holdback;
 use crate::output::Output;
 use crate::personal::{Changes, Device, Entry, EntryState, Marks, Report};
-
-/// The most bytes of all guests' messages at one member.
-const MAX_TOTAL_BYTES: usize = 64 << 20;
 
 /// The time between two looks at the records that wait for something.
 const TICK: Duration = Duration::from_millis(500);
@@ -55,7 +57,15 @@ pub(crate) struct Devices {
 
 #[derive(Clone, Debug)]
 enum Answer {
-    Receipt { wire_id: MessageId, id: MessageId },
+    Receipt {
+        wire_id: MessageId,
+        id: MessageId,
+    },
+    /// It has no id in the record if it was refused.
+    Deposit {
+        wire_id: MessageId,
+        id: Option<MessageId>,
+    },
     Ack(Ack),
 }
 
@@ -116,7 +126,9 @@ impl Devices {
         match report {
             Report::Received(id) => record.acknowledge(id, log),
             Report::Read(ids) => {
-                marks.read.extend(ids.into_iter().filter(|id| !record.mark_read(*id, log)).map(|id| (id, now)))
+                // Only the first reading begins a message's last week.
+                let is_new = |id: &MessageId| record.received(*id).is_none_or(|entry| entry.state < EntryState::Read);
+                marks.read.extend(ids.into_iter().filter(is_new).map(|id| (id, now)));
             }
             Report::Position(index, time) => {
                 marks.index = index;
@@ -137,7 +149,7 @@ impl Devices {
     }
 
     /// Takes a private message to a guest. Its sender hears once it is both stored and at a device.
-    pub(super) fn receive(&mut self, Direct { user, private, sender }: Direct, cx: &mut Context<'_>) {
+    pub(crate) fn receive(&mut self, Direct { user, private, sender }: Direct, cx: &mut Context<'_>) {
         let person = Person::of(user);
         let wire_id = private.id;
         let entry = Entry::new(private, user, false, cx.now.wall);
@@ -147,14 +159,16 @@ impl Devices {
         }
     }
 
-    /// Puts a message that may wait here into its recipient's record too, so that it outlasts this member's disk.
-    pub(super) fn deposit(&mut self, entry: Entry, cx: &Context<'_>) {
-        let Some(guest) = cx.chat.guests().get(Person::of(entry.to_id)) else { return };
-        // The exchange with the home brings the whole record here, which only a possible standby should have.
-        let is_trusted = standby::candidates(cx).any(|peer| peer == cx.me());
-        // An older home would never report that the message is read.
-        if is_trusted && !cx.group.predates_accounts(guest.home) {
-            self.accept(guest.person, entry, cx.now.wall);
+    /// Puts a message into its recipient's record, so that it no longer depends on its sender's member. If that is
+    /// another one, it hears once the message is on the disk.
+    pub(super) fn deposit(&mut self, entry: Entry, from: PeerId, cx: &Context<'_>) {
+        let person = cx.chat.guests().current(Person::of(entry.to_id));
+        let wire_id = entry.id;
+        // A home before 0.1.3 would never report that the message is read.
+        let is_served = owner(person, cx).is_some_and(|guest| !cx.group.predates_accounts(guest.home));
+        let id = if is_served { self.accept(person, entry, cx.now.wall) } else { None };
+        if from != cx.me() {
+            self.unsynced.push((person, from, Answer::Deposit { wire_id, id }));
         }
     }
 
@@ -208,6 +222,10 @@ impl Devices {
                     let message = Message::Ack(Ack { is_on_disk, ..ack });
                     envelope::send(vec![peer], TAG_DEVICES, &(person, message), cx.outbox);
                 }
+                Answer::Deposit { wire_id, id } => {
+                    let custody = id.filter(|_| is_on_disk).and_then(|id| self.custody(person, id));
+                    custody::Message::Answer(vec![(wire_id, custody.unwrap_or(Custody::Refused))]).send(vec![peer], cx);
+                }
                 Answer::Receipt { wire_id, .. } if self.has_disk && !is_on_disk => {
                     cx.group.handle_handed(peer, wire_id, false)
                 }
@@ -256,6 +274,21 @@ impl Devices {
         Some(self.replicas.get(&reader)?.record.received(id)?.from_id)
     }
 
+    pub(super) fn standby_of(&self, person: Person) -> Option<PeerId> {
+        self.replicas.get(&person)?.standby
+    }
+
+    /// Returns what a sender may know about a message in its recipient's record.
+    pub(super) fn custody(&self, reader: Person, id: MessageId) -> Option<Custody> {
+        let state = self.replicas.get(&reader)?.record.received(id)?.state;
+        Some(if state >= EntryState::Delivered { Custody::Delivered } else { Custody::Held })
+    }
+
+    /// Returns the messages that guests have sent, and that still count as waiting.
+    pub(super) fn undelivered(&self) -> impl Iterator<Item = &Entry> {
+        self.replicas.values().flat_map(|replica| replica.record.undelivered())
+    }
+
     /// Returns the part of the nearest limit that unread messages take.
     pub(crate) fn usage(&self) -> f64 {
         let records = || self.replicas.values().map(|replica| &replica.record);
@@ -286,6 +319,12 @@ impl Devices {
     fn review(&mut self, person: Person, cx: &mut Context<'_>) {
         let Some(replica) = self.replicas.get_mut(&person) else { return };
         replica.record.review_people(cx.chat, &mut self.log);
+        // Facts arrive in any order, and nothing may be deleted for lack of one.
+        let has_facts = holdback::has_facts(cx.chat, cx.group);
+        let has_account = cx.chat.guests().has_had_account(person);
+        if has_facts || has_account {
+            replica.record.set_plain_guest(!has_account, &mut self.log, cx.now.wall);
+        }
         let successor = cx.chat.guests().successor(person);
         let waits;
         let goes;
@@ -295,9 +334,9 @@ impl Devices {
         } else {
             cx.outbox.extend(replica.placements.drain(..).map(|(request, _)| Output::Placed(request, false)));
             waits = cx.chat.guests().lapsed(person).is_some_and(|guest| replica.replicate(&guest, &mut self.log, cx));
-            goes = successor.is_some() || cx.chat.guests().is_gone(person);
+            goes = successor.is_some() || has_facts && cx.chat.guests().is_gone(person);
         }
-        if waits {
+        if waits || !has_facts {
             self.waiting.insert(person);
             self.tick_at.get_or_insert(cx.now.instant + TICK);
         }
@@ -312,7 +351,7 @@ impl Devices {
 
     /// Drops read messages, those of the largest records first. Returns true once so many more bytes fit.
     fn make_room(&mut self, bytes: usize) -> bool {
-        while self.replicas.values().map(|replica| replica.record.bytes()).sum::<usize>() + bytes > MAX_TOTAL_BYTES {
+        while self.log.bytes + bytes > MAX_TOTAL_BYTES {
             let mut records: Vec<_> = self.replicas.values_mut().map(|replica| &mut replica.record).collect();
             records.sort_by_key(|record| record.bytes());
             if !records.into_iter().rev().any(|record| record.evict(&mut self.log)) {
@@ -339,7 +378,7 @@ impl Devices {
 }
 
 /// Returns the guest or lapsed account to whom a record belongs.
-fn owner(person: Person, cx: &Context<'_>) -> Option<Guest> {
+pub(super) fn owner(person: Person, cx: &Context<'_>) -> Option<Guest> {
     let guests = cx.chat.guests();
     guests.get(person).or_else(|| guests.lapsed(person))
 }

@@ -1,24 +1,14 @@
 //! One guest's record at one member: its contents, its limits, and its rows on the disk.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use chat::retention::{LIFETIME, MAX_RECORD, SENDER_SHARE, UNREAD_LIFETIME, age};
 use chat::{Chat, Person, Record};
 use group::Timestamp;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
 use crate::personal::{Changes, Entry, EntryState, Marks};
-
-/// How long a message is kept.
-const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
-
-/// The most messages of one guest, and their bytes.
-const MAX_MESSAGES: usize = 1_000;
-const MAX_RECORD_BYTES: usize = 4 << 20;
-
-/// The part of that which one sender's unread messages may take, so that a flood keeps nobody else out.
-const SENDER_SHARE: f64 = 0.5;
 
 /// The bytes of messages after which a delta ends.
 const DELTA_BYTES: usize = 64 << 10;
@@ -28,11 +18,15 @@ const DELTA_BYTES: usize = 64 << 10;
 pub(super) struct ChangeLog {
     version: u64,
     pub(super) rows: Vec<Record>,
+    /// The bytes of all their messages.
+    pub(super) bytes: usize,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct PersonalRecord {
     person: Person,
+    /// True once it is certain that the person has no account.
+    is_plain_guest: bool,
     /// In the order of their arrival.
     slots: Vec<Slot>,
     bytes: usize,
@@ -47,6 +41,8 @@ struct Slot {
     entry: Entry,
     added: u64,
     changed: u64,
+    /// When it was read, once that has been looked up. Its mark may give way before its week is over.
+    read_at: Option<Timestamp>,
 }
 
 /// All that has changed in a record after one version, through another.
@@ -60,7 +56,15 @@ pub(super) struct Delta {
 
 impl PersonalRecord {
     pub(super) fn new(person: Person) -> Self {
-        Self { person, slots: Vec::new(), bytes: 0, marks: Marks::default(), marks_version: 0, version: 0 }
+        Self {
+            person,
+            is_plain_guest: false,
+            slots: Vec::new(),
+            bytes: 0,
+            marks: Marks::default(),
+            marks_version: 0,
+            version: 0,
+        }
     }
 
     /// Adds a message, or merges it with the one that it repeats. Returns its id in this record.
@@ -70,10 +74,13 @@ impl PersonalRecord {
         }
         if let Some(at) = self.slots.iter().position(|slot| slot.entry.is_same(&entry)) {
             self.advance_at(at, entry.state, log);
+            if entry.is_tombstone() {
+                self.erase_at(at, log);
+            }
             return self.slots[at].entry.id;
         }
         let id = entry.id;
-        if !has_expired(&entry, now) {
+        if !is_too_old(&entry, self.is_plain_guest, now) {
             log.rows.push(self.row(&entry));
             self.restore(entry, log);
             while used_by(self.entries()) > 1.0 && self.evict(log) {}
@@ -85,7 +92,8 @@ impl PersonalRecord {
     pub(super) fn restore(&mut self, entry: Entry, log: &mut ChangeLog) {
         let version = self.touch(log);
         self.bytes += entry.size();
-        self.slots.push(Slot { entry, added: version, changed: version });
+        log.bytes += entry.size();
+        self.slots.push(Slot { entry, added: version, changed: version, read_at: None });
     }
 
     /// Raises the state of a message that the guest has sent.
@@ -105,15 +113,17 @@ impl PersonalRecord {
         }
     }
 
-    /// Returns false if the record has no such message.
-    pub(super) fn mark_read(&mut self, id: MessageId, log: &mut ChangeLog) -> bool {
-        self.position(id, false).map(|at| self.advance_at(at, EntryState::Read, log)).is_some()
+    fn mark_read(&mut self, id: MessageId, log: &mut ChangeLog) {
+        if let Some(at) = self.position(id, false) {
+            self.advance_at(at, EntryState::Read, log);
+        }
     }
 
     pub(super) fn merge_marks(&mut self, marks: Marks, log: &mut ChangeLog) {
-        // Behind a load balancer, a device may have reported to a member that lacked the messages.
-        for id in marks.read.keys() {
-            self.mark_read(*id, log);
+        let unread = self.entries().filter(|entry| !entry.is_own && entry.state < EntryState::Read);
+        let read: Vec<_> = unread.map(|entry| entry.id).filter(|id| marks.read.contains_key(id)).collect();
+        for id in read {
+            self.mark_read(id, log);
         }
         if self.marks.merge(marks) {
             self.marks_version = self.touch(log);
@@ -121,21 +131,34 @@ impl PersonalRecord {
         }
     }
 
-    /// Drops the oldest message that is not unread. Returns false if there is none.
+    /// Drops the oldest tombstone, or else the oldest message that is not unread. Returns false if there is none.
     ///
     /// All members drop in the same order, or they would hand each other the dropped messages without end.
     pub(super) fn evict(&mut self, log: &mut ChangeLog) -> bool {
-        let age = |entry: &Entry| (entry.kept_at, entry.id, entry.is_own);
-        let oldest = self.entries().filter(|entry| !self.is_unread(entry)).map(age).min();
-        self.remove_if(|entry| Some(age(entry)) == oldest, log);
+        let rank = |entry: &Entry| (!entry.is_tombstone(), entry.kept_at, entry.id, entry.is_own);
+        let oldest = self.entries().filter(|entry| !self.is_unread(entry)).map(rank).min();
+        self.remove_if(|entry| Some(rank(entry)) == oldest, log);
         oldest.is_some()
     }
 
     pub(super) fn expire(&mut self, log: &mut ChangeLog, now: Timestamp) {
-        self.remove_if(|entry| has_expired(entry, now), log);
+        for at in 0..self.slots.len() {
+            if self.slots[at].has_expired(&self.marks, now) {
+                self.erase_at(at, log);
+            }
+        }
+        let is_plain_guest = self.is_plain_guest;
+        self.remove_if(|entry| is_too_old(entry, is_plain_guest, now), log);
     }
 
-    /// Follows the people whose accounts were added again, and drops the undelivered messages of removed guests.
+    /// Says whether the person lacks an account. Until that is known, nothing goes that an account would keep.
+    pub(super) fn set_plain_guest(&mut self, is_plain_guest: bool, log: &mut ChangeLog, now: Timestamp) {
+        if std::mem::replace(&mut self.is_plain_guest, is_plain_guest) != is_plain_guest {
+            self.expire(log, now);
+        }
+    }
+
+    /// Follows the people whose accounts were renewed, and drops the undelivered messages of removed guests.
     pub(super) fn review_people(&mut self, chat: &Chat, log: &mut ChangeLog) {
         for Slot { entry, .. } in &mut self.slots {
             entry.from_id = chat.current_id(entry.from_id);
@@ -144,7 +167,7 @@ impl PersonalRecord {
         self.remove_if(|entry| entry.state == EntryState::Waiting && chat.is_removed(entry.author()), log);
     }
 
-    /// Adds the contents of the record that this guest had before their account lapsed.
+    /// Adds the contents of the record that this guest had before their account was renewed.
     pub(super) fn inherit(&mut self, former: &Self, log: &mut ChangeLog, now: Timestamp) {
         self.merge_marks(former.marks.clone(), log);
         for entry in former.entries() {
@@ -166,7 +189,10 @@ impl PersonalRecord {
 
     /// Returns true if another unread message fits, once all others have given way.
     pub(super) fn has_room_for(&self, new: &Entry) -> bool {
-        let unread = || self.unread().filter(|entry| !entry.is_same(new)).chain([new]);
+        if self.entries().any(|entry| entry.is_same(new)) {
+            return true;
+        }
+        let unread = || self.unread().chain([new]);
         used_by(unread()) <= 1.0 && used_by(unread().filter(|entry| entry.author() == new.author())) <= SENDER_SHARE
     }
 
@@ -198,7 +224,7 @@ impl PersonalRecord {
     /// Returns the changes after a version, for a device.
     pub(super) fn changes(&self, after: u64) -> Changes {
         let mut changes = Changes { version: self.version, marks: self.marks_after(after), ..Changes::default() };
-        for slot in self.slots.iter().filter(|slot| after < slot.changed) {
+        for slot in self.slots.iter().filter(|slot| after < slot.changed && !slot.entry.is_tombstone()) {
             let list = if after < slot.added { &mut changes.added } else { &mut changes.updated };
             list.push(slot.entry.clone());
         }
@@ -211,6 +237,19 @@ impl PersonalRecord {
 
     pub(super) fn unread(&self) -> impl Iterator<Item = &Entry> {
         self.entries().filter(|entry| self.is_unread(entry))
+    }
+
+    /// Returns the guest's own messages that are not known to be delivered, and may still be.
+    pub(super) fn undelivered(&self) -> impl Iterator<Item = &Entry> {
+        self.entries().filter(|entry| entry.is_own && entry.state == EntryState::Waiting)
+    }
+
+    pub(super) fn has_messages(&self) -> bool {
+        !self.slots.is_empty()
+    }
+
+    pub(super) fn needs_standby(&self) -> bool {
+        if self.is_plain_guest { self.has_messages() } else { !self.is_empty() }
     }
 
     pub(super) fn marks(&self) -> &Marks {
@@ -237,9 +276,21 @@ impl PersonalRecord {
         }
     }
 
+    /// Turns a message into a tombstone.
+    fn erase_at(&mut self, at: usize, log: &mut ChangeLog) {
+        let erased = std::mem::take(&mut self.slots[at].entry.text).len();
+        if erased > 0 {
+            self.bytes -= erased;
+            log.bytes -= erased;
+            self.slots[at].changed = self.touch(log);
+            log.rows.push(self.row(&self.slots[at].entry));
+        }
+    }
+
     fn remove_if(&mut self, goes: impl Fn(&Entry) -> bool, log: &mut ChangeLog) {
         for Slot { entry, .. } in self.slots.extract_if(.., |slot| goes(&slot.entry)) {
             self.bytes -= entry.size();
+            log.bytes -= entry.size();
             log.rows.push(Record::delete(Record::PRIVATE, &(self.person, entry.id, entry.is_own)));
         }
     }
@@ -266,83 +317,39 @@ impl PersonalRecord {
     }
 }
 
-/// Returns the part of a record's room that some messages take.
-fn used_by<'a>(entries: impl Iterator<Item = &'a Entry>) -> f64 {
-    let (count, bytes) = entries.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.size()));
-    (f64::from(count) / MAX_MESSAGES as f64).max(bytes as f64 / MAX_RECORD_BYTES as f64)
+impl Slot {
+    /// Returns true a week after a message was read. Its sender is never told that, so their copy counts from its
+    /// sending, unless it is undelivered.
+    fn has_expired(&mut self, marks: &Marks, now: Timestamp) -> bool {
+        let Entry { id, kept_at, is_own, state, .. } = self.entry;
+        let since = match state {
+            // Version 0.1.3 leaves no mark.
+            EntryState::Read => {
+                *self.read_at.get_or_insert_with(|| marks.read_time(id).unwrap_or(kept_at).max(kept_at))
+            }
+            EntryState::Unknown | EntryState::Delivered if is_own => kept_at,
+            _ => return false,
+        };
+        age(since, now) >= LIFETIME
+    }
 }
 
-fn has_expired(entry: &Entry, now: Timestamp) -> bool {
-    Duration::from_millis(now.as_millis().saturating_sub(entry.kept_at.as_millis())) >= LIFETIME
+/// Returns true if nothing of an entry is worth keeping, not even a tombstone.
+fn is_too_old(entry: &Entry, is_plain_guest: bool, now: Timestamp) -> bool {
+    let limit = match entry.state {
+        _ if is_plain_guest => LIFETIME,
+        EntryState::Read => UNREAD_LIFETIME + LIFETIME,
+        // Its sender has a week to see that it has expired.
+        _ if entry.is_own => UNREAD_LIFETIME + LIFETIME,
+        _ => UNREAD_LIFETIME,
+    };
+    age(entry.kept_at, now) >= limit
+}
+
+/// Returns the part of a record's room that some messages take.
+fn used_by<'a>(entries: impl Iterator<Item = &'a Entry>) -> f64 {
+    MAX_RECORD.used_by(entries.map(Entry::size))
 }
 
 #[cfg(test)]
-mod tests {
-    use group::Private;
-    use history::Session;
-    use overlay::PeerId;
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[test]
-    fn a_full_record_drops_read_messages_first_and_then_refuses() {
-        let (mut record, mut log) = with_messages_from(&[1]);
-        assert!(!record.has_room_for(&entry(1, 500)) && record.usage() >= 1.0);
-        assert!(record.has_room_for(&entry(2, 0)), "one sender leaves room for the others");
-        (0..500).for_each(|number| _ = record.insert(entry(2, number), &mut log, Timestamp::default()));
-        record.acknowledge(entry(2, 499).id, &mut log);
-        assert!(!record.has_room_for(&entry(3, 0)), "a hidden tab has not read them");
-        record.mark_read(entry(2, 7).id, &mut log);
-        assert!(record.has_room_for(&entry(3, 0)));
-        record.insert(entry(3, 0), &mut log, Timestamp::default());
-        assert_eq!((record.unread().count(), record.received(entry(2, 7).id)), (MAX_MESSAGES, None));
-    }
-
-    #[test]
-    fn a_client_that_never_reports_reading_never_fills_its_record() {
-        let (mut record, mut log) = with_messages_from(&[1]);
-        record.marks.reports_reading = false;
-        record.acknowledge(entry(1, 499).id, &mut log);
-        assert!(record.has_room_for(&entry(1, 500)));
-    }
-
-    #[test]
-    fn a_large_record_travels_whole_in_several_deltas() {
-        let (record, _) = with_messages_from(&[1, 2]);
-        let next = |last: &Delta| (last.through < record.version()).then(|| record.delta(last.through));
-        let deltas: Vec<_> = std::iter::successors(Some(record.delta(0)), next).collect();
-        assert!(deltas.len() > 1 && deltas.iter().flat_map(|delta| &delta.entries).eq(record.entries()));
-    }
-
-    #[test]
-    fn a_message_lasts_seven_days_and_no_other_copy_brings_it_back() {
-        let (mut record, mut log) = with_messages_from(&[1]);
-        let week = LIFETIME.as_millis() as u64;
-        record.expire(&mut log, Timestamp::from_millis(week - 1));
-        assert_eq!(record.entries().count(), 500);
-        record.expire(&mut log, Timestamp::from_millis(week));
-        record.insert(entry(1, 0), &mut log, Timestamp::from_millis(week));
-        assert_eq!((record.bytes(), log.rows.iter().filter(|row| row.value.is_none()).count()), (0, 500));
-    }
-
-    /// Returns a record in which each sender has used up their share.
-    fn with_messages_from(senders: &[u8]) -> (PersonalRecord, ChangeLog) {
-        let mut record = PersonalRecord::new(Person([0; 6]));
-        let mut log = ChangeLog::default();
-        record.marks.reports_reading = true;
-        for sender in senders {
-            (0..500).for_each(|number| _ = record.insert(entry(*sender, number), &mut log, Timestamp::default()));
-        }
-        (record, log)
-    }
-
-    fn entry(sender: u8, number: u64) -> Entry {
-        let uuid = Uuid::from_bytes([sender; 16]);
-        let id = MessageId { session: Session::new(uuid), number };
-        let [from, to] = ["ben", "ana"].map(|name| name.parse().unwrap());
-        let sent_at = Timestamp::default();
-        let private = Private { id, from, from_id: PeerId::new(uuid), to, text: "hi".into(), sent_at };
-        Entry::new(private, PeerId::new(Uuid::nil()), false, sent_at)
-    }
-}
+mod tests;

@@ -9,7 +9,7 @@ use overlay::PeerId;
 
 use super::link::{Ack, Link, Message, Standing};
 use super::record::{ChangeLog, Delta, PersonalRecord};
-use super::standby::Standby;
+use super::standby;
 use crate::envelope::{self, TAG_DEVICES};
 use crate::output::Output;
 use crate::people::context::Context;
@@ -34,7 +34,7 @@ pub(super) struct Replica {
     pub(super) placements: Vec<(u64, Instant)>,
     copy: u64,
     links: BTreeMap<PeerId, Link>,
-    standby: Standby,
+    pub(super) standby: Option<PeerId>,
     /// The guest, whether they had a device here, and the standby, when the links were last told.
     announced: Option<(Guest, bool, Option<PeerId>)>,
     /// The version of which the driver has heard.
@@ -51,7 +51,7 @@ impl Replica {
             placements: Vec::new(),
             copy,
             links: BTreeMap::new(),
-            standby: Standby::default(),
+            standby: None,
             announced: None,
             reported: 0,
             claimed_at: None,
@@ -79,7 +79,9 @@ impl Replica {
             Message::Update(standing, Delta { after, through, entries, marks }) => {
                 self.links.entry(from).or_default().handle_update(standing, through);
                 self.record.merge_marks(marks.unwrap_or_default(), log);
-                for entry in entries.into_iter().filter(|entry| group::text::check(&entry.text).is_ok()) {
+                for entry in
+                    entries.into_iter().filter(|entry| entry.is_tombstone() || group::text::check(&entry.text).is_ok())
+                {
                     // An undelivered message obeys the limit, because its sender still has it and tries again.
                     if entry.is_own || entry.state != EntryState::Waiting || self.record.has_room_for(&entry) {
                         self.record.insert(entry, log, cx.now.wall);
@@ -128,7 +130,7 @@ impl Replica {
 
     /// Sends the standby all that it may lack, without waiting for its disk between deltas.
     pub(super) fn flush(&self, guest: &Guest, cx: &mut Context<'_>) {
-        let Some((&peer, link)) = self.standby.peer().and_then(|peer| self.links.get_key_value(&peer)) else { return };
+        let Some((&peer, link)) = self.standby.and_then(|peer| self.links.get_key_value(&peer)) else { return };
         for delta in link.remainder(&self.record) {
             let update = Message::Update(self.standing(peer, guest, cx), delta);
             envelope::send(vec![peer], TAG_DEVICES, &(guest.person, update), cx.outbox);
@@ -137,7 +139,9 @@ impl Replica {
 
     /// Returns true if nothing here needs this copy, and all of it is as safe at the home.
     pub(super) fn is_spare(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
-        let is_safe = |home: &Link| home.has_all_of(&self.record) && !(has_disk && home.is_volatile());
+        let would_forget = self.record.has_messages() && cx.group.predates_lasting_records(guest.home);
+        let is_reliable = cx.peers.contains(&guest.home) && !would_forget;
+        let is_safe = |home: &Link| is_reliable && home.has_all_of(&self.record) && !(has_disk && home.is_volatile());
         let is_void = self.record.is_empty() && self.links.is_empty();
         self.devices.is_empty()
             && self.placements.is_empty()
@@ -149,16 +153,18 @@ impl Replica {
 
     /// Returns true while a standby is needed and may yet be found.
     fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
-        if self.record.unread().next().is_none() {
-            self.standby.release(cx.now.instant);
+        if !self.record.needs_standby() {
+            self.standby = None;
             return false;
         }
-        self.standby.choose(guest.home, |peer| self.links.contains_key(peer), cx)
+        self.standby = standby::choose(self.standby, guest.home, |peer| self.links.contains_key(peer), cx);
+        // A new host announces its page before its disk has the history.
+        self.standby.is_none() && cx.chat.pages().keys().any(|peer| cx.peers.contains(peer))
     }
 
     /// Returns true while a reachable peer lacks anything.
     fn send_changes(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let state = Some((guest.clone(), !self.devices.is_empty(), self.standby.peer()));
+        let state = Some((guest.clone(), !self.devices.is_empty(), self.standby));
         if self.announced != state {
             self.announced = state;
             self.record.touch(log);
@@ -167,7 +173,7 @@ impl Replica {
         if self.links.len() > MAX_IDLE_LINKS {
             self.links.retain(|peer, _| cx.peers.contains(peer));
         }
-        let peers: BTreeSet<_> = self.links.keys().copied().chain([guest.home]).chain(self.standby.peer()).collect();
+        let peers: BTreeSet<_> = self.links.keys().copied().chain([guest.home]).chain(self.standby).collect();
         let mut is_sending = false;
         for peer in peers.intersection(cx.peers) {
             let standing = self.standing(*peer, guest, cx);
@@ -202,7 +208,7 @@ impl Replica {
 
     fn standing(&self, to: PeerId, guest: &Guest, cx: &Context<'_>) -> Standing {
         let home_at = (guest.home == cx.me()).then_some(guest.version);
-        let wants_standby = self.standby.peer() == Some(to);
+        let wants_standby = self.standby == Some(to);
         Standing { copy: self.copy, home_at, has_device: !self.devices.is_empty(), wants_standby }
     }
 }

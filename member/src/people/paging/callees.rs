@@ -1,10 +1,11 @@
 //! Finds the accounts that a public message calls.
 
 use chat::mention::Callee;
+use chat::retention::age;
 use chat::{Account, Annotation, Person, Reaction};
 use group::{Message, Name};
 
-use super::calls::{CALL_LIFETIME, age};
+use super::calls::CALL_LIFETIME;
 use crate::call::Call;
 use crate::people::context::Context;
 
@@ -29,7 +30,8 @@ fn calls_in(message: &Message, annotation: &Annotation, cx: &Context<'_>) -> Vec
         return Vec::new();
     }
     let guests = cx.chat.guests();
-    let replied_to = annotation.reply_to.and_then(|id| cx.group.find(id)).map(|line| Person::of(line.message.from_id));
+    let author = |message: &Message| guests.current(Person::of(message.from_id));
+    let replied_to = annotation.reply_to.and_then(|id| cx.group.find(id)).map(|line| author(&line.message));
     let is_called = |account: &&Account| {
         let person = account.person();
         let is_own = |name: &Name| guests.reserved(name.as_str()).is_none_or(|owner| owner.person() == person);
@@ -39,8 +41,8 @@ fn calls_in(message: &Message, annotation: &Annotation, cx: &Context<'_>) -> Vec
         replied_to == Some(person) || nick.into_iter().chain([account.name.clone()]).filter(is_own).any(is_mentioned)
     };
     guests
-        .accounts()
-        .filter(|account| account.person() != Person::of(message.from_id))
+        .all_accounts()
+        .filter(|account| account.person() != author(message))
         .filter(|account| !message.earlier || account.created <= message.sent_at)
         .filter(is_called)
         .map(|account| Call::public(message.clone(), annotation.clone(), account.person(), account.name.clone()))

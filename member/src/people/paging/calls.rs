@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::Record;
+use chat::retention::age;
 use group::{Now, Timestamp};
 use overlay::decode;
 use tracing::warn;
@@ -112,8 +113,4 @@ impl Calls {
     pub(super) fn closed(&self) -> Vec<CallId> {
         self.closed.iter().copied().collect()
     }
-}
-
-pub(super) fn age(time: Timestamp, now: Timestamp) -> Duration {
-    Duration::from_millis(now.as_millis().saturating_sub(time.as_millis()))
 }

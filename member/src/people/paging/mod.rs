@@ -11,13 +11,15 @@ mod turns;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use chat::retention::age;
 use chat::{Annotation, Person, Record};
 use group::extension::Extension;
 use group::{Now, Timestamp};
+use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use self::calls::{CALL_LIFETIME, Calls, Open, age};
+use self::calls::{CALL_LIFETIME, Calls, Open};
 use self::turns::{Claims, Turns};
 use super::context::Context;
 use crate::call::{Call, CallId};
@@ -113,8 +115,10 @@ impl Paging {
     /// Opens the calls of a public message. An earlier one counts if this pager has missed it in a recent restart.
     pub(super) fn handle_message(&mut self, message: &group::Message, annotation: &Annotation, cx: &mut Context<'_>) {
         // Whoever replies or reacts to a call has read it.
-        let answered = annotation.reply_to.map(|call| CallId { message: call, person: Person::of(message.from_id) });
-        if let Some(id) = answered.filter(|id| self.calls.open.contains_key(id)) {
+        if let Some(answered) = annotation.reply_to
+            && let Some(id) =
+                ids_of(answered, Person::of(message.from_id), cx).find(|id| self.calls.open.contains_key(id))
+        {
             self.close(vec![id], cx);
         }
         let was_missed = |since| since <= message.sent_at && age(message.sent_at, cx.now.wall) < CALL_LIFETIME;
@@ -185,8 +189,9 @@ impl Paging {
         // A retracted call is not closed, because a correction may inherit it.
         self.calls.forget_if(|open| is_due(open) && cx.chat.hides(open.call.id.message, &open.call.annotation()));
         let is_void = |id: &CallId| {
-            let has_had = |message| self.calls.is_closed(CallId { message, ..*id });
-            cx.chat.guests().has_ended(id.person) || cx.chat.versions(id.message).into_iter().any(has_had)
+            let has_had = |message| ids_of(message, id.person, cx).any(|id| self.calls.is_closed(id));
+            let mut versions = cx.chat.versions(id.message).into_iter().chain([id.message]);
+            cx.chat.guests().is_gone(id.person) || versions.any(has_had)
         };
         let due = self.calls.open.values().filter(|open| is_due(open)).map(|open| open.call.id);
         for id in due.filter(is_void).collect::<Vec<_>>() {
@@ -195,7 +200,11 @@ impl Paging {
         let expired = self.calls.expire(cx.now.wall);
         if self.is_pager() {
             cx.outbox.extend((expired > 0).then_some(Output::CallsMissed));
-            while let Some(call) = self.turns.begin(cx.me(), &self.calls, cx.now.instant) {
+            while let Some(mut call) = self.turns.begin(cx.me(), &self.calls, cx.now.instant) {
+                let guests = cx.chat.guests();
+                if guests.get(guests.current(call.id.person)).is_none() {
+                    call.redact();
+                }
                 cx.outbox.push_back(Output::Page(call.into()));
             }
         }
@@ -219,9 +228,14 @@ impl Paging {
     }
 }
 
+/// Returns the ids that a call may have, one for each link that its person has had.
+fn ids_of(message: MessageId, person: Person, cx: &Context<'_>) -> impl Iterator<Item = CallId> + use<> {
+    cx.chat.guests().identities(person).into_iter().map(move |person| CallId { message, person })
+}
+
 #[cfg(test)]
 mod tests {
-    use history::{MessageId, Session};
+    use history::Session;
     use overlay::encode;
     use uuid::Uuid;
 

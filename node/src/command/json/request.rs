@@ -138,6 +138,14 @@ impl Arguments for Fields {
         self.optional(field)
     }
 
+    fn keyword_list(&mut self, field: &str) -> Result<Option<Vec<String>>, String> {
+        self.get(field).map(|only| Some(vec![only])).or_else(|_| self.optional(field))
+    }
+
+    fn setting(&mut self, field: &str) -> Result<Option<bool>, String> {
+        self.optional(field)
+    }
+
     fn path(&mut self, field: &str) -> Result<PathBuf, String> {
         self.get(field)
     }

@@ -57,16 +57,34 @@ pub(super) fn web(given: &mut dyn Arguments) -> Result<Command, String> {
 }
 
 pub(super) fn person(given: &mut dyn Arguments) -> Result<Command, String> {
-    let command =
-        match (given.keyword("add")?, given.keyword("remove")?, given.one_of(&["list", "moderator", "--moderator"])?) {
-            (None, None, None | Some("list")) => PeopleCommand::List,
-            (Some(name), None, role) if role != Some("list") => {
-                PeopleCommand::Add { name, is_moderator: role.is_some() }
-            }
-            (None, Some(name), None) => PeopleCommand::Remove(name),
-            _ => return Err("give one of add, remove and list; only add can make a moderator".into()),
-        };
-    Ok(Command::People(command))
+    let names = [given.keyword("add")?, given.keyword("renew")?, given.keyword("remove")?];
+    let confirmed = given.keyword_list("confirm")?;
+    let mut switch = || given.one_of(&["list", "moderator", "--moderator"]);
+    let command = match (names, confirmed) {
+        ([None, None, None], None) => matches!(switch()?, None | Some("list")).then_some(PeopleCommand::List),
+        ([Some(name), None, None], None) => match switch()? {
+            Some("list") => None,
+            role => Some(PeopleCommand::Add { name, is_moderator: role.is_some() }),
+        },
+        ([None, None, Some(name)], None) => switch()?.is_none().then_some(PeopleCommand::Remove(name)),
+        ([None, None, None], Some(names)) => switch()?.is_none().then_some(confirmation(names)?),
+        ([None, Some(name), None], None) => {
+            Some(PeopleCommand::Renew { name, is_moderator: given.setting("moderator")? })
+        }
+        _ => None,
+    };
+    let usage = "give one of add, renew, confirm, remove and list; only add and renew can make a moderator";
+    command.map(Command::People).ok_or_else(|| usage.into())
+}
+
+/// No account can be called `all`.
+fn confirmation(names: Vec<String>) -> Result<PeopleCommand, String> {
+    match names.as_slice() {
+        [] => Err("give the names of the accounts to confirm, or --all".into()),
+        [only] if matches!(only.as_str(), "all" | "--all") => Ok(PeopleCommand::Confirm(None)),
+        _ if names.iter().any(|name| name == "--all") => Err("give either names or --all".into()),
+        _ => Ok(PeopleCommand::Confirm(Some(names))),
+    }
 }
 
 pub(super) fn hook(given: &mut dyn Arguments) -> Result<Command, String> {

@@ -22,6 +22,10 @@ pub(crate) fn kept(to: &str, state: KeptState) -> Shown {
     }
 }
 
+pub(crate) fn deposited(to: &str) -> Shown {
+    Shown::Answer(format!("waiting: {to} gets your message on returning, even if you leave (see @waiting)"))
+}
+
 pub(crate) fn waiting(all: &[Kept]) -> String {
     let row =
         |Kept { to, sent_at, state, .. }: &Kept| format!("{sent_at}  to {to}: {}", format!("{state:?}").to_lowercase());

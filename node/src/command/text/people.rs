@@ -1,7 +1,7 @@
 //! The replies about accounts and the guest URL, as fields for programs and as text for people.
 
 use folkmoot::text::escape;
-use folkmoot::{Name, Spread};
+use folkmoot::{ConfirmedAccounts, Name, Spread};
 use serde::Serialize;
 
 use super::format::table;
@@ -26,6 +26,16 @@ pub(crate) enum PeopleReply {
         moderator: bool,
         #[serde(flatten)]
         spread: Spread,
+        #[serde(skip)]
+        is_renewal: bool,
+    },
+    Confirmed {
+        #[serde(flatten)]
+        outcome: ConfirmedAccounts,
+        /// The id of their secret, if the group has one.
+        secret: Option<String>,
+        #[serde(skip)]
+        is_rotating: bool,
     },
     Removed {
         name: String,
@@ -48,8 +58,12 @@ pub(crate) struct Listed {
     pub(crate) role: &'static str,
     pub(crate) here: bool,
     pub(crate) lapsed: bool,
+    #[serde(skip)]
+    pub(crate) is_restored: bool,
 }
 
+const RENEWED: &str = "\nthe earlier link is signed out; if a phone was lost, also change where its pages are sent";
+const MAY_BE_RENEWED: &str = "\ncheck `person list` once they are back: an account that was renewed there stays";
 const STILL_OPEN: &str = "whoever has the guest URL can join: `web close` stops that";
 pub(crate) const CLOSED: &str = "the guest URL admits nobody new until `web open`";
 
@@ -59,16 +73,21 @@ impl PeopleReply {
         let door = |is_closed: &bool| if *is_closed { CLOSED } else { STILL_OPEN };
         match self {
             Self::Listed { closed, people } => Shown::Answer(format!("{}\n{}", rows(people), door(closed))),
-            Self::Added { name, url, spread, .. } => Shown::Command(format!(
-                "{}\n{url}{}\n**this link is {name}'s password, for every device, and is not shown again{}**",
+            Self::Added { name, url, spread, is_renewal, .. } => Shown::Command(format!(
+                "{}\n{url}{}\n**this link is {name}'s password, for every device, and is not shown again{}**{}",
                 qr::draw(url).unwrap_or_default(),
                 warning(url),
                 gaps(spread, "the name is not reserved"),
+                if *is_renewal { RENEWED } else { "" },
             )),
+            Self::Confirmed { outcome, secret, is_rotating } => {
+                Shown::Answer(confirmed(outcome, secret.as_deref().filter(|_| *is_rotating)))
+            }
             Self::Removed { name, closed, unreached } => Shown::Answer(format!(
-                "{} is signed out on every device{}\n{}",
+                "{} is signed out on every device{}{}\n{}",
                 escape(name),
                 notices::unreached(unreached),
+                if unreached.is_empty() { "" } else { MAY_BE_RENEWED },
                 door(closed)
             )),
             Self::Switched { state: Closed { closed: true }, spread } => {
@@ -87,15 +106,40 @@ pub(crate) fn lapsed(accounts: &[Name]) -> String {
         return String::new();
     }
     format!(
-        "\n**the accounts of {} are signed out too, and are not paged: `person add` gives each a new link**",
+        "\n**the accounts of {} are signed out too: `person confirm` lets their links work again, and `person renew` \
+         gives new ones**",
         list(accounts)
     )
 }
 
+/// `secret` is given if others are accepted too.
+fn confirmed(outcome: &ConfirmedAccounts, secret: Option<&str>) -> String {
+    let ConfirmedAccounts { confirmed, restored, changed, spread, .. } = outcome;
+    if confirmed.is_empty() {
+        return "there is no account to confirm".into();
+    }
+    let unreached = notices::unreached(&spread.unreached);
+    let mut lines = vec![match secret {
+        Some(secret) => format!("the links of {} last as long as the secret {secret}{unreached}", list(confirmed)),
+        None => format!("the links of {} work{unreached}", list(confirmed)),
+    }];
+    if let Some(secret) = secret.filter(|_| !changed) {
+        lines.push(format!("nothing has changed: if {secret} is the old secret, repeat this after `secret promote`"));
+    }
+    if secret.is_some() && !spread.older.is_empty() {
+        lines.push(format!("the guest URL still admits newcomers at {}, until upgraded", list(&spread.older)));
+    }
+    if !restored.is_empty() {
+        lines.push(format!("these accounts come from a backup, and need `person renew`: {}", list(restored)));
+    }
+    lines.join("\n")
+}
+
 fn rows(people: &[Listed]) -> String {
-    let row = |Listed { person, name, nick, role, here, lapsed }: &Listed| {
+    let row = |Listed { person, name, nick, role, here, lapsed, is_restored }: &Listed| {
         let state = match (lapsed, here) {
-            (true, _) => "lapsed: add again",
+            (true, _) if *is_restored => "lapsed: renew",
+            (true, _) => "lapsed: confirm or renew",
             (_, true) => "here",
             _ => "away",
         };

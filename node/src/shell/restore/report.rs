@@ -17,7 +17,8 @@ Whatever happened after the backup is undone:
   - Once-keys are free again, so their commands can run a second time.
   - Removed members can join again. Remove them again, and rotate the secret if they know it.
 
-No account can sign in or be paged until you add it again with `folkmoot person add`.";
+No account can sign in until you give it a new link with `folkmoot person renew`.
+Until then its pages carry no text. Remove those who have left since the backup.";
 
 const NEW_GROUP: &str = "\
 This founds a new group. Members with an old data directory are kept out, and `folkmoot doctor`

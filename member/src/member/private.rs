@@ -1,0 +1,210 @@
+//! Private messages: how they are sent, and to which store each one that arrives is routed.
+
+use std::collections::BTreeMap;
+
+use chat::{FirstSending, KeepError, Kept, MessageKey, Person, Progress};
+use group::{MsgError, Now, Private, Timestamp};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Member;
+use crate::{identity, people};
+
+impl Member {
+    /// Sends a private message, as [`group::Group::msg`] does. A reserved name means its account, whatever its nick.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`group::Group::msg`]. A name that is [ambiguous](chat::Chat::is_ambiguous) counts as unknown.
+    pub fn msg(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<MessageId, MsgError> {
+        let unknown = || MsgError::UnknownMember(to.into());
+        if self.chat().is_ambiguous(to) {
+            return Err(unknown());
+        }
+        let account = self.chat().guests().reserved(to).and_then(|_| self.chat().find(to));
+        let address = account.map_or_else(|| to.into(), |(id, _)| id.to_string());
+        match self.group.msg(author, &address, text.clone(), now) {
+            Err(MsgError::UnknownMember(_)) => Err(unknown()),
+            sent => sent.inspect(|id| self.note_sent(*id, author, to, text, false, now)),
+        }
+    }
+
+    /// Sends a private message that waits here for as long as its recipient is away.
+    ///
+    /// # Errors
+    ///
+    /// See [`KeepError`].
+    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        let id = self.group.next_private_id();
+        self.keep_as(id, author, to, text, now)
+    }
+
+    /// Like [`msg`](Self::msg), but a repeat with the same key is the same message. It is sent again only if no receipt
+    /// has come for it.
+    #[doc(hidden)]
+    pub fn msg_once(
+        &mut self,
+        author: PeerId,
+        to: &str,
+        text: String,
+        key: MessageKey,
+        now: Now,
+    ) -> Result<FirstSending, MsgError> {
+        let unknown = || MsgError::UnknownMember(to.into());
+        let fingerprint = self.chat().fingerprint(author, to, key, &text).ok_or_else(unknown)?;
+        let sending = match self.chat().first_sending(fingerprint, now.wall) {
+            Some(first) if first.progress == Progress::Failed && self.chat().is_here(to) => {
+                let attempt = self.try_again(first, author, to, text, now).ok_or_else(unknown)?;
+                FirstSending { progress: Progress::UnderWay(attempt), ..first }
+            }
+            Some(first) => return Ok(first),
+            None => {
+                let id = self.msg(author, to, text, now)?;
+                FirstSending { id, sent_at: now.wall, progress: Progress::UnderWay(id) }
+            }
+        };
+        self.chat_mut().remember_sending(fingerprint, sending);
+        Ok(sending)
+    }
+
+    /// Like [`keep`](Self::keep), but a repeat with the same key gets the state of the first message.
+    #[doc(hidden)]
+    pub fn keep_once(
+        &mut self,
+        author: PeerId,
+        to: &str,
+        text: String,
+        key: Option<MessageKey>,
+        now: Now,
+    ) -> Result<Kept, KeepError> {
+        let Some(fingerprint) = key.and_then(|key| self.chat().fingerprint(author, to, key, &text)) else {
+            return self.keep(author, to, text, now);
+        };
+        let first = self.chat().first_sending(fingerprint, now.wall);
+        if let Some(kept) = first.and_then(|first| self.chat().as_kept(first, author, to)) {
+            return Ok(kept);
+        }
+        let kept = match first {
+            // An earlier attempt may have arrived after all, so the recipient must recognise this one as the same.
+            Some(first) => {
+                let id = self.id_of_repeat(first);
+                self.keep_as(id, author, to, text, Now { wall: first.sent_at, ..now })?
+            }
+            None => self.keep(author, to, text, now)?,
+        };
+        let sending = FirstSending { id: kept.id, sent_at: kept.sent_at, progress: Progress::Waiting };
+        self.chat_mut().remember_sending(fingerprint, sending);
+        Ok(kept)
+    }
+
+    /// Takes the outcome of an [`Output::Acknowledge`](crate::Output::Acknowledge).
+    #[doc(hidden)]
+    pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool) {
+        self.chat.handle_kept(sender, id, is_stored, &mut self.group);
+    }
+
+    /// Notes that this member's owner has read a private message.
+    #[doc(hidden)]
+    pub fn handle_read(&mut self, id: MessageId) {
+        self.chat.handle_read(id, &mut self.group);
+    }
+
+    /// Notes that the owner has read a private message and all before it.
+    #[doc(hidden)]
+    pub fn handle_read_through(&mut self, last: MessageId) {
+        // The inbox may have had no room for the last.
+        for id in self.chat().unseen_through(last).into_iter().chain([last]) {
+            self.handle_read(id);
+        }
+    }
+
+    /// Returns the author of a recent private message to a reader.
+    pub fn private_author(&self, id: MessageId, reader: Person) -> Option<PeerId> {
+        self.chat().private_author(id, reader).or_else(|| self.people.devices.author(id, reader))
+    }
+
+    /// Returns when this member or a guest sent each of their recent private messages, including the latest.
+    pub fn sent_privately(&self, author: Person) -> BTreeMap<MessageId, Timestamp> {
+        let mut sent = BTreeMap::new();
+        sent.extend(self.people.last_own.filter(|_| author == Person::of(self.group.me().id)));
+        sent.extend(self.chat().kept(author).into_iter().map(|kept| (kept.id, kept.sent_at)));
+        let record = self.record_changes(author, 0).unwrap_or_default().added;
+        sent.extend(record.into_iter().filter(|entry| entry.is_own).map(|entry| (entry.id, entry.sent_at)));
+        sent
+    }
+
+    /// Returns the members that keep second copies of guests' records for their whole lifetime.
+    #[doc(hidden)]
+    pub fn record_keepers(&self) -> Vec<PeerId> {
+        people::keepers(self.chat(), &self.group)
+    }
+
+    /// Returns true if other members have been asked to hold a waiting message, and have yet to answer.
+    #[doc(hidden)]
+    pub fn is_depositing(&self, kept: &Kept) -> bool {
+        !kept.is_deposited
+            && self.chat().guests().has_had_account(Person::of(kept.to_id))
+            && self.record_keepers().iter().any(|keeper| *keeper != self.group.me().id)
+    }
+
+    /// Routes an output of the group. A guest's private message goes to their record. The chat takes the member's own,
+    /// and passes those of other users on to the driver.
+    pub(super) fn route_output(&mut self, output: group::Output, now: Now) {
+        match output {
+            group::Output::Direct(direct) if self.people.has_record(direct.user, self.chat()) => {
+                self.chat_mut().handle_private(&direct.private, direct.user);
+                return self.with_people(now, |people, cx| people.devices.receive(direct, cx));
+            }
+            group::Output::Delivered(id, is_delivered) => {
+                self.with_people(now, |people, cx| people.handle_delivered(id, is_delivered, cx));
+            }
+            _ => {}
+        }
+        self.chat.handle_output(output, &mut self.group, &mut self.outbox, now);
+    }
+
+    /// Makes another attempt to deliver a message, and returns the id of that attempt.
+    fn try_again(&mut self, first: FirstSending, from: PeerId, to: &str, text: String, now: Now) -> Option<MessageId> {
+        let (private, to_id) = self.address(first.id, from, to, text, first.sent_at)?;
+        let id = self.id_of_repeat(first);
+        self.group.redeliver(Private { id, ..private.clone() }, now);
+        self.people.handle_attempt(id, private, to_id, self.chat.get());
+        Some(id)
+    }
+
+    /// Receivers refuse the ids of a sender's earlier runs, and recognise such a repeat by its time.
+    fn id_of_repeat(&mut self, first: FirstSending) -> MessageId {
+        let fresh = self.group.next_private_id();
+        if fresh.session == first.id.session { first.id } else { fresh }
+    }
+
+    fn keep_as(&mut self, id: MessageId, from: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        if let Some(name) = identity::removed_member(to, self.chat(), &self.group) {
+            return Err(KeepError::Removed(name));
+        }
+        let kept = self.chat_mut().keep(id, from, to, text.clone(), now)?;
+        self.note_sent(id, from, to, text, true, now);
+        Ok(kept)
+    }
+
+    fn note_sent(&mut self, id: MessageId, from: PeerId, to: &str, text: String, may_wait: bool, now: Now) {
+        if let Some((private, to_id)) = self.address(id, from, to, text, now.wall) {
+            self.with_people(now, |people, cx| people.handle_sent(private, to_id, may_wait, cx));
+        }
+    }
+
+    /// Returns a message with the present names of both people, and its recipient's id.
+    fn address(
+        &self,
+        id: MessageId,
+        from_id: PeerId,
+        to: &str,
+        text: String,
+        sent_at: Timestamp,
+    ) -> Option<(Private, PeerId)> {
+        let (from, _) = self.chat().person(from_id)?;
+        let (to_id, _) = self.chat().find(to)?;
+        let (to, _) = self.chat().person(to_id)?;
+        Some((Private { id, from, from_id, to, text, sent_at }, to_id))
+    }
+}

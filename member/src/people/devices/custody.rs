@@ -1,0 +1,51 @@
+//! The messages between a sender's member and those that hold its private messages. Their layout is part of the protocol.
+
+use chat::Person;
+use history::MessageId;
+use overlay::PeerId;
+use serde::{Deserialize, Serialize};
+
+use crate::envelope::{self, TAG_DEPOSITS};
+use crate::people::context::Context;
+use crate::personal::Entry;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in crate::people) enum Message {
+    /// Put this into its recipient's record, and answer once it is on the disk. Repeating it does no harm.
+    Deposit(Box<Entry>),
+    /// Say which of these messages, each with its recipient, you hold. A member that holds none stays silent.
+    Query(Vec<(Person, MessageId)>),
+    Answer(Vec<(MessageId, Custody)>),
+}
+
+/// What has become of a deposit. A sender never learns whether it was read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(in crate::people) enum Custody {
+    /// The record is full, its owner is unknown, or the disk has failed.
+    Refused,
+    Held,
+    Delivered,
+}
+
+impl Message {
+    pub(in crate::people) fn send(&self, to: Vec<PeerId>, cx: &mut Context<'_>) {
+        envelope::send(to, TAG_DEPOSITS, self, cx.outbox);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use history::Session;
+    use overlay::encode;
+
+    use super::*;
+
+    #[test]
+    fn messages_keep_their_layout() {
+        let id = MessageId { session: Session::new(uuid::Uuid::from_u128(1)), number: 2 };
+        let states = [Custody::Refused, Custody::Held, Custody::Delivered].map(|custody| (id, custody));
+        let messages = [Message::Query(vec![(Person([3; 6]), id)]), Message::Answer(states.into())];
+        let layout = ((1_u32, vec![([3_u8; 6], id)]), (2_u32, vec![(id, 0_u32), (id, 1), (id, 2)]));
+        assert_eq!(encode(&messages).unwrap(), encode(&layout).unwrap());
+    }
+}

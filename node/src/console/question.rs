@@ -1,0 +1,50 @@
+//! The questions that a terminal asks before a command that cannot be undone.
+
+use std::time::Instant;
+
+use folkmoot::{Node, text};
+use member::Removable;
+
+use super::printer::Printer;
+use super::takeover::VALID;
+use crate::command::Command;
+
+/// An open question, which only the very next line can answer.
+#[derive(Clone, Debug)]
+pub(super) struct Question {
+    command: Command,
+    /// What to say if the command is not confirmed.
+    declined: &'static str,
+    until: Instant,
+}
+
+impl Question {
+    pub(super) fn new(command: Command, declined: &'static str) -> Self {
+        Self { command, declined, until: Instant::now() + VALID }
+    }
+
+    /// Asks before `@remove` of a guest, which is easily typed for `@person remove`.
+    pub(super) fn about_guest(name: &str, printer: &Printer) -> Self {
+        let shown = text::escape(name);
+        printer.answer(format!(
+            "Remove {shown}, and delete their files for everybody? `@person remove {shown}` would keep the files.\n\
+             Type `yes` within {} s to go ahead, or `no`.",
+            VALID.as_secs()
+        ));
+        Self::new(Command::Remove { name: name.into() }, "nobody was removed")
+    }
+
+    /// Returns the command that a line confirms, or why it confirms none. Returns `None` if the line is no answer.
+    pub(super) fn answer(self, line: &str, now: Instant) -> Option<Result<Command, String>> {
+        match line.trim().to_lowercase().as_str() {
+            "yes" | "y" if now < self.until => Some(Ok(self.command)),
+            "yes" | "y" => Some(Err(format!("{}: the answer came too late, so repeat the command", self.declined))),
+            "no" | "n" | "" => Some(Err(self.declined.into())),
+            _ => None,
+        }
+    }
+}
+
+pub(super) async fn means_guest(name: &str, node: &Node) -> bool {
+    matches!(node.whom_to_remove(name).await, Ok(Some(Removable::Guest(_))))
+}
