@@ -52,6 +52,7 @@
 //! | freed space | guests cannot fill the mailbox, and a removed guest's files and waiting messages go | [`space`] |
 //! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
 //! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
+//! | accounts | deliberate revival, final removal, two disks, trusted holders, readable page | [`accounts`] |
 //! | people | reserved name, settled home, private record, lasting message, paged call | [`people`] |
 //! | rooms | partitioned history, silent facts, surviving text | [`rooms`] |
 //! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
@@ -81,6 +82,7 @@
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
 
+pub mod accounts;
 pub mod advance;
 pub mod agreement;
 pub mod alerts;
@@ -180,6 +182,8 @@ pub struct Invariants {
     pub locks: locks::Locks,
     /// Accounts, devices and pages.
     pub people: people::People,
+    /// The links of accounts.
+    pub accounts: accounts::Accounts,
     /// Removed members.
     pub removals: removals::Removals,
     /// Rooms and edits.

@@ -18,6 +18,10 @@ use super::Verdict;
 pub struct People {
     letters: BTreeMap<String, Letter>,
     calls: BTreeMap<MessageId, Call>,
+    /// The first identity of each renewed account. Letters and calls name people by that.
+    origins: BTreeMap<Person, Person>,
+    /// Those whom anybody has removed.
+    removed: BTreeSet<Person>,
 }
 
 #[derive(Debug)]
@@ -25,6 +29,7 @@ struct Letter {
     id: MessageId,
     from: Person,
     to: Person,
+    is_stored: bool,
     is_shown: bool,
     is_delivered: bool,
 }
@@ -45,9 +50,27 @@ pub struct Call {
 }
 
 impl People {
+    /// Notes that an account has a new identity.
+    pub fn note_renewed(&mut self, old: Person, new: Person) {
+        self.origins.insert(new, self.origin(old));
+    }
+
+    /// Notes that a process removes somebody.
+    pub fn note_removed(&mut self, person: Person) {
+        self.removed.insert(self.origin(person));
+    }
+
+    /// Notes which messages have reached a disk.
+    pub fn note_stored(&mut self, is_stored: impl Fn(&str) -> bool) {
+        for (text, letter) in &mut self.letters {
+            letter.is_stored = letter.is_stored || is_stored(text);
+        }
+    }
+
     /// Notes that a process has accepted a private message for an account.
     pub fn note_written(&mut self, run: u32, id: MessageId, from: Person, to: Person, text: String) {
-        self.letters.insert(text, Letter { id, from, to, is_shown: false, is_delivered: false });
+        let [from, to] = [from, to].map(|person| self.origin(person));
+        self.letters.insert(text, Letter { id, from, to, is_stored: false, is_shown: false, is_delivered: false });
         if from != to {
             self.calls
                 .insert(id, Call { person: to, witnesses: [run].into(), is_private: true, is_read: false, pages: 0 });
@@ -56,6 +79,7 @@ impl People {
 
     /// Notes a public message that mentions an account.
     pub fn note_mention(&mut self, id: MessageId, person: Person) {
+        let person = self.origin(person);
         self.calls.insert(id, Call { person, witnesses: BTreeSet::new(), is_private: false, is_read: false, pages: 0 });
     }
 
@@ -70,6 +94,7 @@ impl People {
     ///
     /// It is somebody else's.
     pub fn note_shown(&mut self, reader: Person, text: &str, is_own: bool) -> Verdict {
+        let reader = self.origin(reader);
         let letter = self.letters.get_mut(text).ok_or_else(|| format!("private record: nobody wrote {text}"))?;
         letter.is_shown |= !is_own;
         match is_own {
@@ -88,6 +113,7 @@ impl People {
 
     /// Notes that a person reads all the calls that have reached them, and returns those that were unread.
     pub fn note_read(&mut self, person: Person) -> Vec<MessageId> {
+        let person = self.origin(person);
         let is_unseen = |id| self.letters.values().any(|letter| letter.id == id && !letter.is_shown);
         let own = self.calls.iter_mut().filter(|(id, call)| call.person == person && !is_unseen(**id));
         own.filter_map(|(id, call)| (!std::mem::replace(&mut call.is_read, true)).then_some(*id)).collect()
@@ -95,12 +121,30 @@ impl People {
 
     /// Notes that a person's phone rings.
     pub fn note_paged(&mut self, id: MessageId, person: Person) {
+        let person = self.origin(person);
         self.calls.entry(id).and_modify(|call| call.pages += usize::from(call.person == person));
     }
 
     /// Returns the texts of the messages that count as delivered to a person.
     pub fn delivered_to(&self, person: Person) -> impl Iterator<Item = &String> {
+        let person = self.origin(person);
         self.letters.iter().filter(move |(_, letter)| letter.to == person && letter.is_delivered).map(|(text, _)| text)
+    }
+
+    /// Returns the texts of the messages to a person that have been on a disk.
+    pub fn stored_for(&self, person: Person) -> impl Iterator<Item = &String> {
+        let person = self.origin(person);
+        self.letters.iter().filter(move |(_, letter)| letter.to == person && letter.is_stored).map(|(text, _)| text)
+    }
+
+    /// Returns true if any process has removed a person.
+    pub fn was_removed(&self, person: Person) -> bool {
+        self.removed.contains(&self.origin(person))
+    }
+
+    /// Returns the first identity of a person.
+    pub fn origin(&self, person: Person) -> Person {
+        self.origins.get(&person).copied().unwrap_or(person)
     }
 
     /// Returns all calls.

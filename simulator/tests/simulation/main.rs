@@ -1,5 +1,6 @@
 //! Whole groups through faults, simulated: see [`simulator::sim`].
 
+mod accounts;
 mod alerts;
 mod basics;
 mod catching_up;

@@ -22,13 +22,65 @@ impl Client<'_, '_> {
                 member.chat_mut().enrol(token, link, name, now.instant).is_ok()
             }
         });
+        if is_added && has_account {
+            self.driver.invariants().accounts.note_issued(token);
+        }
         self.driver.flush();
         is_added.then(|| token.person())
     }
 
     pub(crate) fn remove_person(&mut self, person: Person) -> Option<()> {
+        let run = self.active_run()?;
+        self.driver.call_member(|member, now| member.remove_person(&person.to_string(), now)).ok()?;
+        self.driver.log(format_args!("at {}: {person} is removed", self.driver.host()));
+        self.driver.invariants().accounts.note_ended(run, person);
+        self.driver.invariants().people.note_removed(person);
+        self.driver.flush();
+        Some(())
+    }
+
+    pub(crate) fn renew_account(&mut self, name: &str) -> Option<Person> {
+        let run = self.active_run()?;
+        let old = self.driver.process.application.guests.account_named(name)?.person();
+        let [new_link, token] = [(); 2].map(|()| Token(self.driver.scheduler.random()));
+        let renewed = self.driver.call_member(|member, now| {
+            let link = member.chat().guests().lasting_link().unwrap_or_else(|| {
+                member.chat_mut().issue_link(new_link, false, now.instant);
+                new_link
+            });
+            member.chat_mut().renew_account(name, token, link, None, now.instant)
+        });
+        renewed.expect("the account exists");
+        self.driver.log(format_args!("at {}: {old} is renewed as {}", self.driver.host(), token.person()));
+        let invariants = self.driver.invariants();
+        invariants.accounts.note_issued(token);
+        invariants.accounts.note_ended(run, old);
+        invariants.people.note_renewed(old, token.person());
+        self.driver.flush();
+        Some(token.person())
+    }
+
+    /// Closes the guest URL, and confirms all accounts.
+    pub(crate) fn confirm_accounts(&mut self) -> Option<()> {
         self.active_run()?;
-        self.driver.step_member(|member, now| _ = member.remove_person(&person.to_string(), now));
+        self.driver.log(format_args!("at {}: all accounts are confirmed", self.driver.host()));
+        let guests = self.driver.process.application.guests.clone();
+        for account in guests.lapsed_accounts().chain(guests.unconfirmed_accounts()) {
+            self.driver.invariants().accounts.note_confirmed(account.person());
+        }
+        let spare = Token(self.driver.scheduler.random());
+        self.driver.step_member(|member, now| {
+            member.set_closed(Some(0), now);
+            member.chat_mut().confirm_accounts(None, spare, now.instant).expect("no account is from a backup");
+        });
+        Some(())
+    }
+
+    pub(crate) fn replace_guest_url(&mut self) -> Option<()> {
+        self.active_run()?;
+        self.driver.log(format_args!("at {}: the guest URL is replaced", self.driver.host()));
+        let token = Token(self.driver.scheduler.random());
+        self.driver.step_member(|member, now| _ = member.chat_mut().issue_link(token, true, now.instant));
         Some(())
     }
 
@@ -69,7 +121,9 @@ impl Client<'_, '_> {
 
     pub(crate) fn mention(&mut self, person: Person) -> Option<()> {
         self.active_run()?;
-        let text = format!("@{} look", self.driver.process.application.guests.reserved_for(person)?);
+        let guests = &self.driver.process.application.guests;
+        let called = guests.reserved_for(person).cloned().or_else(|| Some(guests.lapsed(person)?.name))?;
+        let text = format!("@{called} look");
         let (author, name) = self.me();
         let id = self.driver.call_member(|member, now| member.say(author, text.clone(), None, now)).ok()?;
         self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });

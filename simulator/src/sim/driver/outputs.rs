@@ -25,6 +25,9 @@ impl Driver<'_> {
             Output::Group(output) => return self.carry_out_for_group(output),
             Output::Send(to, member::TAG_RENEWAL, content) => return self.send_renewal(to[0], &content),
             Output::Send(to, chat::TAG_LATER_FACTS, content) => return self.send_later_facts(&to, content),
+            Output::Send(to, tag @ (member::TAG_DEVICES | member::TAG_DEPOSITS), content) => {
+                return self.send_copy(to, tag, &content);
+            }
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
             Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
             Output::Duty(Duty::Refuse(peers)) => return self.refuse(peers),
@@ -62,10 +65,7 @@ impl Driver<'_> {
                 let verdict = self.observer.check_voters(self.process, self.others, self.disks);
                 self.check(verdict);
             }
-            Output::Guests(guests) => {
-                self.handle_guests(guests);
-                return self.seat_tabs();
-            }
+            Output::Guests(guests) => return self.follow_guests(guests),
             Output::SyncRecords => return self.sync_records(),
             Output::RecordChanged(person) => return self.refresh_tab(person),
             Output::Page(ref call) => self.page(call.id),

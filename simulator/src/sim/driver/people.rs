@@ -1,10 +1,12 @@
 //! The page's part for guests' devices, and the command of `--notify-person`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{Guest, Person};
+use chat::{Guest, Guests, Person, Token};
 use member::CallId;
 use member::personal::Report;
+use overlay::PeerId;
 
 use super::Driver;
 use crate::sim::disks::Job;
@@ -13,6 +15,32 @@ use crate::sim::mutations::Mutation;
 use crate::workload::Probe;
 
 impl Driver<'_> {
+    /// Makes the page admit these guests.
+    pub(super) fn follow_guests(&mut self, guests: Arc<Guests>) {
+        let has_fewer = guests.accounts().count() < self.process.application.guests.accounts().count();
+        if has_fewer && self.mutations.has(&Mutation::StickyAccounts) {
+            return;
+        }
+        let run = self.process.pid.run;
+        let verdict = self.invariants().accounts.note_judged(run, |token| guests.admit(token).is_some());
+        self.check(verdict);
+        self.handle_guests(guests);
+        if has_fewer && self.mutations.has(&Mutation::AutomaticConfirmation) {
+            self.call_member(|member, now| _ = member.chat_mut().confirm_accounts(None, Token([1; 16]), now.instant));
+        }
+        self.seat_tabs();
+    }
+
+    /// Sends an envelope that may hold private messages.
+    pub(super) fn send_copy(&mut self, mut to: Vec<PeerId>, tag: u16, content: &[u8]) {
+        if tag == member::TAG_DEPOSITS && self.mutations.has(&Mutation::BroadcastDeposits) {
+            to = self.group().reachable().collect();
+        }
+        let verdict = self.invariants().accounts.check_copy(&to, content);
+        self.check(verdict);
+        self.send_envelope(&to, tag, content);
+    }
+
     pub(super) fn sync_records(&mut self) {
         if self.mutations.has(&Mutation::UnsyncedRecords) {
             self.call_member(|member, now| member.handle_records_synced(true, now));
@@ -90,7 +118,8 @@ impl Driver<'_> {
     pub(super) fn page(&mut self, call: CallId) {
         let pager = self.others.workload(self.host()).pager;
         let works = pager == Some(Probe::Passes);
-        if works {
+        let has_lapsed = self.process.application.guests.lapsed(call.person).is_some();
+        if works && !(has_lapsed && self.mutations.has(&Mutation::SilentLapse)) {
             self.invariants().people.note_paged(call.message, call.person);
         }
         let takes = match pager {

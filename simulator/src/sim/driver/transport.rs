@@ -59,6 +59,7 @@ impl Driver<'_> {
             member::TAG_CLOCK => "Clock",
             member::TAG_RENEWAL => "Session",
             member::TAG_DEVICES => "Devices",
+            member::TAG_DEPOSITS => "Deposits",
             member::TAG_PAGING => "Paging",
             member::TAG_TAKEOVER => "Takeover",
             chat::TAG_ALERT => "Alert",

@@ -27,6 +27,14 @@ pub enum Mutation {
     UnsyncedRecords,
     /// A page that has failed is reported as a success.
     FalsePage,
+    /// A pager skips the accounts that cannot sign in.
+    SilentLapse,
+    /// A member confirms every lapsed account by itself.
+    AutomaticConfirmation,
+    /// A page goes on admitting an account that was removed elsewhere.
+    StickyAccounts,
+    /// A deposit goes to every member in reach.
+    BroadcastDeposits,
     /// A member says in its own name what users of its gateway say.
     HostSpeaks,
     /// A group is not told that a user of its gateway took what was said to it alone.

@@ -42,6 +42,8 @@ pub(crate) struct Processes {
     /// True if they also copy every recent small file.
     pub(super) takes_extra_copies: bool,
     pub(super) serves_devices: bool,
+    /// The secrets of the guest URLs, once they have been changed. The links between members ignore them.
+    pub(super) secrets: Option<Vec<chat::SecretTag>>,
 }
 
 #[derive(Debug, Default)]
@@ -184,6 +186,10 @@ impl Processes {
         (0..self.hosts.len()).map(HostId::at)
     }
 
+    pub(super) fn secrets(&self) -> Vec<chat::SecretTag> {
+        self.secrets.clone().unwrap_or_else(|| vec![SECRET])
+    }
+
     pub(super) fn is_powered(&self, host: HostId) -> bool {
         !self.hosts[host.index()].is_off
     }
@@ -250,7 +256,7 @@ impl Processes {
             }
         }
         let mut member = Member::new(settings, setup, now);
-        member.handle_secrets(vec![SECRET], now);
+        member.handle_secrets(self.secrets(), now);
         if self.founders.is_some() && workload.program != Program::None {
             member.request_guard();
         }

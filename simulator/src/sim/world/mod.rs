@@ -1,5 +1,6 @@
 //! The world: it owns the parts of a simulation, and routes events between them.
 
+mod accounts;
 mod cron;
 pub(super) mod damage;
 mod faults;

@@ -124,6 +124,7 @@ impl World {
     }
 
     fn check_nothing_waits(&self, person: Person) -> Verdict {
+        let person = self.invariants().people.origin(person);
         let calls = self.invariants().people.calls();
         let mut own = self.processes.iter().flat_map(|it| it.member().chat().kept(Person::of(it.info.id)));
         let waiting = own.find(|kept| {
@@ -137,9 +138,12 @@ impl World {
         let unpaged = self.invariants().people.calls().iter().filter(|(_, call)| call.pages == 0 && !call.is_read);
         for (id, call) in unpaged {
             let is_bound = |process: &Process| {
+                let guests = &process.application.guests;
+                let lives_on =
+                    guests.has_had_account(call.person) && !self.invariants().people.was_removed(call.person);
                 call.witnesses.contains(&process.pid.run)
                     && (call.is_private || works(process))
-                    && process.application.guests.account(call.person).is_some()
+                    && (guests.account(call.person).is_some() || lives_on)
             };
             if self.processes.iter().any(works) && self.processes.iter().any(is_bound) {
                 return Err(format!("paged call: {id} is never paged: {call:?}"));
