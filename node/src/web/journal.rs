@@ -87,7 +87,9 @@ pub(super) struct Journal {
     /// The owner's private messages from before `first`, and their bytes. Their senders were told that they are delivered, so
     /// public chat must not push them out.
     owners: (VecDeque<String>, usize),
-    waiting: BTreeMap<u64, Waker>,
+    waiting: BTreeMap<(Reader, u64), Waker>,
+    /// The bytes that were added since all streams were last woken.
+    unannounced: usize,
     has_ended: bool,
 }
 
@@ -117,6 +119,7 @@ impl Journal {
 
     fn add(&mut self, entry: Entry) {
         self.bytes += entry.line.len() + OVERHEAD;
+        self.unannounced += entry.line.len() + OVERHEAD;
         self.entries.push_back(entry);
         while self.bytes > MAX_BYTES {
             let Some(oldest) = self.entries.pop_front() else { return };
@@ -206,7 +209,16 @@ impl Journal {
 
     /// Wakes the streams that wait.
     pub(super) fn wake(&mut self) {
+        self.unannounced = 0;
         std::mem::take(&mut self.waiting).into_values().for_each(Waker::wake);
+    }
+
+    /// Wakes one reader's streams. The others are woken only before they would lose their place.
+    pub(super) fn wake_reader(&mut self, reader: Reader) {
+        if self.unannounced > MAX_BYTES / 8 {
+            return self.wake();
+        }
+        self.waiting.range((reader, 0)..=(reader, u64::MAX)).for_each(|(_, waker)| waker.wake_by_ref());
     }
 
     /// Notes that no more events come.
@@ -235,13 +247,13 @@ impl Journal {
     }
 
     /// Wakes a stream at the next event.
-    pub(super) fn wait(&mut self, stream: u64, waker: &Waker) {
-        self.waiting.insert(stream, waker.clone());
+    pub(super) fn wait(&mut self, reader: Reader, stream: u64, waker: &Waker) {
+        self.waiting.insert((reader, stream), waker.clone());
     }
 
     /// Forgets a stream.
-    pub(super) fn forget(&mut self, stream: u64) {
-        self.waiting.remove(&stream);
+    pub(super) fn forget(&mut self, reader: Reader, stream: u64) {
+        self.waiting.remove(&(reader, stream));
     }
 
     /// Returns a line in the form of a stream. Its id has the number of the event behind it. A browser repeats the last
@@ -312,6 +324,21 @@ mod tests {
         journal.push_about(Subject::OwnersPrivate, Some(Reader::Owner), "hi".into());
         journal.push(None, "x".repeat(MAX_BYTES));
         assert_eq!(journal.owners_private(), ["hi"]);
+    }
+
+    #[test]
+    fn one_readers_events_wake_the_others_only_in_time_to_keep_their_place() {
+        let mut journal = Journal::new(7);
+        let dora = Person([1; 6]);
+        journal.wait(Reader::Owner, 0, Waker::noop());
+        let mut events = 0;
+        while journal.audience() == 1 {
+            journal.push_to(dora, None, "x".repeat(10_000));
+            journal.wake_reader(Reader::Guest(dora));
+            assert!(journal.read(Reader::Owner, Device::Sole, 0).is_some());
+            events += 1;
+        }
+        assert!(events > 10);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use folkmoot::mention::Audience;
+use folkmoot::mention::{Audience, may_mention};
 use folkmoot::{Ended, MessageId, Node, Person, Private, Timestamp};
 use futures::lock::Mutex;
 use member::personal::{Changes, Device, Entry, EntryState, Marks};
@@ -59,8 +59,8 @@ impl RecordFeed {
         let mut version = self.version.lock().await;
         let after = [version.unwrap_or(0), if opening.is_some() { 0 } else { u64::MAX }];
         let [news, all] = node.record_changes(self.person, after).await?;
-        let audience =
-            if news.added.is_empty() && all.added.is_empty() { Audience::default() } else { audience(node).await };
+        let needs_names = news.added.iter().chain(&all.added).any(|entry| may_mention(&entry.private().text));
+        let audience = if needs_names { audience(node).await } else { Audience::default() };
         let receipt = |id| Receipt::Guest(node.clone(), self.person, id);
 
         // At first no stream is open but one that resumes after a long break, which lacks only the undelivered messages.
@@ -75,7 +75,7 @@ impl RecordFeed {
             if let Some(id) = line.awaited {
                 journal.await_receipt(Reader::Guest(self.person), receipt(id));
             }
-            journal.wake();
+            journal.wake_reader(Reader::Guest(self.person));
         }
 
         let mut backlog = Backlog { lines: Vec::new(), receipt: None, next: journal.end() };

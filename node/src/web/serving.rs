@@ -129,7 +129,9 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
                 has_new_names = true;
             }
             if let Update::Record(person) = update {
+                // This wakes only that person's streams, or each report of reading would cost as much as a message.
                 server.commands.seats.follow_records(Some(person));
+                continue;
             }
             if let Update::Moving(Event::Left { id, .. }) = &update {
                 server.commands.seats.reclaim_name(Person::of(*id));
@@ -146,7 +148,11 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
         if has_new_names && let Ok(names) = server.node.away().await {
             server.journal.borrow_mut().push(None, super::news::away(&names, &server.node.lobby().guests()));
         }
-        wake_streams(&server.journal, count > EVENTS_AT_ONCE).await;
+        if count == 0 {
+            runtime::yield_now().await;
+        } else {
+            wake_streams(&server.journal, count > EVENTS_AT_ONCE).await;
+        }
     }
     server.journal.borrow_mut().close();
 }

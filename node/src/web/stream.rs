@@ -86,7 +86,7 @@ impl Body for EventStream {
         if !part.is_empty() {
             return frame(part.into());
         }
-        journal.wait(this.number, cx.waker());
+        journal.wait(this.reader, this.number, cx.waker());
         if this.beat.as_mut().poll(cx).is_pending() {
             return Poll::Pending;
         }
@@ -97,6 +97,6 @@ impl Body for EventStream {
 
 impl Drop for EventStream {
     fn drop(&mut self) {
-        self.journal.borrow_mut().forget(self.number);
+        self.journal.borrow_mut().forget(self.reader, self.number);
     }
 }

@@ -3,7 +3,7 @@
 //! All readers of a page share its lines, so the field names everybody. It is there even if it is empty, because only its
 //! absence tells a page that the member is too old to send it.
 
-use folkmoot::mention::{Audience, Mention};
+use folkmoot::mention::{Audience, Mention, may_mention};
 use folkmoot::{Index, Name, Node, PeerId, Posts};
 use serde::Serialize;
 
@@ -53,7 +53,7 @@ pub(crate) async fn outcome_with_mentions(wishes: &Wishes, done: &Outcome, node:
         Ok(Reply::Found(posts)) => page(posts, None).await,
         // No event shows a private message to its author.
         Ok(reply @ Reply::Sent { text, .. }) => {
-            let mentions = Some(find(&audience(node).await, text, None));
+            let mentions = Some(if may_mention(text) { find(&audience(node).await, text, None) } else { Vec::new() });
             success(wishes, Marked { fields: reply, mentions }, done, node)
         }
         _ => outcome(wishes, done, node),
