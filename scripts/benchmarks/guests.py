@@ -69,10 +69,11 @@ def first_alive(members: Sequence[Member]) -> str:
 class Guest:
     """A guest with an open stream. `setbacks` has the reason for each attempt that had to be repeated."""
 
-    def __init__(self, audience: Audience, door: Visitor, name: str) -> None:
+    def __init__(self, audience: Audience, enrol: Callable[[], Visitor], headers: list[str] = STREAM_HEADERS) -> None:
+        self.headers = headers
         self.audience = audience
         self.setbacks: list[str] = []
-        self.visitor = self.persist("join", lambda: door.join(name))
+        self.visitor = self.persist("join", enrol)
         self.reader = self.persist("stream", self.open_stream)
         self.former: Reader | None = None
 
@@ -108,7 +109,7 @@ class Guest:
 
     def open_stream(self) -> Reader:
         authorization = f"Authorization: Bearer {self.visitor.token}"
-        with request(self.visitor.page, "events", authorization, *STREAM_HEADERS) as connection:
+        with request(self.visitor.page, "events", authorization, *self.headers) as connection:
             opening = read_until(connection, END_OF_OPENING, read_success(connection))
             return self.audience.add(connection.dup(), opening)
 

@@ -72,7 +72,7 @@ class Hall:
         time.sleep(REST)
 
     def admit(self, number: int) -> Guest:
-        return Guest(self.audience, self.doors[number % len(self.doors)], f"guest-{number}")
+        return Guest(self.audience, lambda: self.doors[number % len(self.doors)].join(f"guest-{number}"))
 
     def followers(self) -> list[Host]:
         return [member for member in self.members if member.leaders[-1] != member.name]
