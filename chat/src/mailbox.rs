@@ -84,7 +84,7 @@ pub enum KeepError {
     #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
     Ambiguous(String),
     /// The recipient's account has ended with the guest URL, and is neither confirmed nor renewed.
-    #[error("{0} cannot sign in until a member confirms or renews their link, as `doctor` explains: nothing was sent")]
+    #[error("{0} cannot sign in until a member confirms the link or runs `person renew {0}`: nothing was sent")]
     Lapsed(Name),
     /// The recipient is a member that the group has removed.
     #[error("{0} was removed from the group: nothing was sent")]

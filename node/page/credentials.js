@@ -14,10 +14,9 @@ export const requestPersistence = () => void navigator.storage?.persist?.().catc
 function signInFields(name = '', link = '') {
   const user = make('input', { name: 'username', autocomplete: 'username', value: name, maxLength: MAX_FIELD, autocapitalize: 'none' });
   const password = make('input', { name: 'password', type: 'password', autocomplete: 'current-password', value: link, maxLength: MAX_FIELD });
-  const labels = [
-    make('label', { className: 'field' }, name ? 'Name' : 'Name (optional)', user),
-    make('label', { className: 'field' }, 'Sign-in link', password),
-  ];
+  user.ariaLabel = name ? 'Name' : 'Name (optional)';
+  password.ariaLabel = 'Sign-in link';
+  const labels = [user, password].map(field => make('label', { className: 'field' }, field.ariaLabel ?? '', field));
   return { labels, password };
 }
 

@@ -71,6 +71,7 @@ function offer(copy) {
   const row = make('li', { className: 'row' }, make('span', {}, about, make('span', { dir: 'auto' }, visible(textOf(copy)))),
     choice('Send', () => send(copy)), choice('Discard', () => unstash(copy.key)));
   rows.set(copy.key, row);
+  $('#unsent b').textContent = 'This may not have been sent';
   $('#unsent ul').append(row);
   $('#unsent').hidden = false;
 }

@@ -1,4 +1,4 @@
-//! Accounts beside a member of 0.1.2, which takes them for plain guests.
+//! Accounts beside older members. Version 0.1.2 takes them for plain guests.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
 use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, Peer, program};
 use serde_json::json;
 
-use crate::release::V0_1_2;
+use crate::release::{V0_1_2, V0_1_3};
 use crate::visiting::say;
 
 #[test]
@@ -109,6 +109,58 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts
     assert_eq!(ana.at(alice).act(r#"{"do":"whoami"}"#)["moderator"], true);
     let is_unread = |event: &serde_json::Value| event["text"] == "hunter2" && event["read"] == false;
     ana.at(alice).follow_as_device().until("the private message", is_unread);
+}
+
+#[test]
+fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_of_them() {
+    for release in V0_1_2.and_later() {
+        let home = tempfile::tempdir().unwrap();
+        let mut mesh = Cluster::empty();
+        let start = |mesh: &mut Cluster, name, program: &Path| {
+            mesh.start(launch(mesh, name, home.path()).using(program)).ready();
+        };
+        start(&mut mesh, "alice", program::node());
+        start(&mut mesh, "bob", program::node());
+        start(&mut mesh, "old", &release.node());
+        until_voters(&mesh, 3);
+        let person = |peer: &Peer, action: &str, name| peer.ask(json!({"do": "person", action: name}));
+        let [ana, ben, cy, dee] = ["ana", "ben", "cy", "dee"]
+            .map(|name| Visitor::with_link(&person(mesh.peer("alice"), "add", name).text("url")));
+
+        // The two sides run in turn, so that neither hears what the other does.
+        mesh.peer("bob").leave();
+        assert!(person(mesh.peer("alice"), "remove", "ana").is("reply"));
+        assert!(person(mesh.peer("alice"), "renew", "ben").is("reply"));
+        say(&cy.at(mesh.peer("old")), "hello");
+        assert!(mesh.peer("old").ask(json!({"do": "remove", "name": "cy"})).is("reply"));
+        mesh.peer("old").leave();
+        mesh.peer("alice").leave();
+        start(&mut mesh, "bob", program::node());
+        assert!(mesh.peer("bob").ask(json!({"do": "web", "new": true})).is("reply"));
+        assert_eq!(person(mesh.peer("bob"), "confirm", "all")["confirmed"], json!(["ana", "ben", "cy", "dee"]));
+        let url = Visitor::with_link(&mesh.peer("bob").ask(json!({"do": "web"})).text("link"));
+
+        start(&mut mesh, "alice", program::node());
+        start(&mut mesh, "old", &release.node());
+        for peer in mesh.live() {
+            eventually_within(3 * PATIENCE, "only dee is admitted", || {
+                [&url, &dee, &ana, &ben, &cy].map(|it| is_refused(it, peer)) == [false, false, true, true, true]
+            });
+        }
+    }
+}
+
+#[test]
+fn the_shell_refuses_to_send_a_renewal_that_the_release_would_take_for_a_list() {
+    let home = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
+    mesh.start(launch(&mesh, "old", home.path()).using(&V0_1_3.node())).ready();
+    for action in ["renew", "confirm"] {
+        let mut shell = program::clean(program::node());
+        shell.args(["person", action, "ana", "--control"]).arg(home.path().join("old/control"));
+        let refused = Outcome::of(action, &mut shell);
+        assert!(refused.code != 0 && refused.stderr.concat().contains("0.1.4"), "{refused:?}");
+    }
 }
 
 /// Starts `old`, which runs the release and leads, and the pager `alice`.

@@ -73,8 +73,16 @@ fn unit(name: &str) -> f64 {
     }
 }
 
-/// Returns the expression of a constant. A name in lower case is a setting with a default.
+/// Returns the expression of a constant, or of one of its fields. A name in lower case is a setting with a default.
 fn definition<'a>(source: &'a str, name: &str) -> Option<&'a str> {
+    if let Some((constant, field)) = name.split_once('.') {
+        return definition(source, constant)?
+            .split_once(&format!(" {field}: "))?
+            .1
+            .split([',', '}'])
+            .next()
+            .map(str::trim);
+    }
     if name.contains(char::is_lowercase) {
         let defaults = source.find("fn default()").or_else(|| source.find("fn new("))?;
         return source[defaults..].split_once(&format!(" {name}: "))?.1.split([',', '}']).next().map(str::trim);

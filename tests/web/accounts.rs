@@ -199,7 +199,7 @@ fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_o
         lines.find_map(|line| Some(line.strip_prefix("these accounts cannot")?.rsplit_once(": ")?.1.to_owned()))
     };
     eventually("doctor names both", || lapsed().as_deref() == Some("ana, ben"));
-    assert_eq!(crew.output("bob", "person list", 0).matches("lapsed: add again").count(), 2);
+    assert_eq!(crew.output("bob", "person list", 0).matches("lapsed: confirm or renew").count(), 2);
     crew.output("alice", "person add ana", 0);
     eventually("doctor names the other", || lapsed().as_deref() == Some("ben"));
     crew.output("alice", "person remove ben", 0);
@@ -301,7 +301,7 @@ fn a_shared_name_is_a_bare_dns_name_and_needs_a_page() {
     }
 }
 
-fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {
+pub(crate) fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {
     visitor.at(peer).get("/files/none").status == 401
 }
 

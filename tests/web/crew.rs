@@ -61,7 +61,7 @@ impl Crew {
         [outcome.stdout, outcome.stderr].concat().join("\n")
     }
 
-    fn launch(&self, name: &str) -> Launch {
+    pub(crate) fn launch(&self, name: &str) -> Launch {
         let launch = self.mesh.through_first(name).with("--web", 0).with("--data-dir", self.path(name).display());
         launch.with("--control", self.path(name).join("control").display())
     }

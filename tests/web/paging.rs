@@ -4,10 +4,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, Peer};
+use mesh_tests::{Launch, PATIENCE, Peer};
 use serde_json::{Value, json};
 
 use crate::crew::{Crew, account, done, open_device};
@@ -100,8 +101,12 @@ fn only_unread_calls_are_paged_and_a_private_one_without_its_text() {
     assert_eq!(*private, json!({"event": "private", "at": private["at"], "from": "bob", "to": "ana"}));
 }
 
-fn pagers(names: &[&str]) -> Crew {
-    let crew = Crew::with(names, |launch, home| launch.with("--notify-person", COMMAND).env("FOLDER", home.display()));
+pub(crate) fn as_pager(launch: Launch, home: &Path) -> Launch {
+    launch.with("--notify-person", COMMAND).env("FOLDER", home.display())
+}
+
+pub(crate) fn pagers(names: &[&str]) -> Crew {
+    let crew = Crew::with(names, as_pager);
     fs::write(crew.path("pages"), "").unwrap();
     crew
 }
@@ -118,13 +123,13 @@ fn post_alerts(crew: &Crew) -> Vec<String> {
     alerts
 }
 
-fn pages(crew: &Crew) -> Vec<Value> {
+pub(crate) fn pages(crew: &Crew) -> Vec<Value> {
     let written = fs::read_to_string(crew.path("pages")).unwrap();
     let whole = written.split_inclusive('\n').filter(|line| line.ends_with('\n'));
     whole.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-fn until_paged(crew: &Crew, texts: &[String]) {
+pub(crate) fn until_paged(crew: &Crew, texts: &[String]) {
     eventually_within(6 * PATIENCE, "each call is paged", || {
         let pages = pages(crew);
         let paged: BTreeSet<_> = pages.iter().filter_map(|page| page["call"]["text"].as_str()).collect();

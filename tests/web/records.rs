@@ -200,7 +200,7 @@ fn marks_are_only_for_guests_and_have_their_limits() {
     stream.until("the last 256 mutes", |event| event["muted"] == json!(keys[1..]));
 }
 
-fn keep(author: &Visitor, to: &str, text: &str) -> Value {
+pub(crate) fn keep(author: &Visitor, to: &str, text: &str) -> Value {
     done(author, &json!({"do": "msg", "to": to, "text": text, "keep": true}))["message"].clone()
 }
 
@@ -234,6 +234,6 @@ fn before(text: &str, device: &mut EventStream) -> Vec<Value> {
     events
 }
 
-fn texts<'a>(events: &'a [Value], kind: &str) -> Vec<&'a str> {
+pub(crate) fn texts<'a>(events: &'a [Value], kind: &str) -> Vec<&'a str> {
     events.iter().filter(|event| event["event"] == kind).map(|event| event["text"].as_str().unwrap()).collect()
 }

@@ -28,6 +28,7 @@ fn each_command_above_a_role_is_refused_at_the_home_and_elsewhere() {
         }
         for person in people[1..].iter().map(|person| person.at(peer)) {
             assert_refused(&person, &json!({"do": "topic", "text": "mine"}), "bad_command", "only members");
+            assert_refused(&person, &json!({"do": "web", "close": true}), "bad_command", "only members");
             assert_refused(&person, &json!({"do": "remove", "name": "emil"}), "bad_command", "only members");
             assert_refused(&person, &json!({"do": "retract", "message": emils}), "not_author", "");
         }
@@ -83,7 +84,6 @@ fn members_commands(id: &str) -> Vec<Value> {
         json!({"do": "person", "add": "friend", "moderator": true}),
         json!({"do": "person", "remove": "emil"}),
         json!({"do": "web", "new": true}),
-        json!({"do": "web", "close": true}),
         json!({"do": "web", "open": true}),
         json!({"do": "hook"}),
         json!({"do": "hook", "new": "mine"}),

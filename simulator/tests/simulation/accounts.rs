@@ -128,6 +128,7 @@ fn a_record_that_is_not_copied_trips_two_disks() {
         world.run(secs(3));
         world.read_calls(hosts[0], ana);
         world.run(secs(130));
+        world.power_off(hosts[0]);
         world.must_be_on_two_disks(ana);
     });
 }

@@ -116,7 +116,8 @@ fn the_command_makes_a_file_changes_it_and_overwrites_none() {
     refused(&["drop", path, &old[0]], "is the only secret");
     let new = told(&["add", path]);
     assert_eq!(told(&["id", path]), [&old[..], &new].concat());
-    told(&["promote", path]);
+    let promoted = node(&["secret", "promote", path]);
+    assert!(promoted.code == 0 && promoted.stderr.concat().contains("person confirm --all"), "{promoted:?}");
     assert_eq!(told(&["id", path]), [&new[..], &old].concat());
     let words = told(&["words", path]);
     assert_eq!(words[0].split(' ').count(), 24);

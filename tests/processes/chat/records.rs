@@ -53,7 +53,7 @@ fn the_messages_of_a_lapsed_account_move_to_a_new_host() {
     crew.output("bob", &["person", "add", "ana"]);
     crew.output("bob", &["msg", "--keep", "ana", "still unread"]);
     crew.output("bob", &["web", "new"]);
-    assert!(crew.run("bob", &["msg", "--keep", "ana", "more"]).stderr.concat().contains("`person add ana`"));
+    assert!(crew.run("bob", &["msg", "--keep", "ana", "more"]).stderr.concat().contains("`person renew ana`"));
     crew.start_with("alice", &[]);
     eventually("the new host has it", || is_on_disk(&crew, "alice", "still unread"));
     crew.leave("bob");

@@ -1,5 +1,6 @@
 //! A quorum that is gone for good, and a person's word that it is.
 
+use mesh_tests::http::Visitor;
 use mesh_tests::places::{place_of, until_voters};
 use mesh_tests::{Cluster, Event, PATIENCE};
 use rexpect::session::{PtySession, spawn_command};
@@ -116,6 +117,22 @@ fn a_terminal_asks_before_it_gives_up_a_lost_member() {
     ] {
         carol.send_line(typed).unwrap();
         carol.exp_string(expected).unwrap();
+    }
+}
+
+#[test]
+fn a_terminal_asks_before_it_deletes_a_guests_files() {
+    let mut mesh = Cluster::empty();
+    mesh.start(mesh.launch("alice").with("--web", 0)).ready();
+    let mut carol = terminal(&mesh, "carol");
+    let eli = Visitor::owner(mesh.peer("alice")).user("eli");
+    carol.exp_string("eli is joining").unwrap();
+    for (answer, expected, is_refused) in [("no", "nobody was removed", false), ("yes", "are retracted", true)] {
+        carol.send_line("@remove eli").unwrap();
+        carol.exp_string("`@person remove eli` would keep the files").unwrap();
+        carol.send_line(answer).unwrap();
+        carol.exp_string(expected).unwrap();
+        assert_eq!(eli.get("/files/none").status == 401, is_refused);
     }
 }
 

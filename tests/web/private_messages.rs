@@ -1,0 +1,63 @@
+//! Private messages outlast their hosts and their senders' laptops, and a repeat with a key is the same message.
+
+#![cfg(test)]
+
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually, until_voters};
+use serde_json::json;
+
+use crate::crew::{Crew, account, done, holds, open_device};
+use crate::records::texts;
+
+#[test]
+fn a_message_arrives_while_its_senders_laptop_is_closed_and_the_sender_hears_so_later() {
+    let mut crew = Crew::of(&["alice", "bob"]);
+    let laptop = crew.mesh.through_first("laptop").with("--data-dir", crew.path("laptop").display());
+    crew.mesh.start(laptop.clone()).ready();
+    until_voters(&crew.mesh, 3);
+    let ana = account(crew.peer("laptop"), "ana").at(crew.peer("bob"));
+    crew.output("alice", "msg --keep ana from a host", 0);
+    let sent =
+        crew.peer("laptop").ask(json!({"do": "msg", "to": "ana", "text": "from afar", "keep": true, "shown": true}));
+    assert!(sent["state"] == "waiting" && sent.text("shown").contains("even if you leave"), "{sent:?}");
+    crew.peer("laptop").kill();
+    assert!(!holds(&crew.path("laptop"), b"from a host"));
+
+    let mut device = ana.follow_as_device();
+    let (_, message) = device.until("the message", |event| event["text"] == "from afar");
+    done(&ana, &json!({"do": "read", "messages": [message["id"]]}));
+    drop(device);
+    // She leaves with her home, so only its standby can tell the sender.
+    crew.peer("bob").leave();
+    let laptop = crew.mesh.start(laptop);
+    laptop.ready();
+    eventually("it is delivered", || laptop.ask(json!({"do": "waiting"}))["messages"][0]["state"] == "delivered");
+    assert!(texts(&open_device(&ana.at(crew.peer("alice"))).1, "private").contains(&"from afar"));
+}
+
+#[test]
+fn a_repeat_with_the_same_key_gets_the_first_id_even_after_a_restart() {
+    let mut crew = Crew::of(&["alice"]);
+    let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
+    let _device = open_device(&ana);
+    let send = |author: &Visitor, to, text, keep| {
+        let reply = done(author, &json!({"do": "msg", "to": to, "text": text, "keep": keep, "key": "5e".repeat(16)}));
+        (reply["message"].to_string(), reply["delivered"] == true)
+    };
+    let send_all = |crew: &Crew| {
+        let owner = Visitor::owner(crew.peer("alice"));
+        [("ana", "one", false), ("ana", "two", true), ("ben", "two", true)]
+            .map(|(to, text, keep)| send(&owner, to, text, keep))
+    };
+    let first = send_all(&crew);
+    assert_eq!(first.each_ref().map(|(_, is_delivered)| *is_delivered), [true, true, false]);
+    assert_eq!(send_all(&crew), first);
+    crew.peer("alice").kill();
+    crew.start("alice");
+    assert_eq!(send_all(&crew), first);
+
+    let [ana, ben] = [ana, ben].map(|person| person.at(crew.peer("alice")));
+    assert_ne!(send(&ben, "ana", "two", true).0, first[1].0, "another author's key is another key");
+    assert_eq!(texts(&open_device(&ana).1, "private"), ["one", "two", "two"]);
+    assert_eq!(texts(&open_device(&ben).1, "private"), ["two"]);
+}

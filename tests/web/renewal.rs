@@ -1,0 +1,146 @@
+//! `person renew` and `person confirm`: an account outlives its link.
+
+#![cfg(test)]
+
+use std::fs;
+
+use mesh_tests::http::{Hook, Visitor};
+use mesh_tests::places::{eventually, eventually_within, place_of};
+use mesh_tests::{Outcome, PATIENCE, Peer, program};
+use serde_json::{Value, json};
+
+use crate::accounts::is_refused;
+use crate::crew::{Crew, account, assert_refused, done, guest_url, open_device};
+use crate::paging::{pagers, pages, until_paged};
+use crate::records::{keep, texts};
+
+#[test]
+fn a_renewed_account_is_the_same_person_and_its_old_link_says_why_it_has_ended() {
+    let crew = pagers(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let old = account(alice, "ana");
+    let [first, second] =
+        ["first", "second"].map(|text| done(&old, &json!({"do": "say", "text": text}))["message"].clone());
+    assert_eq!(old.request("PUT /files?name=notes", &[], "notes").status, 200);
+    keep(&old, "bob", "in private");
+    let (mut bystander, _) = open_device(&account(bob, "ben"));
+    crew.output("bob", "person renew ana --moderator", 0);
+    bystander.until("the renewal", |event| event["successors"].as_object().is_some_and(|all| all.len() == 1));
+    let ana = renew(bob, "Ana");
+    assert_eq!(link_state(&old), Some("replaced".into()));
+    assert_eq!(done(&ana, &json!({"do": "whoami"}))["moderator"], true);
+    crew.output("alice", "person renew ana --no-moderator", 0);
+    let ana = renew(alice, "ana");
+    assert_eq!(done(&ana, &json!({"do": "whoami"}))["moderator"], false);
+
+    assert_eq!(texts(&open_device(&ana).1, "private_sent"), ["in private"]);
+    done(&ana, &json!({"do": "retract", "message": second}));
+    assert!(bob.ask(json!({"do": "say", "text": "a reply", "reply_to": first})).is("reply"));
+    done(&ana, &json!({"do": "edit", "message": first, "text": "corrected"}));
+    until_paged(&crew, &["a reply".into()]);
+
+    let former_id = alice.hears("first").text("from_id");
+    assert_eq!(alice.ask(json!({"do": "remove", "name": former_id}))["files"], 1);
+    assert!(is_refused(&ana, alice));
+    assert_eq!([&old, &ana].map(link_state), [None, None]);
+}
+
+#[test]
+fn a_lapsed_account_is_paged_without_the_text_and_a_confirmation_revives_only_the_named() {
+    let crew = pagers(&["alice"]);
+    let alice = crew.peer("alice");
+    let [ana, ben, cy] = ["ana", "ben", "cy"].map(|name| account(alice, name));
+    keep(&Visitor::owner(alice), "cy", "before");
+    crew.output("alice", "web new", 0);
+    assert_eq!(link_state(&ana), Some("lapsed".into()));
+    assert_eq!(Hook::create(alice, "prom").post(alice, "@ana the password is hunter2").status, 200);
+    let page = || pages(&crew).into_iter().find(|page| page["person"] == "ana");
+    eventually_within(3 * PATIENCE, "she is paged", || page().is_some());
+    let page = page().unwrap().to_string();
+    assert!(page.contains("link has ended") && !page.contains("hunter2"), "{page}");
+
+    assert_eq!(crew.output("alice", "person confirm cy ana", 0), "the links of ana, cy work");
+    assert_eq!([&ana, &ben, &cy].map(|person| is_refused(person, alice)), [false, true, false]);
+    assert_eq!(texts(&open_device(&cy).1, "private"), ["before"]);
+}
+
+#[test]
+fn only_members_confirm_or_renew_and_only_accounts_that_exist() {
+    let crew = Crew::of(&["alice"]);
+    let alice = crew.peer("alice");
+    let moderator =
+        Visitor::with_link(&alice.ask(json!({"do": "person", "add": "ana", "moderator": true})).text("url"));
+    let guest = guest_url(alice).join("dora");
+    account(alice, "eli");
+    crew.output("alice", "person remove eli", 0);
+    for action in ["confirm", "renew"] {
+        for visitor in [&moderator, &guest] {
+            assert_refused(visitor, &json!({"do": "person", action: "ana"}), "bad_command", "only members");
+        }
+        for name in ["nobody", "eli", "dora", "alice"] {
+            assert_refused(
+                &Visitor::owner(alice),
+                &json!({"do": "person", action: name}),
+                "unknown_member",
+                "no account",
+            );
+        }
+    }
+    for line in ["confirm", "confirm ana --all", "renew", "renew ana dora", "remove ana dora", "list --all"] {
+        crew.output("alice", &format!("person {line}"), 2);
+    }
+    assert!(!is_refused(&moderator, alice));
+}
+
+#[test]
+fn an_account_from_a_backup_is_renewed_but_never_confirmed() {
+    let mut crew = Crew::of(&["alice"]);
+    let ana = account(crew.peer("alice"), "ana");
+    place_of(crew.peer("alice"), &crew.peer("alice").say("hello"));
+    crew.output("alice", "backup copy.db", 0);
+    crew.peer("alice").leave();
+    fs::remove_dir_all(crew.path("alice")).unwrap();
+    let mut restore = program::clean(program::node());
+    restore.arg("restore").arg(crew.path("copy.db")).arg("--data-dir").arg(crew.path("alice"));
+    assert_eq!(Outcome::of("restore", &mut restore).code, 0);
+    crew.start("alice");
+    crew.output("alice", "web new", 0);
+    crew.peer("alice").leave();
+    crew.start("alice");
+
+    for line in ["person confirm ana", "person confirm --all", "doctor"] {
+        assert!(crew.output("alice", line, 1).contains("person renew"), "{line}");
+    }
+    let alice = crew.peer("alice");
+    assert!(!is_refused(&renew(alice, "ana"), alice) && is_refused(&ana, alice));
+}
+
+#[test]
+fn a_moderator_keeps_a_removed_guest_out_who_is_then_not_listed_as_away() {
+    let crew = Crew::of(&["alice"]);
+    let alice = crew.peer("alice");
+    let tutor = Visitor::with_link(&alice.ask(json!({"do": "person", "add": "tutor", "moderator": true})).text("url"));
+    let url = guest_url(alice);
+    let max = url.join("max");
+    assert_refused(&url, &json!({"do": "join", "name": "All"}), "bad_name", "means everyone");
+    assert_refused(&max, &json!({"do": "nick", "name": "here"}), "name_in_use", "");
+    assert_refused(&max, &json!({"do": "web", "close": true}), "bad_command", "only members");
+
+    let (mut stream, _) = open_device(&tutor);
+    assert!(!done(&tutor, &json!({"do": "remove", "name": "max"})).to_string().contains("web new"));
+    done(&tutor, &json!({"do": "web", "close": true}));
+    eventually("the URL is closed", || is_refused(&url, alice));
+    stream.until("max leaves", |event| event["event"] == "left");
+    assert_eq!(stream.until("the absent", |event: &Value| event["event"] == "away").1["away"], json!([]));
+}
+
+fn renew(peer: &Peer, name: &str) -> Visitor {
+    Visitor::with_link(&peer.ask(json!({"do": "person", "renew": name})).text("url"))
+}
+
+/// Returns what the refusal of a link says about it.
+fn link_state(visitor: &Visitor) -> Option<String> {
+    let answer = visitor.get("/files/none");
+    assert_eq!(answer.status, 401);
+    answer.head.lines().find_map(|line| line.strip_prefix("folkmoot-link: ")).map(str::to_owned)
+}
