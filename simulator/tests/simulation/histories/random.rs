@@ -33,6 +33,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_757_002_603, 1_798_757_007_647], play);
     // Both histories grant a lock to a waiter from before the takeover, whose member then restarts.
     play_all(&[1_798_759_006_691], play);
+    // The old history's leader is told to take over just as the leader of an earlier takeover returns.
+    play_all(&[1_798_773_001_268], play);
     // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
     // A backup from before the locks began.
