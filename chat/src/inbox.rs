@@ -64,7 +64,7 @@ impl Unseen {
     fn is_repeated_by(&self, private: &Private) -> bool {
         self.id.session != private.id.session
             && self.sent_at == private.sent_at
-            && Person::of(self.from.0) == Person::of(private.from_id)
+            && (Person::of(self.from.0) == Person::of(private.from_id) || self.from.1 == private.from)
             && self.text == private.text
     }
 }

@@ -128,7 +128,8 @@ impl Entry {
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         let is_repeat = self.id.session != other.id.session
             && self.sent_at == other.sent_at
-            && self.author() == other.author()
+            // A renewal changes the id of the author, and members hear of that at different times.
+&& (self.author() == other.author() || self.from == other.from)
             && (self.text == other.text || self.is_tombstone() || other.is_tombstone());
         self.is_own == other.is_own && (self.id == other.id || is_repeat)
     }

@@ -48,7 +48,7 @@ pub(super) struct Deposits {
 #[derive(Clone, Copy, Debug)]
 struct Asked {
     author: Person,
-    reader: Person,
+    to_id: PeerId,
     is_held: bool,
 }
 
@@ -133,29 +133,29 @@ impl Deposits {
 
     fn deposit_unheld(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
         self.retry_at.retain(|_, at| cx.now.instant < *at);
-        let unheld = cx.chat.all_waiting().filter(|kept| self.asked.get(&kept.id).is_some_and(|asked| !asked.is_held));
-        for kept in unheld.collect::<Vec<_>>() {
-            if kept.is_deposited {
-                cx.chat.handle_deposited(kept.id, false);
-            }
-            if !self.retry_at.contains_key(&kept.id)
-                && let Some(private) = cx.chat.waiting_message(kept.id)
-            {
-                self.retry_at.insert(kept.id, cx.now.instant + RETRY);
-                Self::deposit(private, kept.to_id, devices, cx);
+        let unheld = self.asked.iter().filter(|(id, asked)| !asked.is_held && !self.retry_at.contains_key(id));
+        for (&id, asked) in unheld.collect::<Vec<_>>() {
+            // A guest's own copy may be the only one that has survived the member which took the message.
+            let own_copy = || devices.undelivered().find(|entry| entry.id == id).map(Entry::private);
+            if let Some(private) = cx.chat.waiting_message(id).or_else(own_copy) {
+                self.retry_at.insert(id, cx.now.instant + RETRY);
+                cx.chat.handle_deposited(id, false);
+                Self::deposit(private, cx.chat.current_id(asked.to_id), devices, cx);
             }
         }
     }
 
     fn ask(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
-        let asked = |author, to_id| Asked { author, reader: Person::of(to_id), is_held: false };
+        let asked = |author, to_id| Asked { author, to_id, is_held: false };
         let in_mailbox = cx.chat.all_waiting().map(|kept| (kept.id, asked(kept.author, kept.to_id)));
         // The member that took a guest's message may be gone for good.
         let in_records = devices.undelivered().map(|entry| (entry.id, asked(entry.author(), entry.to_id)));
-        self.asked =
-            in_mailbox.chain(in_records).filter(|(_, it)| cx.chat.guests().has_had_account(it.reader)).collect();
+        self.asked = in_mailbox
+            .chain(in_records)
+            .filter(|(_, it)| cx.chat.guests().has_had_account(Person::of(it.to_id)))
+            .collect();
 
-        let messages: Vec<_> = self.asked.iter().map(|(id, asked)| (asked.reader, *id)).collect();
+        let messages: Vec<_> = self.asked.iter().map(|(id, asked)| (Person::of(asked.to_id), *id)).collect();
         let mut others = keepers(cx.chat, cx.group);
         others.retain(|peer| *peer != cx.me());
         for part in messages.chunks(MAX_QUERIED) {

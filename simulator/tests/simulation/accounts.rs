@@ -24,6 +24,8 @@ fn people_outlive_their_links_and_messages_their_hosts() {
 fn rare_schedules_keep_passing() {
     // A member hears of the old link's revocation, and of a new guest URL, before it hears of the renewal.
     play_all(&[1_798_770_000_179, 1_798_770_000_347], play);
+    // A restarted member repeats the message of a renewed author, and only an author's own copy survives a power cut.
+    play_all(&[1_798_772_004_222, 1_798_772_006_234], play);
 }
 
 #[test]
@@ -169,10 +171,17 @@ fn play(seed: u64) -> usize {
     }
     world.run(secs(4));
     world.peace();
+    world.run(secs(12));
+    // A member that has restarted while nobody answered may have given up.
+    for member in hosts.iter().chain([&laptop]) {
+        if world.group(*member).is_none() {
+            world.open(*member);
+        }
+    }
+    world.must_settle();
     hosts.iter().for_each(|host| world.serve_page(*host));
     world.running().into_iter().for_each(|host| world.reread_secrets(host));
-    world.run(secs(12));
-    world.must_settle();
+    world.run(secs(1));
     world.must_page();
     world.confirm_accounts(laptop);
     world.run(secs(1));
