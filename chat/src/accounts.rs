@@ -10,7 +10,6 @@ use group::{Ended, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::fact::Receipt;
 use crate::id::Person;
 use crate::limits::Full;
 
@@ -76,21 +75,6 @@ pub enum AccountError {
          secret or is a guest can learn it"
     )]
     StillOpen,
-}
-
-/// The outcome of [`Chat::confirm_accounts`](crate::Chat::confirm_accounts).
-#[derive(Clone, Debug, Default)]
-pub struct Confirmation {
-    /// The accounts whose links last as long as the secret.
-    pub confirmed: Vec<Name>,
-    /// The id of that secret.
-    pub secret: [u8; 5],
-    /// The accounts that were left out because they have come from a backup.
-    pub restored: Vec<Name>,
-    /// False if all those links belonged to that secret already.
-    pub has_changed: bool,
-    /// The receipts for their seats.
-    pub receipts: Vec<Receipt>,
 }
 
 /// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.

@@ -5,7 +5,7 @@ mod commands;
 mod edits;
 mod hooks;
 mod inspect;
-mod links;
+pub(crate) mod links;
 mod names;
 mod sending;
 mod unseen;

@@ -52,13 +52,13 @@ mod syntax;
 mod topic;
 mod uploads;
 
-#[doc(hidden)]
-pub use crate::accounts::Confirmation;
 pub use crate::accounts::{Account, AccountError};
 pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
 pub use crate::annotation::Annotation;
 pub use crate::chat::Chat;
+#[doc(hidden)]
+pub use crate::chat::links::Confirmation;
 pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;

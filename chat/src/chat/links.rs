@@ -2,8 +2,10 @@
 
 use std::time::Instant;
 
+use group::Name;
+
 use super::Chat;
-use crate::accounts::{Account, AccountError, Confirmation, MAX_ACCOUNTS};
+use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
 use crate::fact::{Access, Later, Receipt, Seat};
 use crate::guests::nowhere;
 use crate::id::Token;
@@ -11,6 +13,21 @@ use crate::limits::{Full, MAX_GUESTS};
 
 /// What a confirmation adds to a seat's version. A move adds one, so no concurrent moves can bring the old seat back.
 const CONFIRMATION_STEP: u64 = 1 << 32;
+
+/// The outcome of [`Chat::confirm_accounts`].
+#[derive(Clone, Debug, Default)]
+pub struct Confirmation {
+    /// The accounts whose links last as long as the secret.
+    pub confirmed: Vec<Name>,
+    /// The id of that secret.
+    pub secret: [u8; 5],
+    /// The accounts that were left out because they have come from a backup.
+    pub restored: Vec<Name>,
+    /// False if all those links belonged to that secret already.
+    pub has_changed: bool,
+    /// The receipts for their seats.
+    pub receipts: Vec<Receipt>,
+}
 
 impl Chat {
     /// Makes the links of the named accounts, or of all, last as long as the secret in use. `spare` is a random token,
