@@ -55,6 +55,10 @@ impl<P: Peer> Learner<'_, P> {
             if is_arrival && self.peers.is_elected() && (regime.is_none() || regime == mine) {
                 self.peers.pacing.note_arrival(from, decided, self.replica.prefix());
             }
+            // A relay may have delayed it. Unless a newer one follows, this peer's writes stay withheld from the sender.
+            if self.peers.would_go_back(from, regime) {
+                self.effects.send(from, LogMessage::Status { standing: self.replica.status(), reply: true });
+            }
             self.peers.note(from, theirs, self.effects);
         }
         let own_hash = self.replica.prefix().hash_at(decided);

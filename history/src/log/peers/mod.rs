@@ -207,6 +207,12 @@ impl<P: Peer> Peers<P> {
         self.statuses.successor(history?, self.me, &replica.status())
     }
 
+    /// Returns true if the voters are fixed, and a peer's last status was already past this history, or past having none.
+    pub(crate) fn would_go_back(&self, peer: P, history: Option<Regime<P>>) -> bool {
+        let known = self.statuses.get(peer).filter(|known| self.founders.is_some() && known.regime().is_some());
+        known.is_some_and(|known| history.is_none_or(|history| known.lineage.has_left(history)))
+    }
+
     /// Returns true if a voter is present, can write, and has not diverged from this log.
     pub(crate) fn can_vote(&self, voter: P, replica: &Replica<P>) -> bool {
         self.is_present(voter, replica) && !self.has_failed_disk(voter) && !self.divergence.has(voter)

@@ -35,6 +35,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_759_006_691], play);
     // The old history's leader is told to take over just as the leader of an earlier takeover returns.
     play_all(&[1_798_773_001_268], play);
+    // A member that resumes passes on a status of the leader from before its takeover.
+    play_all(&[1_798_774_001_023], play);
     // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
     // A backup from before the locks began.
