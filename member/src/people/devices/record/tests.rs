@@ -98,7 +98,7 @@ fn with_messages_from(senders: &[u8]) -> (PersonalRecord, ChangeLog) {
 fn entry(sender: u8, number: u64) -> Entry {
     let uuid = Uuid::from_bytes([sender; 16]);
     let id = MessageId { session: Session::new(uuid), number };
-    let [from, to] = ["ben", "ana"].map(|name| name.parse().unwrap());
+    let [from, to] = [&format!("sender{sender}"), "ana"].map(|name| name.parse().unwrap());
     let sent_at = Timestamp::default();
     let private = Private { id, from, from_id: PeerId::new(uuid), to, text: "hi".into(), sent_at };
     Entry::new(private, PeerId::new(Uuid::nil()), false, sent_at)
