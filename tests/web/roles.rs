@@ -108,7 +108,7 @@ fn members_commands(id: &str) -> Vec<Value> {
         json!({"do": "lock", "name": "deploy"}),
         json!({"do": "unlock", "name": "deploy"}),
         json!({"do": "type", "line": "@person add friend moderator"}),
-        json!({"do": "type", "line": "@web close"}),
+        json!({"do": "type", "line": "@web open"}),
         json!({"do": "type", "line": "@invite"}),
     ]
 }
