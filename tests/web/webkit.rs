@@ -19,7 +19,8 @@ const ENTER: char = '\u{e007}';
 fn a_person_joins_signs_in_shares_a_picture_writes_privately_and_moves() {
     let crew = Crew::of(&["alice", "bob", "carol"]);
     let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
-    let (home, page) = (tempfile::tempdir().unwrap(), page_of(alice));
+    let home = tempfile::tempdir().unwrap();
+    let page = page_of(alice);
     let link = alice.ask(json!({"do": "web"})).text("link");
     let Some(browser) = Browser::open_webkit(&link, PHONE, home.path()) else { return };
     browser.until("document.querySelector('#join').open");
