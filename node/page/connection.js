@@ -14,7 +14,7 @@ import { guest, hasLeft, tab } from './session.js';
  *   `blocked` is held up by a proxy, `nameless` has to join, `closed` may not, and `stranger` has no valid token.
  *   A member can make a `lapsed` link work again, and has given a new one for a link that is `replaced`.
  */
-/** @typedef {{ id: string, url: string, records?: boolean, isLost?: boolean }} Listed */
+/** @typedef {{ id: string, url: string, records?: boolean, isLost?: boolean, query?: string }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
 /** @typedef {{ claim?: number, release?: true, state?: State, move?: string, id?: string, event?: ChatEvent }} Signal */
 
@@ -63,6 +63,12 @@ export const holdsStream = () => holding !== null;
  * @param {string} url
  */
 export const hasRecords = url => Boolean(known.get(url)?.records);
+
+/**
+ * Resolves to the JSON of a seal for `moveTo`, or to null without an answer.
+ * @param {string} url
+ */
+export const requestKey = url => probe([{ id: known.get(url)?.id ?? '', url, query: '?key' }]);
 
 /**
  * Passes every event and every change of the connection to a listener, from now on.

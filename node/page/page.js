@@ -4,7 +4,7 @@
 import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { isPrivate } from './compose.js';
-import { claim, follow, hasRecords } from './connection.js';
+import { claim, follow, hasRecords, requestKey } from './connection.js';
 import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
@@ -83,9 +83,11 @@ function onState(state) {
 }
 
 /** @param {string} url */
-function move(url) {
+async function move(url) {
+  const seal = await requestKey(url);
+  if (!seal || !guest) return;
   packUnsent();
-  moveTo(url, reading, me.hasRecord && hasRecords(url));
+  moveTo(url, reading, me.hasRecord && hasRecords(url), JSON.parse(seal));
 }
 
 function keepOut() {

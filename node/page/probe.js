@@ -6,12 +6,12 @@
 const TIMEOUT = 2000;
 
 /** @param {Listed} page */
-async function probe({ id, url }) {
+async function probe({ id, url, query = '' }) {
   const request = new AbortController();
   setTimeout(() => request.abort(), TIMEOUT);
-  const response = await fetch(`${url}alive/${id}`, { cache: 'no-store', redirect: 'error', signal: request.signal });
+  const response = await fetch(`${url}alive/${id}${query}`, { cache: 'no-store', redirect: 'error', signal: request.signal });
   if (!response.ok) throw new Error(response.statusText);
-  return url;
+  return query ? (await response.text()) || '{}' : url;
 }
 
 /**

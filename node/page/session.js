@@ -73,9 +73,45 @@ export const unsentOf = ({ link, unsent = [], outbox = [] }) =>
 /** True if this page has just moved here from another member. */
 export const hasArrived = location.hash.startsWith('#moved=');
 
+/**
+ * Encrypts or decrypts, with a key for one text. `crypto.subtle` would need HTTPS.
+ * @param {Uint8Array} bytes
+ * @param {number[]} key
+ */
+function chacha20(bytes, key) {
+  let block = key;
+  return bytes.map((byte, at) => {
+    if (at % 64 === 0) {
+      const state = [0x61707865, 0x3320646e, 0x79622d32, 0x6b206574, ...key, at / 64, 0, 0, 0], x = [...state];
+      for (let quarter = 0; quarter < 80; quarter++) {
+        let [a, b, c, d] = [0, 1, 2, 3].map(row => row * 4 + (quarter + (quarter & 4 ? row : 0)) % 4);
+        for (const bits of [16, 12, 8, 7]) {
+          x[a] = (x[a] + x[b]) | 0;
+          x[d] ^= x[a];
+          x[d] = (x[d] << bits) | (x[d] >>> (32 - bits));
+          [a, b, c, d] = [c, d, a, b];
+        }
+      }
+      block = state.map((word, at) => word + x[at]);
+    }
+    return byte ^ (block[(at % 64) >> 2] >> (at % 4 * 8));
+  });
+}
+
+const given = location.hash.slice(1), moved = parseJson(new URLSearchParams(given).get('moved'));
+let key;
+// The member answers null if it has no such key.
+while (moved?.ticket && key === undefined) {
+  key = await fetch(`key?${moved.ticket}`).then(response => (response.ok ? response.json() : Promise.reject()))
+    .catch(() => new Promise(resolve => setTimeout(resolve, 1000)));
+}
+if (key) {
+  const bytes = Uint8Array.from(atob(moved.sealed), byte => byte.charCodeAt(0));
+  moved.tab = { ...moved.tab, ...parseJson(new TextDecoder().decode(chacha20(bytes, key))) };
+}
+
 /** @returns {Tab} */
 function restore() {
-  const given = location.hash.slice(1), moved = parseJson(new URLSearchParams(given).get('moved'));
   // The address bar and screenshots need no token.
   history.replaceState(null, '', location.pathname + location.search);
   if (moved?.guest?.token && moved.tab) {
@@ -169,21 +205,25 @@ export function signOut(unsent) {
  * browsers send to no server.
  * @param {string} url
  * @param {Reading} reading
- * @param {boolean} isRecorded whether that member has the private messages, which then stay out of the browser's history.
- *   Drafts exist nowhere else, so they travel in any case.
+ * @param {boolean} isRecorded whether that member has the private messages
+ * @param {{ ticket?: string, key?: number[] }} seal keeps private text out of the browser's history. Older members have none.
  */
-export function moveTo(url, reading, isRecorded) {
+export function moveTo(url, reading, isRecorded, { ticket, key }) {
   // The page of a member before 0.1.3 takes a message with a `from_id` for a received one.
   const whispers = (isRecorded ? [] : tab.whispers)
     .map(whisper => (whisper.own ? { ...whisper, message: { ...whisper.message, from_id: undefined } } : whisper));
   const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
-  const { drafts, ...state } = keptState();
+  const { drafts, link, outbox, ...state } = keptState();
   // Such a page would also send a room's draft, or a correction, as a new message to the main room.
   const inHand = state.draft.room || state.draft.editing ? state.draft : undefined;
   if (inHand) state.draft = blankDraft();
   const carried = guest && { mark: markOf(guest.token), drafts, inHand, trail: extendTrail(guest.token, [url]) };
-  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...state, whispers, carried } });
+  const rest = { reading, ...state, whispers, carried };
+  const bytes = key && chacha20(new TextEncoder().encode(JSON.stringify(rest)), key);
+  const sealed = bytes && btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+  const open = key ? { unanswered: ['Any draft from before the move'], carried: { mark: carried?.mark, trail: carried?.trail } } : rest;
+  const moved = JSON.stringify({ guest, ...settings, ticket, sealed, tab: { link, outbox, ...open } });
   // A later visit to this origin must not find what has moved on.
   sessionStorage.removeItem('tab');
   hasLeft = true;
@@ -193,6 +233,7 @@ export function moveTo(url, reading, isRecorded) {
 // Somebody else has joined in another tab.
 if (tab.unverified && tab.unverified !== guest?.token) Object.assign(tab, blank(tab.link), { unverified: undefined });
 save();
+if (key) fetch(`key?${moved.ticket}`, { method: 'DELETE' }).catch(() => {});
 onSignOut(mark => {
   if (!guest || markOf(guest.token) !== mark) return;
   signOut();

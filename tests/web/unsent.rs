@@ -87,7 +87,7 @@ fn unsent_messages_do_not_pass_to_the_next_holder_of_a_name() {
 }
 
 #[test]
-fn the_address_of_a_move_carries_what_is_unsent_but_no_private_conversation() {
+fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
     let crew = Crew::of(&["alice", "bob"]);
     let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
     let Some(browser) = sign_in(&page_of(alice), &add(alice, "ana"), DESK) else { return };
@@ -105,7 +105,13 @@ fn the_address_of_a_move_carries_what_is_unsent_but_no_private_conversation() {
     alice.kill();
     browser.until_anywhere(&format!("location.href === '{}' && {IS_CONNECTED}", page_of(bob)));
     let address = browser.run("return performance.getEntriesByType('navigation')[0].name").to_string();
-    assert!(address.contains("#moved=") && !address.contains("psst"), "{address}");
+    assert!(address.contains("#moved=") && !address.contains("psst") && !address.contains("queued+too"), "{address}");
+    browser.run(
+        "const { hash } = new URL(performance.getEntriesByType('navigation')[0].name);
+         const { ticket } = JSON.parse(new URLSearchParams(hash.slice(1)).get('moved'));
+         if (ticket) setInterval(async () => (window.keyOfMove = await (await fetch(`key?${ticket}`)).json()), 100)",
+    );
+    browser.until("window.keyOfMove === null");
     browser.shows("psst");
     bob.hears("queued");
     browser.types("#text", "\n");

@@ -127,8 +127,8 @@ pub(super) fn download(file: Download, length: u64) -> Response<Content> {
 }
 
 /// Tells the page of another member that this one answers.
-pub(super) fn alive() -> Response<Content> {
-    let mut answer = text(StatusCode::OK, "text/plain", String::new(), None);
+pub(super) fn alive(body: String) -> Response<Content> {
+    let mut answer = text(StatusCode::OK, "text/plain", body, None);
     answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     answer
 }

@@ -24,6 +24,7 @@ mod http;
 mod journal;
 mod latest;
 mod metrics;
+mod moves;
 mod news;
 mod older;
 mod opening;

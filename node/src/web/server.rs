@@ -22,6 +22,7 @@ use super::health::{Question, facts};
 use super::journal::{Journal, Reader, Receipt, Subject};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
+use super::moves::{Key, MoveKeys};
 use super::news::News;
 use super::opening::Opener;
 use super::refusals::{self, FULL, GONE, NO_NAME};
@@ -73,6 +74,7 @@ pub(super) struct Server {
     pub(super) uploads: uploads::Slots,
     /// The bytes of the alerts that are being read.
     pub(super) alerts: Tally,
+    pub(super) move_keys: RefCell<MoveKeys>,
 }
 
 impl Server {
@@ -113,7 +115,7 @@ impl Server {
         // Only the pages of this group know a member's id, so no other origin learns anything here.
         let asked_for = path.strip_prefix("/alive/").and_then(|id| id.parse().ok());
         if asked_for.is_some_and(|id| self.news.borrow().serves_page(id)) && is_read {
-            return self.guard.check_host(&head, ends.local.ip()).map_or_else(answer::refusal, |()| answer::alive());
+            return self.guard.check_host(&head, ends.local.ip()).map_or_else(answer::refusal, |()| self.alive(&head));
         }
         if let Err(refusal) = checked {
             return answer::refusal(refusal);
@@ -121,6 +123,8 @@ impl Server {
         match (path, files::find(path)) {
             (_, Some(file)) if is_read => answer::file(file, head.headers.get(IF_NONE_MATCH)),
             ("/metrics", _) | (_, Some(_)) => answer::other_method("GET, HEAD"),
+            ("/key", _) if matches!(head.method, Method::GET | Method::DELETE) => self.move_key(&head),
+            ("/key", _) => answer::other_method("GET, DELETE"),
             ("/events", _) if head.method != Method::GET => answer::other_method("GET"),
             ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
             ("/files", _) if head.method != Method::PUT => answer::other_method("PUT"),
@@ -130,6 +134,27 @@ impl Server {
             }
             _ => answer::refusal(Refusal::new(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
         }
+    }
+
+    /// Answers the page of another member, with a new key if it is about to move here.
+    fn alive(&self, head: &Parts) -> Response<Content> {
+        if head.uri.query() != Some("key") {
+            return answer::alive(String::new());
+        }
+        let (ticket, key) = (rand::random::<u128>(), rand::random::<Key>());
+        self.move_keys.borrow_mut().insert(ticket, key, Instant::now());
+        answer::alive(serde_json::json!({ "ticket": ticket.to_string(), "key": key }).to_string())
+    }
+
+    /// Returns or deletes the key of a move. The ticket is enough, since this member may not know the token yet.
+    fn move_key(&self, head: &Parts) -> Response<Content> {
+        let ticket = head.uri.query().and_then(|query| query.parse::<u128>().ok());
+        let mut keys = self.move_keys.borrow_mut();
+        if let Some(ticket) = ticket.filter(|_| head.method == Method::DELETE) {
+            keys.remove(ticket);
+        }
+        let key = ticket.and_then(|ticket| keys.get(ticket, Instant::now()));
+        answer::json(StatusCode::OK, serde_json::json!(key).to_string(), None)
     }
 
     /// Answers on the routes that need a token. Both the work and the content of its answer end with the pass.

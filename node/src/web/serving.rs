@@ -94,8 +94,22 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
         unread: Tally::default(),
     };
     let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
-    let (streams, openings, uploads, alerts) = Default::default();
-    Ok(Server { node, guard, owner, commands, journal, news, latest, metrics, streams, openings, uploads, alerts })
+    let (streams, openings, uploads, alerts, move_keys) = Default::default();
+    Ok(Server {
+        node,
+        guard,
+        owner,
+        commands,
+        journal,
+        news,
+        latest,
+        metrics,
+        streams,
+        openings,
+        uploads,
+        alerts,
+        move_keys,
+    })
 }
 
 /// Puts all events into the journal, until the member leaves.
