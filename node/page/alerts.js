@@ -1,6 +1,6 @@
-// The alerts that the person has asked for, and the warning when this page cannot give them.
+// The sounds and notifications that the person has asked for, and the warning when this page cannot give them.
 //
-// The wish for alerts moves along to another member. The browser's permission does not: it belongs to one origin.
+// The wish for them moves along to another member. The browser's permission does not: it belongs to one origin.
 
 /** @import { Message } from './api.js' */
 /** @import { Setting } from './session.js' */
@@ -56,8 +56,8 @@ export async function raise(message, silent) {
  */
 export async function warnOfMove(url) {
   if (!isOn('notify') || tab.notifying?.includes(new URL(url).origin)) return;
-  const body = 'The chat has moved to another member. Open its tab, and turn alerts on if it asks.';
-  await Promise.race([notify('Alerts may be off', { body, tag: 'moved', requireInteraction: true }, true), sleep(PARTING)]);
+  const body = 'The chat has moved to another member. Open its tab, and turn notifications on if it asks.';
+  await Promise.race([notify('Notifications may be off', { body, tag: 'moved', requireInteraction: true }, true), sleep(PARTING)]);
 }
 
 /** @param {Setting} setting */
@@ -75,13 +75,13 @@ const checkAll = () => Promise.all([check('sound'), check('notify')]);
 
 function display() {
   const hindrance = broken.notify ? obstacle() : '', isPartial = !broken.notify && isOn('notify');
-  const why = broken.notify ? hindrance || 'Notifications need your permission at this address.' : 'The browser plays no sound until you click.';
-  const text = `${isPartial ? 'The sound of alerts is' : 'Alerts are'} off. ${why}`;
+  const why = broken.notify ? hindrance || 'They need your permission at this address.' : 'The browser plays no sound until you click.';
+  const text = `${isPartial ? 'The sound is' : 'Notifications are'} off. ${why}`;
   $('#muted').hidden = !broken.sound && !broken.notify;
   // A screen reader would read the same warning again.
   if ($('#muted span').textContent !== text) $('#muted span').textContent = text;
   $('#unmute').hidden = Boolean(hindrance) && !broken.sound;
-  entitle('alerts', $('#muted').hidden ? '' : `${isPartial ? 'Sound' : 'Alerts'} off ·`);
+  entitle('alerts', $('#muted').hidden ? '' : `${isPartial ? 'Sound' : 'Notifications'} off ·`);
 }
 
 /**
@@ -106,7 +106,7 @@ function toggle(setting, label) {
   return [make('label', {}, box, ` ${label}`), hint];
 }
 
-$('#alerts').addEventListener('click', () => ask('Alerts', [
+$('#alerts').addEventListener('click', () => ask('Notifications', [
   make('p', {}, 'When somebody mentions you or everyone, replies to you, or writes to you alone:'),
   ...toggle('sound', 'Play a sound'),
   ...toggle('notify', 'Show a notification'),

@@ -6,6 +6,9 @@ import { guessPieces } from './guess.js';
 import { bodyOf } from './rooms.js';
 import { EVERYONE, parse } from './syntax.js';
 
+/** The characters that are shown on each side of a mention. */
+const CONTEXT = 150;
+
 /**
  * A hook's message is nobody's own, whichever member received it.
  * @param {Message} message
@@ -50,8 +53,23 @@ export function piecesOf(message) {
 }
 
 /**
- * Returns true if a message mentions this person or everyone.
+ * Returns true if a message mentions this person or everyone. A file's name calls nobody.
  * @param {Message} message
  */
-export const mentionsMe = message =>
-  message.mentions?.some(isForMe) ?? guessed(message).some(({ kind, name }) => kind === 'everyone' || (kind === 'person' && ownNames().includes(name ?? '')));
+export const mentionsMe = message => !message.file && (message.mentions?.some(isForMe) ?? guessed(message).some(callsMe));
+
+/** @param {{ kind: string, name?: string }} piece */
+const callsMe = ({ kind, name }) => kind === 'everyone' || (kind === 'person' && ownNames().includes(name ?? ''));
+
+/**
+ * Returns the lines that call this person. Long ones are cut around the mention, which a NUL marks meanwhile.
+ * @param {Message} message
+ */
+export function callingLines(message) {
+  if (isOwn(message) || !mentionsMe(message)) return [];
+  const text = piecesOf(message).map(piece => (piece.kind === 'block' ? '\n' : (callsMe(piece) ? '\0' : '') + piece.text)).join('');
+  return [...new Set(text.split('\n'))].filter(line => line.includes('\0')).map(line => {
+    const start = Math.max(0, line.indexOf('\0') - CONTEXT), end = start + 2 * CONTEXT;
+    return `${start ? '…' : ''}${line.slice(start, end).replaceAll('\0', '').trim()}${end < line.length ? '…' : ''}`;
+  });
+}

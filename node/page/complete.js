@@ -7,12 +7,13 @@ import { EVERYONE } from './syntax.js';
 
 /** @typedef {{ word: string, hint?: string }} Choice The word has its sign. Only people have no hint. */
 
-const MAX_CHOICES = 8;
+const MAX_CHOICES = 9;
 
 const COMMANDS = [
   { word: '/topic', hint: 'Show or set the topic' },
   { word: '/room', hint: 'List the rooms, or open one' },
   { word: '/ack', hint: 'Take the latest alert' },
+  { word: '/alerts', hint: 'List the open alerts' },
   { word: '/hook', hint: 'Manage incoming webhooks', isForOwner: true },
   { word: '/person', hint: 'Add, renew, confirm or remove accounts', isForOwner: true },
   { word: '/msg', hint: 'Write to one person' },

@@ -13,7 +13,7 @@ function arrange() {
     $('#drawer nav').after($('#search'), $('#conversations'));
     $('#tools').append($('#alerts'), $('#invite'));
   } else {
-    $('header').append($('#search'), $('#alerts'), $('#invite'));
+    $('header').append($('#search'), $('#open-alerts'), $('#alerts'), $('#invite'));
     $('main').prepend($('#conversations'));
   }
 }

@@ -4,6 +4,7 @@
 /** @import { ChatEvent } from './connection.js' */
 import { act, isTemporary, reason } from './api.js';
 import { expectBacklog, notice, recover, tellPrivate } from './attention.js';
+import { reviewAlerts } from './board.js';
 import { isOwn } from './calls.js';
 import { sleep } from './clock.js';
 import { $, make, warn } from './dom.js';
@@ -270,6 +271,7 @@ export function handle(event, id) {
   if (event.event === 'ready') opening = id;
   const isNew = id !== opening;
   handlers[event.event]?.(event, isNew);
+  reviewAlerts(event);
   if (!ABOUT_PEOPLE.includes(event.event)) return;
   if (isNew && members.size > CROWD) {
     redraw ||= setTimeout(redrawPeople, REDRAW_DELAY);

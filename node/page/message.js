@@ -3,7 +3,7 @@
 /** @import { Alert, Message } from './api.js' */
 import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
-import { authorOf, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
+import { authorOf, callingLines, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
 import { mayModerate, members, personOf } from './group.js';
 import { excerpt, rendered } from './markup.js';
@@ -107,8 +107,19 @@ function contentOf(message, isResult) {
   const body = bodyOf(message);
   const paragraph = make('p', { dir: 'auto' }, rendered(piecesOf(message), ownNames()));
   const isBrief = !alert?.state && !body.trim().includes('\n') && body.length <= 2 * ROW;
-  if (!alert || isBrief || isResult) return [...foldable(paragraph, body), reactions];
-  return [make('div', { className: 'alert' }, headline(alert, paragraph), reactions), paragraph];
+  if (!alert || isBrief || isResult) return [...foldable(paragraph, message), reactions];
+  return [make('div', { className: 'alert' }, headline(alert, paragraph), reactions), paragraph, calling(message, alert.headline)];
+}
+
+/**
+ * Returns the lines that call the reader, to be shown while a message is folded.
+ * @param {Message} message
+ * @param {string} inSight
+ */
+function calling(message, inSight) {
+  const lines = callingLines(message).filter(line => !inSight.includes(line));
+  if (lines.length > MAX_ROWS) lines.push(`and ${lines.splice(MAX_ROWS).length} more for you`);
+  return lines.length ? make('div', { className: 'calling', dir: 'auto' }, lines.join('\n')) : '';
 }
 
 /**
@@ -153,10 +164,10 @@ const byline = message => [make('bdi', {}, authorOf(message)), ...(message.hook 
 /**
  * Returns a paragraph, folded and followed by a button if its text is long.
  * @param {HTMLElement} paragraph
- * @param {string} text
+ * @param {Message} message
  */
-function foldable(paragraph, text) {
-  const lines = text.trimEnd().split('\n');
+function foldable(paragraph, message) {
+  const lines = bodyOf(message).trimEnd().split('\n');
   if (lines.reduce((rows, line) => rows + Math.ceil((line.length || 1) / ROW), 0) <= MAX_ROWS) return [paragraph];
   const label = lines.length > MAX_ROWS ? `Show all ${lines.length} lines` : 'Show all';
   const fold = () => {
@@ -170,7 +181,7 @@ function foldable(paragraph, text) {
     if (fold()) folder.scrollIntoView({ block: 'nearest' });
   }, 'quiet fold');
   fold();
-  return [paragraph, folder];
+  return [paragraph, calling(message, lines[0].slice(0, ROW)), folder];
 }
 
 /**

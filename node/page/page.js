@@ -9,7 +9,6 @@ import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
 import './drawer.js';
-import './episodes.js';
 import { handle } from './events.js';
 import './files.js';
 import { look, me } from './group.js';

@@ -13,18 +13,13 @@ export const isInSight = () => !document.hidden && !document.querySelector('dial
 
 export const isPresent = () => isInSight() && document.hasFocus();
 
-/** The time after a gesture for which the person is certainly still looking, in ms. */
-const ATTENTION = 3000;
-
-let lastGesture = lastInput;
-
-for (const type of ['pointermove', 'pointerdown', 'click', 'keydown', 'input', 'wheel', 'touchmove']) {
-  addEventListener(type, () => (lastGesture = Date.now()), { capture: true, passive: true });
+/** @param {() => void} listener */
+export function onGesture(listener) {
+  for (const type of ['pointermove', 'pointerdown', 'click', 'keydown', 'input', 'wheel', 'touchmove']) {
+    addEventListener(type, listener, { capture: true, passive: true });
+  }
+  addEventListener('focus', listener);
 }
-addEventListener('focus', () => (lastGesture = Date.now()));
-
-/** Returns true if the person is using the page at this moment. */
-export const isAttentive = () => Date.now() - lastGesture < ATTENTION;
 
 /** @param {() => void} listener is called when the person may have come back */
 export function onReturn(listener) {

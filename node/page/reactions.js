@@ -24,10 +24,17 @@ const targets = new WeakMap();
 /** @type {Set<string | undefined>} The targets whose buttons are out of date. */
 const stale = new Set();
 
-let onChange = () => {};
-
-/** @param {() => void} listener is called once for all reactions that arrive together */
-export const onReactions = listener => (onChange = listener);
+/**
+ * An acknowledgement may cover only some of a message's alerts, so it reads as "Taken" only while none is open.
+ * @param {Element} line
+ * @param {boolean} isTaken
+ */
+export function showTaken(line, isTaken) {
+  const row = line.querySelector('.reactions'), message = row && targets.get(row);
+  if (!message || row.matches('.taken') === isTaken) return;
+  row.classList.toggle('taken', isTaken);
+  fillRow(row, message);
+}
 
 /** @param {Message} message */
 const versionsOf = ({ id, replaces = [] }) => [...replaces, id];
@@ -126,7 +133,6 @@ function refresh() {
     if (message && versionsOf(message).some(id => stale.has(id))) fillRow(row, message);
   }
   stale.clear();
-  onChange();
 }
 
 /**
@@ -137,8 +143,9 @@ function fillRow(row, message) {
   const before = [...row.querySelectorAll('button')];
   const hadFocus = row.contains(document.activeElement);
   const shown = [...reactionsTo(message)].filter(([emoji, given]) => given.length || (emoji === ACK && message.alert?.state === 'firing'));
+  const verb = message.alert?.firing && !row.matches('.taken') ? 'Ack' : 'Taken';
   setChildren(row, shown.map(([value, given]) =>
-    describe(before.find(chip => chip.value === value) ?? make('button', { name: 'toggle', value }), given, message)));
+    describe(before.find(chip => chip.value === value) ?? make('button', { name: 'toggle', value }), given, message, verb)));
   if (hadFocus && !row.contains(document.activeElement)) row.closest('li')?.focus({ preventScroll: true });
 }
 
@@ -146,8 +153,9 @@ function fillRow(row, message) {
  * @param {HTMLButtonElement} chip
  * @param {Message[]} given
  * @param {Message} message
+ * @param {string} verb
  */
-function describe(chip, given, message) {
+function describe(chip, given, message, verb) {
   /** @param {Message} reaction It must not seem to approve of words that came later. */
   const isOutdated = reaction => reaction.reply_to !== message.id;
   const people = list(given.map(each => authorOf(each) + (isOutdated(each) ? ' (before the edit)' : '')));
@@ -156,10 +164,11 @@ function describe(chip, given, message) {
   chip.classList.toggle('outdated', given.some(isOutdated));
   chip.classList.toggle('offer', !people);
   // A screen reader would read the same names again.
-  if (chip.title === title) return chip;
+  if (chip.title === title && chip.dataset.verb === verb) return chip;
+  chip.dataset.verb = verb;
   chip.title = title;
   if (chip.value === ACK) {
-    chip.replaceChildren(...(people ? [`Taken by ${people} `, when(given[0].sent_at)] : ['Ack']));
+    chip.replaceChildren(...(people ? [`${verb} by ${people} `, when(given[0].sent_at)] : ['Ack']));
   } else {
     chip.textContent = `${chip.value} ${given.length}`;
     chip.setAttribute('aria-label', `${chip.textContent}: ${people}`);

@@ -4,9 +4,10 @@ import { Refused, Unanswered, act } from './api.js';
 import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
 import { me, members } from './group.js';
-import { isAttentive, isPresent } from './presence.js';
+import { isPresent, onGesture } from './presence.js';
 import { closeCalls, positionIn, reading, record, reported, setMuted } from './reading.js';
 import { MAIN, rooms } from './rooms.js';
+import { tab } from './session.js';
 import { isUnread, whisperOf } from './whispers.js';
 
 /** The pause between reports of ids, and before another try, in ms. */
@@ -37,6 +38,19 @@ const shared = new Map();
 
 /** @type {Set<string>} The unreported messages that the person has certainly had before their eyes. */
 let witnessed = new Set();
+
+/** The time after a gesture for which the person is certainly still looking, in ms. */
+const ATTENTION = 3000;
+
+/** @type {(id: string) => boolean} True if a gesture has just followed a message's arrival. It may have brought it into view. */
+let isNoticed = () => false;
+
+onGesture(() => {
+  // These lists are replaced when they change, so they stay as they were at the gesture.
+  const { calls, unreported } = reading, { whispers } = tab, at = Date.now();
+  isNoticed = id => unreported.includes(id) ||
+    (Date.now() - at < ATTENTION && (calls.includes(id) || Boolean(whispers?.some(({ message }) => message.id === id))));
+});
 
 let lastReport = -Infinity;
 let isReporting = false;
@@ -97,9 +111,9 @@ export async function report() {
   isReporting = true;
   while (me.hasRecord && (holdsStream() || isPresent()) && (reading.unreported.length || advanced().length)) {
     const isDue = performance.now() - lastReport >= Math.max(INTERVAL, members.size * INTERVAL_EACH);
-    // A report cancels a page, and somebody who left the desk a minute ago still counts as present.
-    if (isAttentive() || !me.account) witnessed = new Set(reading.unreported);
-    const messages = reading.unreported.filter(id => witnessed.has(id)).slice(-MAX_IDS);
+    // A report cancels a page, and somebody who left the desk a moment ago still counts as present.
+    witnessed = new Set(reading.unreported.filter(id => !me.account || witnessed.has(id) || isNoticed(id)));
+    const messages = [...witnessed].slice(-MAX_IDS);
     if (messages.length) await sendReport(MAIN, messages);
     for (const room of isDue ? advanced().slice(0, MAX_POSITIONS) : []) {
       if (!(await sendReport(room, []))) break;

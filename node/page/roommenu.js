@@ -52,7 +52,7 @@ async function offer() {
       mayChange && !isArchived ? choice('topic', 'Set the topic', changeTopic) : '',
       mayChange && !isArchived && room !== MAIN ? choice('archive', 'Archive', () => archive(room)) : '',
       mayChange && isArchived ? choice('reopen', 'Reopen', reopen) : ''),
-    make('small', {}, 'A muted room still alerts you to mentions and replies.'),
+    make('small', {}, 'A muted room still notifies you of mentions and replies.'),
     copyableLink(linkTo(room)),
     make('small', {}, 'This link opens the room for those who are signed in. It lets nobody in.'),
   ]);

@@ -50,7 +50,7 @@ function close() {
 }
 
 /** @param {string} id */
-async function leaveFor(id) {
+export async function leaveFor(id) {
   const message = await lookUp(id);
   if (!found.hidden) close();
   if (!message) return;

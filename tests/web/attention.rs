@@ -20,7 +20,7 @@ use crate::working::click;
 const LAPTOP: (u32, u32) = (1280, 720);
 
 /// The title of the notification with which a page leaves for an origin that may have no permission.
-const WARNING: &str = "Alerts may be off";
+const WARNING: &str = "Notifications may be off";
 
 /// Notes each notification in a cookie, which all ports of a host share, so that the list follows the page.
 const NOTE_NOTIFICATIONS: &str = "{
@@ -87,10 +87,10 @@ fn a_page_that_moves_to_where_it_may_not_notify_says_that_alerts_are_off() {
     let Some(dora) = Background::join(alice, Some(origin(alice))) else { return };
     alice.kill();
     mesh.peer("bob").say("@dora are you there?");
-    eventually_within(2 * PATIENCE, "the title warns", || dora.title() == "(1) @ Alerts off · Folkmoot");
+    eventually_within(2 * PATIENCE, "the title warns", || dora.title() == "(1) @ Notifications off · Folkmoot");
     assert_eq!(dora.notifications(), [WARNING]);
     dora.browser.switch_to(&dora.tab);
-    dora.browser.shows("Alerts are off");
+    dora.browser.shows("Notifications are off");
     dora.browser.until("document.querySelector('#unmute').checkVisibility()");
 }
 

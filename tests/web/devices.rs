@@ -26,7 +26,7 @@ const IN_STEP: Duration = Duration::from_secs(3);
 const ALL_READ: &str = "document.title === 'Folkmoot' && !document.querySelector('.tally:not([hidden])')";
 
 /// A key that does nothing, but shows that somebody is there.
-const SHIFT: char = '\u{e008}';
+pub(crate) const SHIFT: char = '\u{e008}';
 
 /// The two browsers of one person.
 struct Devices {
@@ -136,16 +136,16 @@ fn only_what_was_before_somebodys_eyes_is_reported_as_read_until_the_member_answ
 }
 
 #[test]
-fn a_call_that_appears_a_minute_after_the_last_input_is_not_reported_before_the_next() {
+fn a_call_that_appears_just_after_the_last_input_is_not_reported_before_the_next() {
     let mesh = mesh(&["alice"]);
     let alice = mesh.peer("alice");
     let Some(browser) = sign_in(&page_of(alice), &add(alice, "ana"), DESK) else { return };
     browser.run(
-        "const ask = fetch, now = Date.now;
+        "const ask = fetch;
          window.reports = [];
-         Date.now = () => now() + 60000;
          window.fetch = (path, options) => (reports.push(JSON.parse(options?.body ?? '{}')), ask(path, options))",
     );
+    browser.types("#text", "good night\n");
     alice.say("@ana the database is down");
     let index = place_of(alice, &alice.say("and later"));
     browser.until(&format!("reports.some(report => report.index >= {index})"));

@@ -22,6 +22,7 @@ mod mentions;
 mod moderation;
 mod moving;
 mod ntfy;
+mod open_alerts;
 mod outages;
 mod paging;
 mod phones;

@@ -89,10 +89,13 @@ fn an_alert_stays_taken_through_its_repeats_until_it_is_resolved() {
         assert_eq!(hook.post_as(alice, "application/json", &json!({"alerts": [alert]}).to_string()).status, 200);
         if number == 0 {
             click(&browser, ".offer");
+            browser.shows("Taken by alice");
+        } else if number == 1 {
+            until_all(&browser, ".remark", "textContent", &["", " Taken earlier by alice"]);
         }
     }
     until_all(&browser, ".state", "textContent", &["△ Ended", "△ Ended", "✓ Resolved", "▲ Firing"]);
-    until_all(&browser, ".remark", "textContent", &["", " Taken earlier by alice", "", ""]);
+    until_all(&browser, ".remark", "textContent", &[""; 4]);
 }
 
 #[test]

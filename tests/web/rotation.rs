@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::accounts::is_refused;
 use crate::browsing::{DESK, PRIVATE_LINES, converse};
 use crate::crew::{Crew, account, done, holds, open_device};
+use crate::devices::SHIFT;
 use crate::paging::{as_pager, until_paged};
 use crate::records::texts;
 use crate::signing_in::{IS_CONNECTED, add, page_of, sign_in};
@@ -46,6 +47,7 @@ fn nobody_signs_in_again_and_no_call_or_private_message_is_lost() {
             browser.until_anywhere(IS_CONNECTED);
             converse(browser, "writer");
             browser.until(&format!("{PRIVATE_LINES}.join() === '{}'", expected.join(",")));
+            browser.press(SHIFT);
         }
     };
 

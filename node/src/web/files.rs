@@ -39,9 +39,9 @@ macro_rules! files {
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     files!(
         "messages" "narrow" "page";
-        "account" "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection"
-        "conversations" "credentials" "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group"
-        "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation"
+        "account" "alertlist" "alerts" "api" "attachment" "attention" "board" "calls" "clock" "complete" "compose"
+        "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis" "events" "files" "forms"
+        "group" "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation"
         "notifications" "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe"
         "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu"
         "rooms" "roster" "safekeeping" "search" "session" "signin" "signout" "sound" "start" "stash" "storage"

@@ -1,0 +1,98 @@
+// Keeps the member's list of alerts up to date, and shows on each message what has become of its alerts.
+
+/** @import { ListedAlert, Message } from './api.js' */
+import { showAlerts } from './alertlist.js';
+import { act, reason } from './api.js';
+import { sleep } from './clock.js';
+import { $ } from './dom.js';
+import { me, members } from './group.js';
+import { lineIds, lines } from './lines.js';
+import { showState } from './message.js';
+import { ACK, reactionsTo, showTaken } from './reactions.js';
+import { list, visible } from './text.js';
+
+/** The pause between requests, in ms: at least, and for each person here. Each alert adds 1 ms. */
+const PAUSE = 1000, PAUSE_EACH = 20;
+
+/** The time between requests without a cause, the pause before another try, and the longest wait for an answer, in ms. */
+const INTERVAL = 30_000, RETRY = 3000, PATIENCE = 10_000;
+
+/** A list of this length may lack alerts that still fire. */
+const MAX_ALERTS = 4096;
+
+const CAUSES = ['you', 'away', 'retracted', 'unconfirmed', 'missed', 'room'];
+
+/** @type {Map<string, ListedAlert>} */
+let alerts = new Map();
+
+/** False from a possible change until the list has it. */
+let isCurrent = false;
+
+let isDue = false, isAsking = false, isOffline = false, failure = '';
+
+/** @param {{ event: string } & Partial<Message>} event */
+export function reviewAlerts({ event, hook, reply_to, reaction }) {
+  if (CAUSES.includes(event) || hook || (reaction ? reaction.with === ACK : reply_to && alerts.size)) invalidate();
+}
+
+const display = () => showAlerts([...alerts.values()], isCurrent, isOffline ? 'no connection' : failure);
+
+function invalidate() {
+  if (isCurrent) queueMicrotask(display);
+  isCurrent = false;
+  refresh();
+}
+
+async function refresh() {
+  isDue = true;
+  if (isAsking) return;
+  isAsking = true;
+  while (isDue && me.person && !isOffline && !document.hidden) {
+    isDue = false;
+    const known = lineIds();
+    try {
+      /** @type {{ alerts: ListedAlert[] }} */
+      const reply = await act({ do: 'alerts' }, PATIENCE);
+      alerts = new Map(reply.alerts.map(alert => [alert.id, alert]));
+      failure = '';
+      // A message that is newer than the list would seem to have ended.
+      (isDue ? known : lineIds()).forEach(describe);
+    } catch (error) {
+      failure = reason(error).split(':')[0] || 'no answer';
+      isDue = true;
+    }
+    isCurrent = !isDue;
+    display();
+    await sleep(failure ? RETRY : PAUSE + members.size * PAUSE_EACH + alerts.size);
+  }
+  isAsking = false;
+}
+
+/** @param {string} id */
+function describe(id) {
+  const line = lines.get(id), firing = line?.message.alert?.firing;
+  if (!firing) return;
+  const { message, element } = line;
+  // An alert keeps its id when it fires again after a resolution.
+  const listed = firing.flatMap(each => alerts.get(each) ?? [])
+    .filter(alert => alert.message === id || Date.parse(message.sent_at) >= Date.parse(alert.since));
+  const open = listed.filter(({ state }) => state === 'open');
+  const isUnknown = alerts.size >= MAX_ALERTS && !firing.every(each => alerts.has(each));
+  const isTaken = !open.length && !isUnknown, hasAck = reactionsTo(message).get(ACK)?.length;
+  const takers = list([...new Set(listed.flatMap(({ taken_by }) => taken_by))]);
+  let remark = isTaken && takers && !hasAck ? ` Taken earlier by ${takers}` : '';
+  if (open.length && hasAck) remark = ` Still open: ${visible(open[0].headline)}${open.length > 1 ? ` and ${open.length - 1} more` : ''}`;
+  showTaken(element, isTaken);
+  if (message.alert?.state === 'firing') showState(element, listed.length || isUnknown ? 'firing' : 'ended', remark);
+}
+
+new MutationObserver(() => isCurrent && lineIds().forEach(describe)).observe($('#log'), { childList: true });
+new MutationObserver(() => {
+  if (isOffline === document.body.classList.contains('away')) return;
+  isOffline = !isOffline;
+  invalidate();
+  display();
+}).observe(document.body, { attributeFilter: ['class'] });
+document.addEventListener('visibilitychange', invalidate);
+$('#open-alerts').addEventListener('click', refresh);
+setInterval(refresh, INTERVAL);
