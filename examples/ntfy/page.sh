@@ -2,19 +2,48 @@
 # For --notify-person. $1 is a file whose lines are "NAME URL", or "NAME -" for no pages.
 set -eu
 
-# Editors on Windows add a byte order mark and carriage returns.
-url=$(LC_ALL=C awk '{ gsub(/^\357\273\277|\r/, "") }
-  $1 "" == ENVIRON["FOLKMOOT_PERSON"] { print $2; exit }' "$1")
-case $url in
-  -) exit 0 ;;
-  '') echo "$1 has no topic for $FOLKMOOT_PERSON" >&2 && exit 1 ;;
+fail() {
+  printf '%s\n' "$1" >&2
+  exit 1
+}
+
+# Prints this person's URL, or else what is wrong. Other people's lines do not matter.
+topic=$(LC_ALL=C awk '
+  # Editors add byte order marks, carriage returns and no-break spaces.
+  { gsub(/\357\273\277|\r|\302\240/, " "); sub(/[ \t]#.*/, "") }
+  $1 "" != ENVIRON["FOLKMOOT_PERSON"] { next }
+  url && url != $2 { problem = "line " NR " contradicts an earlier one" }
+  NF != 2 || $2 !~ /^(-|https?:\/\/[^\/"\\]+\/[^"\\]+)$/ {
+    problem = "line " NR " must be \"NAME https://HOST/TOPIC\" or \"NAME -\""
+  }
+  { url = $2 }
+  END { print problem ? problem : url }' <"$1")
+event=$(cat)
+case $topic in
+  http*) ;;
+  -)
+    [ "$(printf %s "$event" | jq .test)" = true ] || exit 0
+    fail "$1 turns off pages for $FOLKMOOT_PERSON"
+    ;;
+  *) fail "$1 has no topic for $FOLKMOOT_PERSON: ${topic:-add the line \"NAME URL\", in UTF-8}" ;;
 esac
 
 # From 4,096 bytes on, ntfy takes a text for an attachment.
-text=$(jq -r '"\(.from): \(.text // "(a private message)")" | .[:1000]')
+text=$(printf %s "$event" | jq -r '
+  def mark(field; word): if field then "(\(word)) " else "" end;
+  def fits: utf8bytelength <= 4000;
+  mark(.test; "test") + mark(.late; "late") + mark(.repeat; "repeat \(.repeat)")
+  + "\(.from): \(.summary // .text // "(a private message)")"
+  | if fits then . else (.[:4000] | until(fits; .[:-10])) + "…" end')
 
 # The URL is a password, so it stays off the command line.
-printf %s "$text" | curl --fail --silent --show-error --max-time 10 \
-  --header 'Title: Folkmoot' --header 'Priority: high' --data-binary @- --config /dev/fd/3 3<<END
-url = "$url"
+answer=$(
+  printf %s "$text" | curl --fail --silent --show-error --globoff --max-time 10 \
+    --header 'Title: Folkmoot' --header 'Priority: high' --data-binary @- --config /dev/fd/3 3<<END
+url = "$topic"
 END
+)
+
+# For curl, a redirect or a sign-in page is a success too.
+[ "$(printf %s "$answer" | jq '.event == "message" and has("id")' 2>/dev/null)" = true ] ||
+  fail "ntfy sent no receipt for $FOLKMOOT_PERSON: check the URL in $1, which must not redirect"

@@ -2,14 +2,16 @@
 
 #![cfg(test)]
 
+use std::io::{self, Read as _, Write as _};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::{env, fs};
+use std::{env, fs, thread};
 
 use mesh_tests::http::{Hook, attempt, exchange};
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, Process, ports, program};
+use mesh_tests::{Outcome, PATIENCE, Process, ports, program};
 use serde_json::{Value, json};
 
 use crate::crew::{Crew, account};
@@ -32,7 +34,7 @@ fn each_call_reaches_its_persons_topic_as_text() {
     assert_eq!(Hook::create(alice, "prom").post(alice, "@ana db1 is out of disk").status, 200);
     alice.ask(json!({"do": "msg", "to": "José", "text": "hunter2", "keep": true}));
 
-    let shortened = format!("alice: {long}").chars().take(1000).collect();
+    let shortened = format!("alice: @ana {}…", "🔥".repeat(988));
     let expected = [format!("alice: {awkward}"), shortened, "prom[hook]: @ana db1 is out of disk".into()];
     assert_eq!(ntfy.until_pushed("first", 3), expected);
     assert_eq!(ntfy.until_pushed("second", 1), ["alice: (a private message)"]);
@@ -60,13 +62,92 @@ fn a_page_that_ntfy_refuses_is_reported_and_sent_again() {
     assert!(!alice.process().stderr().concat().contains("hunter2"));
 }
 
-/// Starts a pager, and a server with further lines of configuration.
-fn start(settings: &str) -> Option<(Crew, Ntfy)> {
+#[test]
+fn a_test_page_counts_only_if_it_reaches_a_topic() {
+    let Some((crew, ntfy)) = start("") else { return };
+    let alice = crew.peer("alice");
+    fs::write(crew.path("topics"), format!("ana {}\nquiet -\n", ntfy.url("first"))).unwrap();
+    let test = |name: &str| {
+        account(alice, name);
+        alice.ask(json!({"do": "person", "test": name}))
+    };
+    assert_eq!(test("ana")["paged"], "ana");
+    assert!(ntfy.until_pushed("first", 1)[0].starts_with("(test) alice: "));
+    for name in ["quiet", "unlisted"] {
+        assert_eq!(test(name)["code"], "paging_failed", "{name}");
+    }
+}
+
+#[test]
+fn a_page_prefers_the_summary_and_says_if_it_is_late_or_a_repeat() {
+    let Some((_crew, ntfy)) = start("") else { return };
+    let event = json!({"from": "prom[hook]", "text": "details", "summary": "[FIRING] Disk", "late": true, "repeat": 2});
+    assert_eq!(page(&format!("ana {}", ntfy.url("first")), "ana", &event).code, 0);
+    assert_eq!(ntfy.until_pushed("first", 1), ["(late) (repeat 2) prom[hook]: [FIRING] Disk"]);
+}
+
+#[test]
+fn a_malformed_line_is_refused_by_its_number_and_stops_nobody_else() {
+    let Some((_crew, ntfy)) = start("") else { return };
+    let (secret, event) = (ntfy.url("hunter2"), json!({"from": "alice", "text": "hello"}));
+    for lines in [
+        "\nana".to_owned(),
+        format!("\nana {}", secret.trim_start_matches("http://")),
+        format!("\nana {} hunter2", ntfy.url("")),
+        format!("\nana \"{secret}\""),
+        format!("\nana - {secret}"),
+        format!("ana -\nana {secret}"),
+    ] {
+        let topics = format!("{lines}\n ben\u{a0}{} # his new phone\n", ntfy.url("second"));
+        let refused = page(&topics, "ana", &event);
+        assert!(refused.code == 1 && refused.stderr.concat().contains("line 2"), "{lines}: {refused:?}");
+        assert!(!format!("{refused:?}").contains("hunter2"), "{refused:?}");
+        assert_eq!(page(&topics, "ben", &event).code, 0, "{lines}");
+    }
+    assert_eq!(ntfy.until_pushed("second", 6), ["alice: hello"; 6]);
+}
+
+#[test]
+fn an_answer_without_a_receipt_is_no_delivery() {
+    if !has_programs() {
+        return;
+    }
+    for (status, body) in [("308 Permanent Redirect", ""), ("200 OK", "<p>Sign in for hunter2"), ("200 OK", "{}")] {
+        let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+        let topics = format!("ana http://{}/hunter2", proxy.local_addr().unwrap());
+        thread::spawn(move || {
+            let (mut client, _) = proxy.accept()?;
+            client.read_exact(&mut [0])?;
+            write!(client, "HTTP/1.0 {status}\r\nContent-Length: {}\r\n\r\n{body}", body.len())?;
+            io::copy(&mut client, &mut io::sink())
+        });
+        let outcome = page(&topics, "ana", &json!({"from": "alice", "text": "hello"}));
+        assert!(outcome.code == 1 && outcome.stderr.concat().contains("no receipt"), "{status} {body}: {outcome:?}");
+        assert!(!format!("{outcome:?}").contains("hunter2"), "{outcome:?}");
+    }
+}
+
+/// Runs the script once, as a pager would.
+fn page(topics: &str, person: &str, event: &Value) -> Outcome {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("topics"), topics).unwrap();
+    fs::write(home.path().join("event"), event.to_string()).unwrap();
+    let mut command = Command::new("sh");
+    command.args(["-c", r#""$0" topics <event"#]).arg(program::root().join("examples/ntfy/page.sh"));
+    Outcome::of("page.sh", command.current_dir(&home).env("FOLKMOOT_PERSON", person).env("no_proxy", "*"))
+}
+
+fn has_programs() -> bool {
     if Command::new("ntfy").arg("--help").output().is_err() {
         testkit::skip("ntfy is missing (.ci/run installs it from conda-forge)");
-        return None;
+        return false;
     }
-    (has("curl", "curl") && has("jq", "jq")).then(|| {
+    has("curl", "curl") && has("jq", "jq")
+}
+
+/// Starts a pager, and a server with further lines of configuration.
+fn start(settings: &str) -> Option<(Crew, Ntfy)> {
+    has_programs().then(|| {
         let script = program::root().join("examples/ntfy/page.sh");
         let crew = Crew::with(&["alice"], |launch, home| {
             let command = format!("'{}' '{}/topics'", script.display(), home.display());
