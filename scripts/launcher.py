@@ -1,8 +1,11 @@
 """Starts members and other programs for the scripts, talks to them, and ends them."""
 
+import itertools
 import json
 import os
+import random
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -21,6 +24,15 @@ Event = dict[str, Any]
 
 # In seconds, for an event and for an answer. A busy machine needs a fraction of it.
 PATIENCE = 60
+# These lie below the ephemeral ports, so no connection takes one while its member is down.
+PORTS = itertools.cycle(random.sample(range(10_000, 20_000), 10_000))
+
+
+def free_port() -> int:
+    while True:
+        port = next(PORTS)
+        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
 
 
 def until(look: Callable[[], T | None], seconds: float = PATIENCE, pause: float = 0.05) -> T:

@@ -1,28 +1,18 @@
 """The members of one round, on loopback, and the requests that clients make of them."""
 
-import itertools
 import json
 import os
-import random
 import secrets
 import signal
 import socket
 import subprocess
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPException
 
-from launcher import PATIENCE, Process, Refused, Site, until
+from launcher import PATIENCE, Process, Refused, Site, free_port, until
 
-# These lie below the ephemeral ports, so no connection takes one while its member is down.
-PORTS = itertools.cycle(random.sample(range(10_000, 20_000), 10_000))
 # In seconds. A member without a quorum gives up sooner.
 ANSWER_TIME = 15
-
-
-def free_port():
-    for port in PORTS:
-        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            return port
 
 
 def eventually(what, condition):
