@@ -14,6 +14,7 @@ INTERNAL = {"package_base", "package_build", "rustc_with_json", "rustdoc_json", 
 
 MODULES = [
     "--access",
+    "--alerts",
     "--chat",
     "--consul",
     "--hall",

@@ -4,6 +4,7 @@ import json
 import subprocess
 import time
 from collections import Counter
+from collections.abc import Sequence
 
 from launcher import Event, Member, Site, until
 
@@ -16,10 +17,10 @@ LONG_PATIENCE = 600
 class Chatter(Member):
     """A member with a data directory. It counts how often it shows each message, and times the live ones."""
 
-    def __init__(self, site: Site, name: str, *via: Member, program: str = NODE) -> None:
+    def __init__(self, site: Site, name: str, *via: Member, program: str = NODE, options: Sequence[str] = ()) -> None:
         self.name, self.program = name, [program, f"--control={site.home / name}.socket"]
         self.shown, self.delay = Counter[str](), 0.0
-        super().__init__(site, [*self.program, f"--name={name}", "--port=0", f"--data-dir={name}"], *via)
+        super().__init__(site, [*self.program, f"--name={name}", "--port=0", f"--data-dir={name}", *options], *via)
 
     def say(self, text: str) -> str:
         """Sends a message and returns its text."""
