@@ -98,18 +98,19 @@ fn start_pager<'a>(crew: &'a mut Crew, option: &str) -> &'a Peer {
     crew.mesh.start(crew.host("bob").with(option, COMMAND).env("FOLDER", crew.home.path().display()))
 }
 
-fn account(peer: &Peer, name: &str) -> Visitor {
+pub(super) fn account(peer: &Peer, name: &str) -> Visitor {
     Visitor::with_link(&done(peer, json!({"do": "person", "add": name})).text("url"))
 }
 
-fn pages(crew: &Crew, person: &str) -> Vec<String> {
+/// Returns the events that the command has got for a person.
+pub(super) fn pages(crew: &Crew, person: &str) -> Vec<Value> {
     let written = fs::read_to_string(crew.path(&format!("{person}.pages"))).unwrap_or_default();
     let whole = written.split_inclusive('\n').filter(|line| line.ends_with('\n'));
-    whole.map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].as_str().unwrap().to_owned()).collect()
+    whole.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 fn until_paged(crew: &Crew, person: &str, text: &str) {
-    let is_paged = || pages(crew, person).iter().any(|page| page == text);
+    let is_paged = || pages(crew, person).iter().any(|page| page["text"] == text);
     eventually_within(3 * PATIENCE, &format!("{person} is paged for {text:?}"), is_paged);
 }
 

@@ -6,6 +6,7 @@ mod alerts;
 mod calls;
 mod edits;
 mod lasting;
+mod open_alerts;
 mod pages;
 mod refusals;
 mod shell;
