@@ -127,6 +127,10 @@ impl<P: Peer> Replica<P> {
         info!(common = anchor.index(), decided = self.decided(), "switching to another history");
         self.mark_decided(effects);
         match anchor {
+            // The leader's log was adopted while the snapshot travelled. This disk may count among its majority.
+            Anchor::Snapshot(snapshot) if self.acceptor.leads_to(&snapshot, self.prefix.hash()) => {
+                self.decide_to(snapshot.index, effects);
+            }
             Anchor::Snapshot(snapshot) => {
                 self.reset_prefix(Some(&snapshot), effects);
                 // The log on disk may be shorter than the snapshot, or begin after it.

@@ -37,6 +37,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_773_001_268], play);
     // A member that resumes passes on a status of the leader from before its takeover.
     play_all(&[1_798_774_001_023], play);
+    // A voter acknowledges the new history's entries just before its switch to that history ends with a snapshot.
+    play_all(&[1_798_781_001_310], play);
     // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
     // A backup from before the locks began.
