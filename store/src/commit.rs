@@ -1,5 +1,7 @@
 //! Commits: each writes a group of batches in one transaction.
 
+use std::time::Duration;
+
 use chat::Record;
 use group::Name;
 use group::service::{Charter, Level, WitnessRecord};
@@ -143,6 +145,13 @@ impl Database {
     /// memory and writes them elsewhere.
     pub(super) fn rewrite(&self) -> Result<bool> {
         self.connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| Ok(row.get::<_, i64>(0)? == 0))
+    }
+
+    /// Does the same without waiting for readers, so that no file keeps an old version of a page.
+    pub(super) fn scrub(&self) -> Result<bool> {
+        self.connection.busy_timeout(Duration::ZERO)?;
+        let is_done = self.rewrite();
+        self.connection.busy_timeout(schema::BUSY).and(is_done)
     }
 }
 

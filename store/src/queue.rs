@@ -159,6 +159,13 @@ impl Queue {
         Some(group)
     }
 
+    /// Waits until there is work or the deadline has come. Returns true in the second case.
+    pub(super) fn wait_until(&self, deadline: Instant) -> bool {
+        let idle = |state: &mut State| state.waiting.is_empty() && !state.closed;
+        drop(self.changed.wait_timeout_while(self.lock(), deadline.saturating_duration_since(Instant::now()), idle));
+        deadline <= Instant::now()
+    }
+
     /// Removes the oldest `count` batches after the writer has written them, and notes how long that took.
     pub(super) fn done(&self, count: usize, took: Duration) {
         let mut state = self.lock();

@@ -41,7 +41,7 @@ pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
 pub(super) const WAL_BYTES: u64 = 6 << 20;
 
 /// The time that a person with `sqlite3` may hold the write lock before a write counts as failed.
-const BUSY: Duration = Duration::from_secs(1);
+pub(super) const BUSY: Duration = Duration::from_secs(1);
 
 /// The page cache of each connection, in KiB. It can be small: writes go to the end of the log, and reads take ranges.
 const CACHE_KIB: i32 = 1024;

@@ -32,6 +32,9 @@ const CHECKPOINT_BYTES: usize = 4 << 20;
 /// The extra bytes that a commit adds to the write-ahead log, which always gets whole pages.
 const COMMIT_OVERHEAD: usize = 4 * 4096;
 
+/// How long deleted private text may stay in the files. One checkpoint serves all deletions within that time.
+const SCRUB_DELAY: Duration = Duration::from_secs(5);
+
 /// The state of the thread.
 pub(super) struct Writer {
     pub(super) database: Database,
@@ -84,12 +87,16 @@ impl Writer {
     fn run(mut self) {
         let _unless_ended = Panicked(self.events.clone());
         let (mut ahead, mut is_held) = (0, false);
-        while let Some(batches) = self.queue.take() {
+        let mut scrub_at = None;
+        while let Some(batches) = self.next_batches(&mut scrub_at) {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
             let began = Instant::now();
             self.database.names = self.queue.take_names();
             let waiting;
             (self.database.records, self.database.chores, waiting) = self.queue.take_extras();
+            if self.database.records.iter().any(chat::Record::erases_private_text) {
+                scrub_at.get_or_insert(began + SCRUB_DELAY);
+            }
             if !self.write(&batches) {
                 break;
             }
@@ -121,6 +128,16 @@ impl Writer {
         drop(self.database);
         drop(self.history);
         drop(self.lock);
+    }
+
+    /// Waits for batches, and meanwhile removes deleted private text from the files when that is due.
+    fn next_batches(&self, scrub_at: &mut Option<Instant>) -> Option<Vec<Batch>> {
+        while scrub_at.is_some_and(|at| self.queue.wait_until(at)) {
+            self.queue.note_checkpoint();
+            // A long read, such as a backup, still needs the old pages.
+            *scrub_at = (self.database.scrub() != Ok(true)).then(|| Instant::now() + SCRUB_DELAY);
+        }
+        self.queue.take()
     }
 
     /// Writes the batches, with as many attempts as necessary. Returns false if the store was closed before one

@@ -17,6 +17,26 @@ fn damage_to_a_key_its_index_or_a_value_costs_a_member_its_store() {
 }
 
 #[test]
+fn a_deleted_private_text_leaves_the_files_of_a_store_that_stays_open() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let is_in_a_file = || {
+        let files = ["history.db", "history.db-wal"].map(|name| fs::read(directory.path().join(name)).unwrap());
+        files.concat().windows(7).any(|window| window == b"hunter2")
+    };
+    drop(opened.store.save_records(vec![Record::put(Record::PRIVATE, &1, &"hunter2")]));
+    write(&opened, batch(1, Vec::new()));
+    assert!(is_in_a_file());
+    drop(opened.store.save_records(vec![Record::delete(Record::PRIVATE, &1)]));
+    write(&opened, batch(2, Vec::new()));
+    let deadline = std::time::Instant::now() + Duration::from_secs(60);
+    while is_in_a_file() {
+        assert!(std::time::Instant::now() < deadline, "the text is still there");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+#[test]
 fn a_sole_voter_keeps_its_log_and_only_the_intact_records_that_grant_nothing() {
     for (text, kept) in [("a revocation", &[0, 1][..]), ("a retraction", &[1]), ("a waiting text", &[0])] {
         let directory = with_records(&[]);
