@@ -43,6 +43,7 @@ class OnCallGuide(HostsCase):
         self.follow("Upgrade")
         self.provide_names_and_ntfy()
         tokens = self.sign_in_five_people()
+        self.try_a_phone()
         self.page_ben()
         self.remove_eli(tokens)
         self.remove()
@@ -227,11 +228,22 @@ class OnCallGuide(HostsCase):
         self.assertEqual(self.signed_in(tokens, "chat"), ["ana", "ben", "cy", "dee", "eli"])
         return tokens
 
+    def try_a_phone(self):
+        self.step("Five people on their phones")
+        tests = [f"ana (test) {name}: This is a test page for ana. Nothing is wrong." for name in SERVERS]
+        eventually("every host has paged Ana", lambda: sorted(self.pages()) == tests)
+
     def page_ben(self):
-        poll = 'while read -r name url; do curl -fsS "$url/raw?poll=1" | sed "s/^/$name /"; done <oncall.topics'
         self.step("An alert pages Ben")
-        pages = eventually("somebody is paged", lambda: self.hosts["alpha"].run(poll))
-        self.assertEqual(pages, "ben monitor[hook]: db1 is out of disk, @ben\n")
+        pages = eventually("somebody is paged", lambda: [page for page in self.pages() if "(test)" not in page])
+        self.assertEqual(pages, ["ben monitor[hook]: [FIRING] db1 is out of disk, @ben"])
+        self.assertIn("db1 is out of disk, @ben", self.step("An alert pages Ben"))
+        eventually("it is resolved", lambda: "no alert is open" in self.hosts["alpha"].run("sudo folkmoot alerts"))
+
+    def pages(self):
+        """Returns what ntfy has received, each line behind the name of its recipient."""
+        poll = 'while read -r name url; do curl -fsS "$url/raw?poll=1" | sed "s/^/$name /"; done <oncall.topics'
+        return self.hosts["alpha"].run(poll).splitlines()
 
     def remove_eli(self, tokens):
         self.assertIn(f"```\n{self.step('Eli leaves')}```", (ROOT / GUIDE).read_text())
