@@ -4,7 +4,7 @@ use history::MessageId;
 use serde::{Deserialize, Serialize};
 
 use crate::file::Attachment;
-use crate::id::{MessageKey, Person};
+use crate::id::{AlertId, MessageKey, Person};
 
 /// The key of a message together with its author, so that nobody can make another's message look like a repeat.
 pub(crate) type Key = (Person, MessageKey);
@@ -25,6 +25,10 @@ pub struct Annotation {
     /// The earlier versions of a message that was edited, the original first. Each member adds them from its facts.
     #[serde(skip)]
     pub replaces: Vec<MessageId>,
+    /// If a hook's message has several alerts, the newest of those that nobody has taken. Each member adds them too.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub untaken: Vec<AlertId>,
 }
 
 impl Annotation {

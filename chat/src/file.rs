@@ -63,7 +63,11 @@ impl Attachment {
 
     /// Returns the text of its message, which is all that older members and gateway clients see.
     pub fn text(&self) -> String {
-        format!("file: {} ({})", self.name.as_str(), size(self.size))
+        let name = self.name.as_str();
+        // As code, a name such as `@all hands.pdf` calls nobody, in any version.
+        let calls = !crate::mention::calling_words(name).is_empty();
+        let shown = if calls { format!("`{}`", name.replace('`', "'")) } else { name.into() };
+        format!("file: {shown} ({})", size(self.size))
     }
 }
 

@@ -6,7 +6,8 @@ use history::{MessageId, Session};
 use overlay::PeerId;
 
 use crate::file::{Manifest, Request};
-use crate::syntax::{Headline, Reaction, RoomName, label};
+use crate::label;
+use crate::syntax::{Headline, Reaction, Report, RoomName};
 use crate::{AlertRequest, Annotation, Chat, FileId, Token};
 
 /// Reads the input as everything that a peer or a client can send.
@@ -34,7 +35,12 @@ pub fn chat(input: &[u8], now: Instant) {
 /// Checks that readers understand the labels and reactions that a member writes.
 fn syntax(text: &str) {
     assert_eq!(label::split(&label::neutralise(text)), None);
-    assert!(!Headline::of(text, &"prom".parse().expect("it is a name"), None).text.contains('\n'));
+    let hook = "prom".parse().expect("it is a name");
+    assert!(!Headline::of(text, &hook, &Annotation::default()).text.contains('\n'));
+    for series in [None, Some(&b"disk"[..])] {
+        let Report { alerts, .. } = Report::parse(text, &hook, series);
+        assert!(!alerts.is_empty() && alerts.iter().all(|alert| !alert.identities.is_empty()));
+    }
     if let Ok(room) = text.parse::<RoomName>() {
         assert_eq!(label::split(&room.label("x")), Some((room.as_str(), "x")));
         assert_eq!(room.as_str().parse(), Ok(room));

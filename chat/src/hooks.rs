@@ -129,6 +129,10 @@ impl Hooks {
         restores.confirmed = restores.confirmed.max(number);
     }
 
+    pub(crate) fn has_been_restored(&self) -> bool {
+        !self.restores.is_empty()
+    }
+
     pub(crate) fn latest_restore(&self, id: HookId) -> u64 {
         self.restores.get(&id).map_or(0, |restores| restores.latest)
     }

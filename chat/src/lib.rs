@@ -35,6 +35,7 @@ mod hidden;
 mod hooks;
 mod id;
 mod inbox;
+mod label;
 mod limits;
 mod mailbox;
 pub mod markup;
@@ -85,3 +86,11 @@ pub use crate::rooms::{Room, RoomChange, RoomError, RoomList};
 pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};
 pub use crate::uploads::FileLimits;
+
+/// The alerts in hooks' messages, for the other crates of this workspace.
+#[doc(hidden)]
+pub mod alerting {
+    pub use crate::id::AlertId;
+    pub use crate::label::strip as strip_label;
+    pub use crate::syntax::{Calls, Description, Identity, Report, Reported, layout};
+}

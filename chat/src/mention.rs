@@ -16,7 +16,7 @@ pub use self::audience::Audience;
 use self::prose::prose;
 pub use self::search::Mention;
 use self::search::Search;
-use crate::syntax::label;
+use crate::label;
 
 /// The words that call everyone after an `@`, unless somebody here has that name.
 pub const EVERYONE: [&str; 2] = ["all", "here"];

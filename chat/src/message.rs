@@ -94,7 +94,14 @@ pub(crate) mod tests {
             encode(&Message::Facts(about.into_iter().chain(access.map(|access| Fact::Access(1, access))).collect())),
             encode(&Message::<Fact>::Digest { digest: vec![1; 64], asks: true }),
             encode(&Message::<Fact>::Page("https://ops.example/".into())),
-            Annotation { reply_to: Some(id), file: Some(attachment), key: Some(key), replaces: vec![id] }.encode(),
+            Annotation {
+                reply_to: Some(id),
+                file: Some(attachment),
+                key: Some(key),
+                replaces: vec![id],
+                untaken: Vec::new(),
+            }
+            .encode(),
             encode(&requests),
             encode(&(
                 Holdings { has_disk: true, files: vec![file] },

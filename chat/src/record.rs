@@ -31,6 +31,12 @@ impl Record {
     /// The withdrawals of claims that the log has yet to confirm.
     #[doc(hidden)]
     pub const WITHDRAWAL: &str = "withdrawal";
+    /// The table of alerts, and the position in the log that it covers.
+    #[doc(hidden)]
+    pub const ALERT: &str = "alert";
+    /// The calls for the person who runs the member. Version 0.1.3 ignores them, and so shows no pager their private text.
+    #[doc(hidden)]
+    pub const OWN_CALL: &str = "own call";
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
@@ -44,7 +50,7 @@ impl Record {
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
-        ![Self::PERSON, Self::MARKS, Self::CLAIM].contains(&&*self.kind)
+        ![Self::PERSON, Self::MARKS, Self::CLAIM, Self::ALERT].contains(&&*self.kind)
     }
 
     /// Returns true for a row that a leaving member waits for, even on a slow disk. Without it, a once-key could be used
@@ -61,7 +67,7 @@ impl Record {
 
     /// Returns true for the deletion or replacement of a private message, whose text should not stay behind in free space.
     pub fn erases_private_text(&self) -> bool {
-        self.kind == Self::PRIVATE
+        [Self::PRIVATE, Self::OWN_CALL].contains(&&*self.kind)
             || self.value.is_none() && [Self::KEPT, Self::UNSEEN, Self::UNREAD].contains(&&*self.kind)
     }
 

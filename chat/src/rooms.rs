@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::annotation::Annotation;
-use crate::syntax::{Parts, RoomName, RoomNameError, label};
+use crate::label;
+use crate::syntax::{Parts, Report, RoomName, RoomNameError};
 use crate::topic::Topic;
 
 /// The most open rooms that a member lets the group have. Members that are apart may create more between them.
@@ -119,6 +120,12 @@ impl RoomList {
     /// Takes a message apart for display.
     pub fn read<'a>(&self, message: &'a Message, annotation: &Annotation) -> Parts<'a> {
         Parts::new(message, annotation, self.room_of(&message.text).map(|room| room.name.clone()))
+    }
+
+    /// Returns the alerts in a message, if a hook has posted it.
+    #[doc(hidden)]
+    pub fn report(&self, message: &Message, annotation: &Annotation) -> Option<Report> {
+        Report::of(message, annotation, self.room_of(&message.text).is_some())
     }
 
     /// Returns the text of a new message. It goes to the `chosen` room, or else to that of the text that it replies to.

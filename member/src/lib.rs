@@ -7,6 +7,8 @@
 mod alerts;
 mod audits;
 mod authors;
+#[doc(hidden)]
+pub mod board;
 mod call;
 mod chat_layer;
 mod check;
@@ -43,6 +45,8 @@ mod verdict;
 pub mod work;
 
 pub use crate::call::{Call, CallId};
+#[doc(hidden)]
+pub use crate::call::{OwnCall, OwnerRecord, PageDetails, PagingSetup};
 pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
 #[doc(hidden)]

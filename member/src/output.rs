@@ -11,7 +11,7 @@ use group::{Event, Leader, Lease, Message};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
-use crate::call::Call;
+use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
 use crate::lost::GiveUpError;
@@ -147,4 +147,14 @@ pub enum Output {
     /// The driver's copies of these files count among their three, so none of them may give way as an extra one.
     #[doc(hidden)]
     PinFiles(Vec<FileId>),
+    /// A read of the entries after this index, to serve after all writes so far: see
+    /// [`Member::handle_stored_log`](crate::Member::handle_stored_log).
+    #[doc(hidden)]
+    ReadLog(u64),
+    /// A message to look up on the disk: see [`Member::handle_found`](crate::Member::handle_found).
+    #[doc(hidden)]
+    FindMessage(MessageId),
+    /// News of a call for the person who runs the member.
+    #[doc(hidden)]
+    OwnCall(OwnCall),
 }

@@ -4,6 +4,7 @@ use chat::{FileLimits, Record};
 use group::service::{Machine, Service};
 use group::{Message, Recovered};
 
+use crate::call::PagingSetup;
 use crate::chat_layer::Reading;
 use crate::retention::Limit;
 use crate::task::{Image, Snapshot};
@@ -51,9 +52,16 @@ pub struct Setup {
     pub serves_devices: bool,
     /// True if the driver can [page](crate::Output::Page) accounts.
     pub is_pager: bool,
+    /// Whom else it pages, and how often.
+    #[doc(hidden)]
+    pub paging: PagingSetup,
 }
 
 impl Setup {
+    pub(crate) fn pages(&self) -> bool {
+        self.is_pager || self.paging.owner.is_some()
+    }
+
     pub(crate) fn machine(&self) -> Option<Machine> {
         self.snapshot.map(|_| if self.keyspace.is_some() { Machine::Keyspace } else { Machine::Program })
     }

@@ -9,12 +9,12 @@ import { parseJson } from './storage.js';
 /**
  * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, to_id?: string,
  *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean,
- *   mentions?: Mention[], room?: string, label?: string, reaction?: { with: string, on: boolean }, alert?: Alert,
+ *   mentions?: Mention[], room?: string, label?: string, reaction?: { with: string, on: boolean }, alert?: Alert, firing?: string[],
  *   replaces?: string[], original?: { index?: number | null, sent_at: string } }} Message
  *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
  *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`. Members before 0.1.3 send no `mentions`.
  */
-/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string, firing?: string[] }} Alert */
+/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string }} Alert */
 /**
  * @typedef {{ id: string, hook: string, room: string, state: 'open' | 'taken', headline: string, message: string, since: string,
  *   calls: string[], taken_by: string[] }} ListedAlert

@@ -70,7 +70,7 @@ async function refresh() {
 
 /** @param {string} id */
 function describe(id) {
-  const line = lines.get(id), firing = line?.message.alert?.firing;
+  const line = lines.get(id), firing = line?.message.firing;
   if (!firing) return;
   const { message, element } = line;
   // An alert keeps its id when it fires again after a resolution.

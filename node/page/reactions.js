@@ -143,7 +143,7 @@ function fillRow(row, message) {
   const before = [...row.querySelectorAll('button')];
   const hadFocus = row.contains(document.activeElement);
   const shown = [...reactionsTo(message)].filter(([emoji, given]) => given.length || (emoji === ACK && message.alert?.state === 'firing'));
-  const verb = message.alert?.firing && !row.matches('.taken') ? 'Ack' : 'Taken';
+  const verb = message.firing && !row.matches('.taken') ? 'Ack' : 'Taken';
   setChildren(row, shown.map(([value, given]) =>
     describe(before.find(chip => chip.value === value) ?? make('button', { name: 'toggle', value }), given, message, verb)));
   if (hadFocus && !row.contains(document.activeElement)) row.closest('li')?.focus({ preventScroll: true });

@@ -7,13 +7,15 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::alerts::{Alert, AlertError};
+use crate::alerts::{Alert, AlertError, series_of};
 use crate::annotation::Annotation;
 use crate::fact::{Later, LaterFact, Receipt};
 use crate::hooks::{Hook, HookError};
 use crate::id::{HookId, Person};
+use crate::label;
 use crate::record::Record;
-use crate::syntax::{RoomName, label};
+use crate::syntax::Report;
+use crate::syntax::RoomName;
 
 impl Chat {
     /// Creates a hook in the name of this member. Its id is the [hash](crate::Token::hook) of a random token.
@@ -131,6 +133,19 @@ impl Chat {
         let mut hooks: Vec<_> = self.facts.hooks().unconfirmed().cloned().collect();
         hooks.sort_by_key(|hook| hook.name.key());
         hooks
+    }
+
+    /// Returns what the message of an alert will say.
+    #[doc(hidden)]
+    pub fn report_of(&self, alert: &Alert) -> Option<Report> {
+        let body = if self.rooms().room_of(&alert.text).is_some() { label::strip(&alert.text) } else { &alert.text };
+        Some(Report::parse(body, &self.hook_author(alert.hook).ok()?, series_of(&alert.key)))
+    }
+
+    /// Returns true if any hook has ever come from a backup.
+    #[doc(hidden)]
+    pub fn has_been_restored(&self) -> bool {
+        self.facts.hooks().has_been_restored()
     }
 
     /// Returns the records that a restore adds to those of its backup. They mark every hook as restored.

@@ -3,22 +3,15 @@
 use group::Name;
 use serde::Serialize;
 
-use super::instance::identifying_words;
+use super::layout;
+use super::mark::AlertState;
+use super::outline::{Found, Outline, words_of};
 use crate::alerts::series_of;
-use crate::id::MessageKey;
+use crate::annotation::Annotation;
+use crate::id::AlertId;
 
 /// The longest headline, in characters.
-const MAX_CHARS: usize = 160;
-
-/// The marks in brackets with which Alertmanager, Grafana and Uptime Kuma give an alert's state.
-const MARKS: [(&str, AlertState); 6] = [
-    ("firing", AlertState::Firing),
-    ("alerting", AlertState::Firing),
-    ("🔴 down", AlertState::Firing),
-    ("resolved", AlertState::Resolved),
-    ("ok", AlertState::Resolved),
-    ("✅ up", AlertState::Resolved),
-];
+pub(super) const MAX_CHARS: usize = 160;
 
 /// The summary of a hook's message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -35,54 +28,26 @@ pub struct Headline {
     /// the whole series.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
-}
-
-/// Whether an alert needs somebody.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum AlertState {
-    /// At least one of the message's alerts is firing.
-    Firing,
-    /// All of them are resolved.
-    Resolved,
-}
-
-/// One line of an alert.
-#[derive(Default)]
-struct Line {
-    state: Option<AlertState>,
-    /// The name of Uptime Kuma's monitor. Nothing else in its line stays the same when that recovers.
-    monitor: String,
-    /// True for a bare `[FIRING]`. Monitoring tools mark a firing alert otherwise, and identify it in its title.
-    is_from_script: bool,
-    text: String,
+    /// The alerts that it says are firing.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub firing: Vec<AlertId>,
 }
 
 impl Headline {
-    pub(crate) fn of(body: &str, hook: &Name, key: Option<MessageKey>) -> Self {
-        let mut lines = body.lines().map(str::trim).filter(|line| !line.trim_start_matches('`').is_empty());
-        let first = lines.next().map(Line::read).unwrap_or_default();
-        // Scripts print `[OK]` for each step that has worked, also in the report of a failure.
-        let is_step = |line: &&str| line.get(..4).is_some_and(|mark| mark.eq_ignore_ascii_case("[ok]"));
-        let others: Vec<_> = lines.filter(|line| !is_step(line)).map(Line::read).collect();
-        let with_state = |state| [&first].into_iter().chain(&others).find(|line| line.state == Some(state));
-        let subject = with_state(AlertState::Firing).or_else(|| with_state(AlertState::Resolved));
-        // The first line may only count the alerts, name their sender or call somebody.
-        let only_calls = first.text.split_whitespace().all(|word| word.starts_with('@'));
-        let second = subject.filter(|_| first.state.is_none()).or(others.first().filter(|_| only_calls));
-        let text = match second {
-            Some(second) if first.text.is_empty() => shorten(&second.text),
-            Some(second) => shorten(&format!("{}: {}", first.text, second.text)),
-            None => shorten(&first.text),
-        };
+    pub(crate) fn of(body: &str, hook: &Name, annotation: &Annotation) -> Self {
+        let given = annotation.key.as_ref().and_then(|(_, key)| series_of(key));
+        let outline = Outline::parse(body, hook, given);
+        let text = text_of(&outline);
+        let state = outline.main_alert().map(|alert| alert.state);
+        let subject = outline.main_alert().map(|alert| &outline.lines[alert.line]);
         let named = subject.into_iter().flat_map(|line| [&line.monitor, &line.text]).find(|name| !name.is_empty());
-        let given = key.as_ref().and_then(series_of);
         let series = digest(&[hook.as_str().as_bytes(), given.unwrap_or(named.unwrap_or(&text).as_bytes())].concat());
-        let state = subject.and_then(|line| line.state);
-        let may_be_script = subject.is_some_and(|line| line.is_from_script) || state == Some(AlertState::Resolved);
-        let details = [&first].into_iter().chain(&others).filter(|line| line.state.is_none());
-        let instance = if given.is_none() && may_be_script { instance_of(details) } else { None };
-        Self { state, text, series, instance }
+        let may_be_script = subject.is_some_and(|line| line.mark == "firing" || !line.is_firing());
+        let words = if given.is_none() && may_be_script { words_of(&outline.lines) } else { String::new() };
+        let instance = (!words.is_empty()).then(|| digest(words.trim_end().as_bytes()));
+        let text = focused_text(&outline, &annotation.untaken).unwrap_or(text);
+        Self { state, text, series, instance, firing: firing(&outline).map(|alert| alert.identities[0].id).collect() }
     }
 
     /// Returns true if two messages are about the same alert, so that the later one says whether it still fires.
@@ -92,53 +57,50 @@ impl Headline {
     }
 }
 
-impl Line {
-    /// Looks for a state among the marks with which a line begins.
-    fn read(line: &str) -> Self {
-        let line = without_bold(line.trim_start_matches("```"));
-        let mut rest = line.as_str();
-        while let Some((mark, after)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            let word = mark.split_once(':').map_or(mark, |(word, _count)| word);
-            if let Some((_, state)) = MARKS.iter().find(|(known, _)| known.eq_ignore_ascii_case(word)) {
-                let before = &line[..line.len() - rest.len()];
-                // Only Uptime Kuma's marks have emoji.
-                let monitor = if word.is_ascii() { String::new() } else { before.into() };
-                let text = format!("{before}{}", after.trim_start());
-                return Self {
-                    state: Some(*state),
-                    monitor,
-                    is_from_script: mark.eq_ignore_ascii_case("firing"),
-                    text,
-                };
-            }
-            rest = after.trim_start();
-        }
-        Self { text: line, ..Self::default() }
+/// Returns the headline of a message as a whole.
+pub(super) fn text_of(outline: &Outline<'_>) -> String {
+    let (first, others) = outline.lines.split_first().expect("an outline has a line");
+    let subject = match outline.main_alert() {
+        Some(alert) if first.state.is_none() => Some(&outline.lines[alert.line]),
+        Some(alert) if first.state != Some(alert.state) => return shorten(&alert.subject, MAX_CHARS),
+        // A step has worked, and a later one has not.
+        None if first.state.is_some() => match others.iter().find(|line| line.has_unknown_mark) {
+            Some(failure) => return shorten(&failure.text, MAX_CHARS),
+            None => None,
+        },
+        _ => None,
+    };
+    // The first line may only count the alerts, name their sender or call somebody.
+    match subject.or(others.first().filter(|_| first.only_calls())) {
+        Some(second) if first.text.is_empty() => shorten(&second.text, MAX_CHARS),
+        Some(second) => shorten(&format!("{}: {}", first.text, second.text), MAX_CHARS),
+        None => shorten(&first.text, MAX_CHARS),
     }
 }
 
-fn instance_of<'a>(details: impl Iterator<Item = &'a Line>) -> Option<String> {
-    let words: Vec<_> = details.flat_map(|line| identifying_words(&line.text)).collect();
-    (!words.is_empty()).then(|| digest(words.join(" ").as_bytes()))
+/// Returns a headline that names the untaken ones among several alerts.
+fn focused_text(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String> {
+    let named = untaken.iter().filter_map(|id| firing(outline).find(|alert| alert.identities[0].id == *id));
+    let subjects: Vec<_> = named.map(|alert| alert.subject.as_str()).collect();
+    let first = &outline.lines[0];
+    let is_heading = first.state.is_none() || layout::firing_count(first.raw).is_some();
+    let heading = if is_heading { shorten(&first.text, MAX_CHARS / 3) + ": " } else { String::new() };
+    (!subjects.is_empty()).then(|| shorten(&(heading + &subjects.join("; ")), MAX_CHARS))
+}
+
+fn firing<'a>(outline: &'a Outline<'_>) -> impl Iterator<Item = &'a Found> {
+    outline.alerts.iter().filter(|alert| alert.state == AlertState::Firing)
 }
 
 fn digest(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex()[..16].into()
 }
 
-/// Removes the stars around the title with which a line begins.
-fn without_bold(line: &str) -> String {
-    let is_title = |rest: &&str| rest.starts_with(|c: char| c == '[' || c.is_alphabetic());
-    let title = line.strip_prefix("**").and_then(|rest| rest.split_once("**"));
-    let title = title.or_else(|| line.strip_prefix('*').filter(is_title)?.split_once('*'));
-    title.map_or_else(|| line.into(), |(title, rest)| format!("{title}{rest}"))
-}
-
-fn shorten(text: &str) -> String {
-    if text.chars().nth(MAX_CHARS).is_none() {
+pub(super) fn shorten(text: &str, most: usize) -> String {
+    if text.chars().nth(most).is_none() {
         return text.into();
     }
-    text.chars().take(MAX_CHARS - 1).chain(['…']).collect()
+    text.chars().take(most - 1).chain(['…']).collect()
 }
 
 #[cfg(test)]
@@ -154,7 +116,12 @@ mod tests {
             ("[FIRING:2]\nDiskFull", Some(Firing), "DiskFull"),
             ("**1 firing, 1 resolved**\n**[FIRING] A**\n**[RESOLVED] B**", Some(Firing), "1 firing, 1 resolved: A"),
             ("**0 firing, 2 resolved**\n**[RESOLVED] A**\n**[RESOLVED] B**", Some(Resolved), "0 firing, 2 resolved: A"),
-            ("[RESOLVED] A\n[FIRING] B", Some(Firing), "A"),
+            ("[RESOLVED] A\n[FIRING] B", Some(Firing), "B"),
+            ("[OK] mount\n[OK] dump\n[FAILED] upload", None, "[FAILED] upload"),
+            ("[OK] mount\n```\n[ERROR] upload\n```", None, "[ERROR] upload"),
+            ("[RESOLVED] A\n[FAILED] before", Some(Resolved), "A"),
+            ("[RESOLVED] A\n```\n[FIRING] A\n```", Some(Resolved), "A"),
+            ("```\n[FIRING] A\n```", Some(Firing), "A"),
             ("[shop] [🔴 Down] timeout", Some(Firing), "[shop] timeout"),
             ("backup failed\n[OK] mount", None, "backup failed"),
             ("\n*.example.org is not resolved", None, "*.example.org is not resolved"),
@@ -214,6 +181,7 @@ mod tests {
 
     fn headline(body: &str, series: &str) -> Headline {
         let alert = crate::Alert::new(crate::HookId([0; 32]), body.into(), (series, body.as_bytes()), [0; 4]);
-        Headline::of(body, &"prom".parse().unwrap(), Some(alert.key))
+        let annotation = Annotation { key: Some((crate::Person::HOOK, alert.key)), ..Annotation::default() };
+        Headline::of(body, &"prom".parse().unwrap(), &annotation)
     }
 }

@@ -9,17 +9,25 @@
 //! from its message. Front ends get the result as [`Parts`], and never parse it themselves.
 
 mod headline;
+mod identity;
 mod instance;
-pub(crate) mod label;
+pub mod layout;
+mod mark;
+mod outline;
 mod reaction;
+mod report;
 
 use group::Message;
 
-pub use self::headline::{AlertState, Headline};
-pub use self::label::{RoomName, RoomNameError};
+pub use self::headline::Headline;
+pub use self::identity::Identity;
+pub use self::mark::AlertState;
 pub use self::reaction::{Reaction, ReactionError};
+pub use self::report::{Calls, Description, Report, Reported};
 use crate::annotation::Annotation;
 use crate::id::Person;
+use crate::label;
+pub use crate::label::{RoomName, RoomNameError};
 
 /// A message, taken apart for display: see [`RoomList::read`](crate::RoomList::read).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,8 +55,7 @@ impl<'a> Parts<'a> {
             label: &text[..text.len() - body.len()],
             body,
             reaction: Reaction::of(text, annotation),
-            alert: (Person::of(message.from_id) == Person::HOOK)
-                .then(|| Headline::of(body, &message.from, annotation.key.map(|(_, key)| key))),
+            alert: (Person::of(message.from_id) == Person::HOOK).then(|| Headline::of(body, &message.from, annotation)),
         }
     }
 }

@@ -5,8 +5,8 @@ use thiserror::Error;
 use unicode_properties::{EmojiStatus, UnicodeEmoji as _};
 use unicode_segmentation::UnicodeSegmentation as _;
 
-use super::label;
 use crate::annotation::Annotation;
+use crate::label;
 
 /// The longest emoji in bytes. Unicode's longest sequence has 35.
 const MAX_EMOJI_BYTES: usize = 64;

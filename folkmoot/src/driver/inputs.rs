@@ -45,6 +45,8 @@ pub(super) enum Input {
     Checked(member::work::CheckRun, Result<(), String>),
     /// The author of the message that was looked up for this request.
     Author(u64, Option<PeerId>),
+    /// A message that was looked up for the pager.
+    Found(history::MessageId, Option<group::Message>),
     FileDescription(Option<member::FileDescription>),
     ExtraCopy(member::ExtraCopy),
     Audited(StateAudit),

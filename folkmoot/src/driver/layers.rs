@@ -65,6 +65,7 @@ impl Layers {
             Output::Rooms(latest) => *rooms.lock().unwrap_or_else(PoisonError::into_inner) = latest,
             Output::Page(call) => _ = self.pager.as_ref()?.try_send(PagerTask::Page(call)),
             Output::CallsMissed => _ = self.pager.as_ref()?.try_send(PagerTask::ReportLoss),
+            Output::OwnCall(news) => _ = self.pager.as_ref()?.try_send(PagerTask::Note(news)),
             Output::Guard(lease) => self.guards.issue(lease),
             Output::Lock(request, event) => self.locks.handle_event(request, event),
             Output::State(task) => self.machine.as_ref()?.run(task),

@@ -22,7 +22,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
 use group::service::{Duty, Machine, Obstacle};
-use group::{ByeReason, Event, Now};
+use group::{ByeReason, Event, Line, Now};
 use member::{Member, Output};
 use store::Continuation;
 use transport::runtime;
@@ -204,6 +204,7 @@ impl Driver {
             Input::Notice(Notice::TurnDropped { claim, state }) => member.end_run(claim, state, None),
             Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
             Input::Author(request, author) => member.handle_author(request, author, now),
+            Input::Found(id, message) => member.handle_found(id, message.as_ref()),
             Input::FileDescription(description) => member.handle_file_description(description),
             Input::ExtraCopy(outcome) => member.handle_extra_copy(outcome),
             Input::Audited(audit) => _ = audit.finish(member),
@@ -289,6 +290,7 @@ impl Driver {
             }
             Done::ReadForPeer(read, Continuation::Start(start)) => member.handle_trimmed(read, &start, now),
             Done::ReadDisplaced(read, page) => member.group_mut().handle_displaced(read, page, now),
+            Done::ReadLog(stored) => member.handle_stored_log(stored, now),
             Done::CharterSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),
             Done::Measured(used, expired) => {
@@ -369,19 +371,23 @@ impl Driver {
             Output::ListFiles => self.member.handle_files(self.outputs.layers.shared.files.list()),
             Output::CheckFile(file) => self.member.handle_file_check(self.outputs.layers.shared.files.has(file), now),
             Output::DescribeFile(message) => {
-                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
-                let lookup = Context { member, outputs, handlers, monitor, now }.describe_file(message);
-                inputs.add(lookup.map(Input::FileDescription));
+                let lookup = self.context(now).describe_file(message);
+                self.inputs.add(lookup.map(Input::FileDescription));
             }
             Output::CopyFile(file, description) => {
                 let copy = self.outputs.layers.shared.files.clone().copy_extra(file, description);
                 self.inputs.add(copy.map(Input::ExtraCopy));
             }
             Output::FindAuthor(request, message) => {
-                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
-                let lookup = Context { member, outputs, handlers, monitor, now }.find(message);
+                let lookup = self.context(now).find(message);
                 let author = lookup.map(|found| found.ok().flatten().map(|(line, _)| line.message.from_id));
-                inputs.add(author.map(move |author| Input::Author(request, author)));
+                self.inputs.add(author.map(move |author| Input::Author(request, author)));
+            }
+            Output::FindMessage(id) => {
+                let found = self.context(now).find(id);
+                // Without an answer, the pager reports that it may have missed a call.
+                let answer = move |found: Option<(Line, _)>| Input::Found(id, found.map(|(line, _)| line.message));
+                self.inputs.add(found.map(move |found| found.map_or(Input::Wake, answer)));
             }
             Output::Group(group::Output::Execute(task)) => {
                 self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));
@@ -411,6 +417,11 @@ impl Driver {
             Output::Group(group::Output::Depart) => self.exit(ByeReason::Left, None),
             _ => {}
         }
+    }
+
+    fn context(&mut self, now: Now) -> Context<'_> {
+        let Self { member, outputs, handlers, monitor, .. } = self;
+        Context { member, outputs, handlers, monitor, now }
     }
 
     /// Ends the loop after this turn. The first reason stands.

@@ -207,7 +207,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     findings.extend(capacity::diagnose(member, usage(member, outputs, now)));
     findings.extend(member.keyspace().into_iter().flat_map(|image| locks::diagnose_queues(&image.keyspace)));
     findings.extend(accounts::diagnose(member.chat().guests()));
-    findings.extend(hooks::diagnose(member.chat()));
+    findings.extend(hooks::diagnose(member, now));
     findings.extend(files::diagnose(group.name(), &outputs.layers.shared.files.damaged()));
     findings.sort_by_key(|finding| finding.kind.urgency());
     findings

@@ -11,6 +11,8 @@ use history::{Fate, Index, MessageId};
 use crate::messaging::commands::Submit;
 use crate::settings::error::BuildError;
 
+type Condition = fn(&member::Member) -> bool;
+
 /// The caller that waits until the member has started.
 type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
 
@@ -40,7 +42,7 @@ pub(crate) struct Replies {
     /// The callers that wait until all reachable members have a change of the chat.
     spreading: Vec<(Receipt, oneshot::Sender<()>)>,
     /// The callers that wait until this member has its peers' facts.
-    informed: Vec<oneshot::Sender<()>>,
+    informed: Vec<(Condition, oneshot::Sender<()>)>,
     /// The callers that wait until other members have copied a file, by the number of its upload.
     uploads: BTreeMap<u64, Upload>,
     /// The callers that wait for the first attempt to deliver a private message that may wait.
@@ -63,8 +65,8 @@ impl Replies {
     /// Answers the callers whose messages were sent, whose change has spread, or whose facts are here.
     pub(super) fn flush(&mut self, member: &member::Member) {
         let chat = member.chat();
-        let informed = self.informed.extract_if(.., |caller| caller.is_canceled() || member.has_facts());
-        informed.for_each(|caller| _ = caller.send(()));
+        let informed = self.informed.extract_if(.., |(holds, caller)| caller.is_canceled() || holds(member));
+        informed.for_each(|(_, caller)| _ = caller.send(()));
         self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
         let over = self.spreading.extract_if(.., |(receipt, caller)| caller.is_canceled() || chat.has_spread(*receipt));
         over.for_each(|(_, caller)| _ = caller.send(()));
@@ -102,8 +104,8 @@ impl Replies {
         self.spreading.push((receipt, caller));
     }
 
-    pub(crate) fn await_facts(&mut self, caller: oneshot::Sender<()>) {
-        self.informed.push(caller);
+    pub(crate) fn await_state(&mut self, condition: Condition, caller: oneshot::Sender<()>) {
+        self.informed.push((condition, caller));
     }
 
     pub(crate) fn await_copies(&mut self, upload: u64, progress: Progress, caller: oneshot::Sender<usize>) {

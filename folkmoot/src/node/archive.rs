@@ -10,7 +10,7 @@ use chat::{Annotation, FileId};
 use futures::future::OptionFuture;
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
-use member::FACTS_TIMEOUT;
+use member::{FACTS_TIMEOUT, Member};
 use transport::runtime;
 
 use super::Node;
@@ -308,7 +308,7 @@ impl Archive<'_> {
     }
 
     pub(super) async fn await_facts(self) -> Result<(), HistoryError> {
-        let arrived = self.0.ask(|cx, reply| cx.outputs.replies.await_facts(reply));
+        let arrived = self.0.ask(|cx, reply| cx.outputs.replies.await_state(Member::has_facts, reply));
         let late =
             || HistoryError::Short("this member is still learning which messages are retracted: try again".into());
         Ok(runtime::timeout(FACTS_TIMEOUT, arrived).await.ok_or_else(late)??)
@@ -328,6 +328,7 @@ impl Archive<'_> {
                 let why = if chat.is_retracted(id, &annotation) { Hidden::Retracted } else { Hidden::Repeat };
                 let hidden = chat.hides(id, &annotation).then_some(why);
                 annotation.replaces = chat.replaced_by(id);
+                annotation.untaken = cx.member.open_alerts(cx.now).untaken_in(&line.message, &annotation);
                 let room = chat.rooms().room_of(&line.message.text).map(|room| room.name.clone());
                 (Post { line, annotation, room, original: None }, hidden)
             };

@@ -6,7 +6,6 @@ use member::CallId;
 use member::personal::{Changes, Device, Report};
 
 use super::Node;
-use crate::messaging::query::Post;
 use crate::notice::{Notice, Notices};
 
 /// A guest's device, which counts as connected until this is dropped.
@@ -52,12 +51,6 @@ impl Node {
     #[doc(hidden)]
     pub fn report_for(&self, person: Person, report: Report) {
         self.users.notices.send(Notice::Report(person, report));
-    }
-
-    /// Has the pager look for missed calls in a message that its start did not show.
-    #[doc(hidden)]
-    pub async fn examine_earlier(&self, post: Post) -> Result<(), Ended> {
-        self.call(move |cx| cx.member.handle_earlier(post.line.message, &post.annotation, cx.now)).await
     }
 
     /// Reports the end of a [run](crate::internal::PagerTask::Page).

@@ -1,12 +1,19 @@
 //! The group's incoming webhooks: tokens that can only post, at every member.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use chat::{Alert, AlertError, Chat, Hook, HookError, Receipt, RoomName, Token};
 use futures::future::try_join_all;
-use group::{Ended, Name, Now};
+use group::{Ended, HistoryError, Name, Now};
+use member::Member;
+use member::board::View;
+use transport::runtime;
 
 use super::Node;
+
+/// The longest wait for a complete list of alerts. The shell waits longer for its reply.
+const ALERTS_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The hooks of a group, through one member: see [`Node::hooks`].
 #[derive(Clone, Copy, Debug)]
@@ -93,6 +100,18 @@ impl Hooks<'_> {
     /// The member has left.
     pub async fn pages(self) -> Result<Vec<String>, Ended> {
         self.0.call(|cx| cx.member.alert_receivers().into_iter().map(|(_, url)| url).collect()).await
+    }
+
+    /// Asks a question about the open alerts, once the member has read its history for them.
+    #[doc(hidden)]
+    pub async fn alerts<T: Send + 'static>(
+        self,
+        ask: impl FnOnce(View<'_>) -> T + Send + 'static,
+    ) -> Result<T, HistoryError> {
+        let known = self.0.ask(|cx, reply| cx.outputs.replies.await_state(Member::knows_alerts, reply));
+        let late = || HistoryError::Short("this member is still reading its history for alerts: try again".into());
+        runtime::timeout(ALERTS_TIMEOUT, known).await.ok_or_else(late)??;
+        Ok(self.0.call(|cx| ask(cx.member.open_alerts(cx.now))).await?)
     }
 
     /// Checks that a token is a hook's.

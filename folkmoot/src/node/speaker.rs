@@ -12,6 +12,7 @@ use chat::{
 use futures::channel::oneshot;
 use group::{Delivery, Ended, HistoryError, MsgError, Name, SayError, Timestamp, text};
 use history::MessageId;
+use member::board::OpenAlert;
 use overlay::PeerId;
 use thiserror::Error;
 use transport::runtime;
@@ -353,6 +354,14 @@ impl<'a> Speaker<'a> {
             Some(target) => find(target).await,
             None => Ok(post),
         }
+    }
+
+    /// Replies to an open alert, by default to its latest message, even if `--keep` has deleted that or its room is archived.
+    #[doc(hidden)]
+    pub async fn answer_alert(self, alert: &OpenAlert, body: &str) -> Result<MessageId, SayError> {
+        let room = alert.room.as_ref().map(|room| room.as_str());
+        let text = self.node.rooms().known().compose(body, room, None).unwrap_or_else(|_| body.into());
+        self.submit(&text, self.replying_to(self.reply_to.unwrap_or(alert.message)).annotation()).await
     }
 
     async fn send_reaction(self, id: MessageId, reaction: &Reaction) -> Result<MessageId, PostError> {

@@ -10,16 +10,12 @@ use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
 use member::{Limit, Reading, Setup};
 use store::Keep;
 
-use crate::events::Events;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
-use crate::storage::{Saved, Seen};
+use crate::storage::Saved;
 
 const LOG_TARGET: &str = "node::settings::extras";
-
-/// All events of a run, and the messages that earlier runs have seen, if there were any.
-pub type EarlyEvents = (Events, Option<Seen>);
 
 /// The least size and age that may be kept.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
@@ -56,21 +52,25 @@ pub struct Extras {
     pub program: Option<String>,
     /// The feature that needs fixed voters, if any, for the error without them.
     pub needs_voters: Option<&'static str>,
-    /// Gets a second stream of events before the first event. A subscription after the start would miss some.
-    pub early_subscriber: Option<Sender<EarlyEvents>>,
-    /// Makes the member page accounts. It asks for a bounded number of runs at once, so the channel needs no bound.
+    /// Gets the pages. The member asks for a bounded number of runs at once, so the channel needs no bound.
     pub pager: Option<Sender<PagerTask>>,
+    /// True if the member pages accounts.
+    pub pages_accounts: bool,
+    /// Whom else it pages, and how often.
+    pub paging: member::PagingSetup,
     /// Is told why the member cannot join yet.
     pub on_obstacle: Option<Listener>,
 }
 
-/// What a member asks of `--notify-person`.
+/// What a member asks of `--notify` and `--notify-person`.
 #[derive(Debug)]
 pub enum PagerTask {
     /// Run the command, and report how that has ended.
     Page(Box<member::Call>),
-    /// Tell the operator that calls may have gone unpaged.
+    /// Tell the operator that accounts' calls may have gone unpaged.
     ReportLoss,
+    /// Note what has become of a call for the owner.
+    Note(member::OwnCall),
 }
 
 /// A function that gets each obstacle, and a description with its causes.
@@ -100,7 +100,8 @@ impl Extras {
         setup.work.program.clone_from(&self.program);
         setup.serves_devices = true;
         setup.takes_extra_copies = self.is_roaming;
-        setup.is_pager = self.pager.is_some();
+        setup.is_pager = self.pages_accounts;
+        setup.paging = self.paging.clone();
         setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.is_unattended();
         match self.voters {

@@ -119,6 +119,10 @@ pub enum FindingKind {
     ForeignMembers,
     /// The links of accounts belong to a secret that is still accepted, but no longer in use.
     UnconfirmedAccounts,
+    /// An alert that nobody has taken, or `--notify-fallback`, names only people who do not exist.
+    UnknownCallee,
+    /// The list of open alerts has had no room for some.
+    AlertsFull,
 }
 
 impl Finding {
@@ -146,6 +150,7 @@ impl FindingKind {
                 | Self::WithheldWrites
                 | Self::ForeignMembers
                 | Self::UnconfirmedAccounts
+                | Self::UnknownCallee
         )
     }
 
@@ -233,6 +238,8 @@ impl FindingKind {
             Self::UnconfirmedAccounts => {
                 "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
             }
+            Self::UnknownCallee => "correct the name where it is configured, or run `folkmoot person add NAME`",
+            Self::AlertsFull => "have their senders resolve alerts, or run `folkmoot alerts close ID`",
             Self::NotifyFailed | Self::PagingFailed => {
                 "check the command, and read the chat for the calls that it missed"
             }

@@ -7,6 +7,7 @@ use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use group::service::{Charter, Progress};
 use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
+use member::board::StoredLog;
 use member::state::Outcome;
 use overlay::PeerId;
 use store::{Continuation, Expired, Keep, Store};
@@ -19,6 +20,8 @@ pub(crate) enum Job {
     /// Read the entries that a peer lacks. After an error there are none, and the peer will ask again.
     ReadForPeer(Read<PeerId>),
     ReadDisplaced(DisplacedRead),
+    /// Read the entries after this index for the list of alerts.
+    ReadLog(u64),
     /// Read the entries after this index for the state machine.
     ReadForState(u64),
     /// Read the log's latest snapshot before this index for the keyspace.
@@ -55,6 +58,7 @@ pub(crate) enum Job {
 pub(crate) enum Done {
     ReadForPeer(Read<PeerId>, Continuation),
     ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
+    ReadLog(StoredLog),
     State(Outcome),
     /// The bytes in use, and the part of the log that has expired.
     Measured(u64, Option<Expired>),
@@ -73,7 +77,7 @@ pub(crate) enum Done {
 impl Job {
     /// Returns true if the job must wait for the log's writes so far, which may contain what it needs.
     pub(super) fn follows_writes(&self) -> bool {
-        matches!(self, Self::ReadForPeer(_) | Self::ReadDisplaced(_) | Self::Sync)
+        matches!(self, Self::ReadForPeer(_) | Self::ReadDisplaced(_) | Self::ReadLog(_) | Self::Sync)
     }
 
     /// Returns true if the job is a write that goes with the store's next batch.
@@ -107,6 +111,13 @@ impl Job {
                     read,
                     page.inspect_err(|error| warn!(target: LOG_TARGET, %error, "cannot read displaced messages")).ok(),
                 )
+            }),
+            Self::ReadLog(after) => then(upkeep.continuation(after), |next| {
+                Done::ReadLog(match next {
+                    Ok(Continuation::Entries(entries)) => StoredLog::Entries(entries),
+                    Ok(Continuation::Start(start)) => StoredLog::StartsAfter(start.index),
+                    Err(_) => StoredLog::Entries(Entries::default()),
+                })
             }),
             Self::ReadForState(index) => {
                 then(store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), |entries| {

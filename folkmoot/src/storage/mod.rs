@@ -31,7 +31,6 @@ pub(crate) use self::jobs::{Done, Job};
 use self::overflow::Overflow;
 use self::pending::Pending;
 pub(crate) use self::saved::Saved;
-pub use self::saved::Seen;
 use crate::status::reports::Disk;
 
 const LOG_TARGET: &str = "node::storage";
@@ -119,6 +118,7 @@ impl Storage {
             }
             Output::Group(group::Output::Forget(session, numbers)) => self.pending.remove(session, numbers),
             Output::Group(group::Output::Read(read)) => self.push(Job::ReadForPeer(read)),
+            Output::ReadLog(after) => self.push(Job::ReadLog(after)),
             Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
             Output::Duty(Duty::StoreWitness { record, is_urgent }) => {

@@ -1,11 +1,9 @@
 //! What a member finds in its data directory when it starts.
 
-use std::collections::BTreeMap;
-
 use chat::Record;
 use group::service::{Charter, Level};
 use group::{Message, Recovered, Restored, extension};
-use history::{Entry, Index, MAX_MESSAGE_BYTES, MessageId, Say, Session};
+use history::{Entry, Index, MAX_MESSAGE_BYTES, Say};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
 use store::{Found, Store, Unusable};
@@ -65,38 +63,6 @@ impl Saved {
             level,
             log_base: first,
         })
-    }
-}
-
-/// The messages that earlier runs have stored, even if `--keep` has deleted them since. A session's messages arrive in
-/// order, so its next number stands for them all.
-#[derive(Clone, Debug)]
-pub struct Seen(BTreeMap<Session, u64>);
-
-impl Seen {
-    /// Returns `None` if the member has never been in a group.
-    pub(crate) fn of(saved: &Saved) -> Option<Self> {
-        let Restored { log, pool, epoch, .. } = &saved.restored;
-        let rows = log.start.iter().flat_map(|snapshot| snapshot.applied.rows());
-        let mut seen = Self(rows.map(|row| (row.session, row.next)).collect());
-        for (_, entry) in (log.base..log.decided).zip(log.entries.iter()) {
-            if let Entry::Line(say) = &*entry {
-                seen.add(say.id);
-            }
-        }
-        pool.iter().for_each(|say| seen.add(say.id));
-        epoch.is_some().then_some(seen)
-    }
-
-    /// Returns true if an earlier run has seen this message.
-    pub fn contains(&self, id: MessageId) -> bool {
-        self.0.get(&id.session).is_some_and(|next| id.number < *next)
-    }
-
-    fn add(&mut self, id: MessageId) {
-        if !self.contains(id) {
-            self.0.insert(id.session, id.number.saturating_add(1));
-        }
     }
 }
 

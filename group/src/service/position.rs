@@ -70,6 +70,12 @@ impl Excerpt {
 }
 
 impl Position {
+    /// Returns the position after all that a log has confirmed.
+    #[doc(hidden)]
+    pub fn end_of(log: &Log<PeerId>) -> Self {
+        Self { index: log.decided(), hash: log.hash(), regime: log.lineage().at(log.decided()) }
+    }
+
     /// Returns the index of the last entry, or 0 at the start.
     pub fn index(&self) -> u64 {
         self.index

@@ -18,6 +18,7 @@ use group::extension::Extension;
 use group::{Group, Now, text};
 use overlay::PeerId;
 
+use crate::board::Table;
 use crate::output::{Outbox, Output};
 use crate::rpc::{Ended, Requester, Rpc};
 use crate::safety::Safety;
@@ -121,7 +122,14 @@ impl Alerts {
     }
 
     /// Takes the next step for any alert. Returns true if there was one.
-    pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn poll(
+        &mut self,
+        table: &Table,
+        chat: &mut Chat,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
         let may_go = |since| !posting::must_wait(since, chat, group, now.instant);
         if self.received.front().is_some_and(|first| may_go(first.since))
             && let Some(received) = self.received.pop_front()
@@ -140,7 +148,7 @@ impl Alerts {
         if self.queue.front().is_some_and(|first| chat.hook_author(first.alert.hook).is_ok() || may_go(first.since))
             && let Some(queued) = self.queue.pop_front()
         {
-            self.post(queued, chat, group, outbox, now);
+            self.post(queued, table, chat, group, outbox, now);
             // The group must hand the message to the disk before `safety` may ask for a sync.
             return true;
         }
@@ -191,14 +199,22 @@ impl Alerts {
         }
     }
 
-    fn post(&mut self, queued: Queued, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) {
+    fn post(
+        &mut self,
+        queued: Queued,
+        table: &Table,
+        chat: &mut Chat,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) {
         let Queued { mut alert, caller, deadline, .. } = queued;
         let receiver = match caller {
             Caller::Driver(_) => group.me().id,
             Caller::Peer(requester) => requester.peer,
         };
         chat.place_alert(&mut alert, receiver == group.me().id || !group.predates_accounts(receiver));
-        match posting::post(&alert, receiver, chat, group, now) {
+        match posting::post(&alert, receiver, table, chat, group, now) {
             // For a copy this is the original's message, which may not be safe yet either.
             Ok(message) => {
                 self.safety.watch(message, caller, deadline);

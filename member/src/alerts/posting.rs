@@ -7,6 +7,7 @@ use group::{Group, Name, Now, SayError, text};
 use history::MessageId;
 use overlay::PeerId;
 
+use crate::board::Table;
 use crate::holdback;
 
 /// The entries and bytes of the backlog that alerts leave to this member's people and programs.
@@ -18,12 +19,17 @@ pub(super) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) fn post(
     alert: &Alert,
     receiver: PeerId,
+    table: &Table,
     chat: &mut Chat,
     group: &mut Group,
     now: Now,
 ) -> Result<MessageId, AlertError> {
     text::check(&alert.text).map_err(|_| AlertError::Text)?;
+    // Clocks differ, and a post that seems late would change nothing. As a reply, it is known to be the later one.
+    let follows = table.ahead_of(|| chat.report_of(alert), now.wall);
     let send = |author: (PeerId, Name), annotation: &Annotation| {
+        let mut annotation = annotation.clone();
+        annotation.reply_to = follows;
         let (entries, bytes) = group.history().room();
         if entries < RESERVE.0 || bytes < RESERVE.1 {
             return Err(AlertError::Backlog);

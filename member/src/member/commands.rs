@@ -51,7 +51,7 @@ impl Member {
     ///
     /// See [`AlertError`].
     pub fn post_alert(&mut self, alert: &Alert, receiver: PeerId, now: Now) -> Result<MessageId, AlertError> {
-        posting::post(alert, receiver, self.chat.get_mut(), &mut self.group, now)
+        posting::post(alert, receiver, &self.board.table, self.chat.get_mut(), &mut self.group, now)
     }
 
     /// Has other members copy a file that the driver has stored for an upload. [`Output::Replicated`] follows with the

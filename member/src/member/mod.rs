@@ -1,5 +1,6 @@
 //! The composition of a member's layers, and the order in which they are polled.
 
+mod alerts;
 mod commands;
 mod people;
 mod private;
@@ -10,7 +11,7 @@ mod takeovers;
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use chat::{AlertError, Chat, FileId, HookId, SecretTag};
+use chat::{Chat, FileId, SecretTag};
 use group::extension::Extension;
 use group::fitness::DiskSample;
 use group::service::Position;
@@ -19,8 +20,9 @@ use history::{Ballot, Read};
 use keyspace::{SessionId, Terms};
 use overlay::PeerId;
 
-use crate::alerts::{Alerts, posting};
+use crate::alerts::Alerts;
 use crate::audits::Audits;
+use crate::board::Board;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
 use crate::edits::Edits;
@@ -67,6 +69,7 @@ pub struct Member {
     choice: Choice,
     locks: Option<Locks>,
     alerts: Alerts,
+    board: Board,
     edits: Edits,
     operations: Operations,
     takeovers: Takeovers,
@@ -87,10 +90,12 @@ impl Member {
         let machine = setup.machine();
         let has_keyspace = setup.keyspace.is_some();
         setup.service.has_keyspace = has_keyspace;
-        let people = People::new(&setup, has_disk, seed, now);
         let files = Files::new(me, has_disk, &setup, seed);
         let claims = Claims::new(seed, &setup.records, &settings.name);
-        let mut chat = Chat::new(me, setup.records, now.instant);
+        let mut outbox = Outbox::new();
+        let board = Board::new(&setup.records, settings.disk.as_ref(), setup.pages(), &mut outbox);
+        let mut chat = Chat::new(me, setup.records.clone(), now.instant);
+        let people = People::new(&settings, &setup, &chat, &mut outbox, now);
         chat.set_file_limits(setup.files);
         for (message, is_by_user) in setup.authors {
             chat.note_author(&message, || Some(is_by_user));
@@ -123,6 +128,7 @@ impl Member {
             choice: Choice::new(machine),
             locks: setup.keyspace.map(|image| Locks::new(image, seed, now.instant)),
             alerts: Alerts::new(has_disk, seed),
+            board,
             edits: Edits::new(has_disk, seed),
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
@@ -131,7 +137,7 @@ impl Member {
             removals: Removals::default(),
             retention: setup.keep.map(Retention::new),
             embargo: Embargo::default(),
-            outbox: Outbox::new(),
+            outbox,
         }
     }
 
@@ -149,8 +155,8 @@ impl Member {
     /// 4. **Guards** follow the lease, before anything that may take long.
     /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
-    /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, and guests'
-    ///    **devices** and **pages** go on.
+    /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, the **board** of
+    ///    open alerts, and guests' **devices** and **pages** go on.
     /// 8. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
     ///
     /// Content for a peer that may not know of a removal waits, and comes first once that peer is cleared.
@@ -160,7 +166,8 @@ impl Member {
             if let Some(released) = self.embargo.poll(&self.group) {
                 return Some(released);
             }
-            let output = self.outbox.pop_front()?;
+            let mut output = self.outbox.pop_front()?;
+            self.follow_alerts(&mut output, now);
             self.with_people(now, |people, cx| people.observe(&output, cx));
             if let Some(output) = self.embargo.filter(output, &self.group) {
                 return Some(output);
@@ -180,6 +187,7 @@ impl Member {
             self.replica.as_ref().and_then(Replica::poll_timeout),
             self.locks.as_ref().and_then(Locks::poll_timeout),
             self.alerts.poll_timeout(),
+            self.board.poll_timeout(),
             self.edits.poll_timeout(),
             self.operations.poll_timeout(),
             self.takeovers.poll_timeout(),
@@ -388,21 +396,6 @@ impl Member {
         identity::whom_to_remove(given, self.chat(), &self.group)
     }
 
-    /// Returns the members to ask for [posting](Self::post_alert) a hook's alert, in order. The last is this member. All who
-    /// reach each other begin with the same one, which therefore recognises copies.
-    ///
-    /// # Errors
-    ///
-    /// This member does not know the hook.
-    pub fn alert_posters(&self, hook: HookId) -> Result<Vec<PeerId>, AlertError> {
-        posting::posters(hook, self.chat(), &self.group)
-    }
-
-    /// Returns the reachable members that take alerts from senders, each with the URL of its page.
-    pub fn alert_receivers(&self) -> Vec<(PeerId, String)> {
-        posting::receivers(self.chat(), &self.group)
-    }
-
     /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
     pub fn has_facts(&self) -> bool {
         holdback::has_facts(self.chat(), &self.group)
@@ -441,12 +434,13 @@ impl Member {
             || requests.poll(group, outbox, now)
             || claims.poll(work, group, outbox, now)
             || self.incidents.poll(work, claims, chat.get(), group, now)
-            || self.alerts.poll(chat.get_mut(), group, outbox, now)
+            || self.alerts.poll(&self.board.table, chat.get_mut(), group, outbox, now)
             || self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || self.operations.poll(work, group, outbox, now)
             || self.takeovers.poll(group, outbox, now)
             || self.files.poll(outbox, now.instant)
             || self.files.poll_extras(chat.get(), group, outbox, now)
+            || self.poll_board(now)
             || self.with_people(now, People::poll)
             || self.depart(now);
         if !has_worked {

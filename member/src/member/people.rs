@@ -137,7 +137,7 @@ impl Member {
     }
 
     pub(super) fn with_people<T>(&mut self, now: Now, act: impl FnOnce(&mut People, &mut Context<'_>) -> T) -> T {
-        let Self { people, chat, group, outbox, peers_with_accounts: peers, .. } = self;
-        act(people, &mut Context { chat: chat.get_mut(), group, outbox, peers, now })
+        let Self { people, board, chat, group, outbox, peers_with_accounts: peers, .. } = self;
+        act(people, &mut Context { chat: chat.get_mut(), group, board, outbox, peers, now })
     }
 }

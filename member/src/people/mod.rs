@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use chat::{Annotation, Chat, KeptState, Notice, Person};
 use group::extension::Extension;
-use group::{Event, Message, Now, Private, Timestamp};
+use group::{Event, Message, Name, Now, Private, Settings, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -21,8 +21,9 @@ use self::deposits::Deposits;
 use self::devices::Devices;
 pub(crate) use self::devices::keepers;
 use self::paging::Paging;
+use crate::board::Missed;
 use crate::call::{Call, CallId};
-use crate::output::Output;
+use crate::output::{Outbox, Output};
 use crate::personal::{Entry, EntryState, Report};
 use crate::setup::Setup;
 
@@ -39,11 +40,11 @@ pub(crate) struct People {
 }
 
 impl People {
-    pub(crate) fn new(setup: &Setup, has_disk: bool, seed: u64, now: Now) -> Self {
+    pub(crate) fn new(settings: &Settings, setup: &Setup, chat: &Chat, outbox: &mut Outbox, now: Now) -> Self {
         Self {
-            devices: Devices::new(&setup.records, has_disk, seed, now.instant),
+            devices: Devices::new(&setup.records, settings.disk.is_some(), settings.seed, now.instant),
             deposits: Deposits::default(),
-            paging: Paging::new(&setup.records, setup.is_pager, now),
+            paging: Paging::new(settings, setup, chat, outbox, now),
             serves_devices: setup.serves_devices,
             attempts: BTreeMap::new(),
             last_own: None,
@@ -98,12 +99,13 @@ impl People {
                 }
             }
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
-            Output::Omitted(_) if self.paging.is_pager() => cx.outbox.push_back(Output::CallsMissed),
-            Output::Group(group::Output::News(news)) if self.paging.is_pager() => {
+            Output::Omitted(_) => self.paging.report_loss(cx),
+            Output::Group(group::Output::News(news)) if self.paging.is_active() => {
                 for event in news.clone() {
                     match event {
                         Event::Message(message) => self.paging.handle_message(&message, &Annotation::default(), cx),
-                        Event::Skipped { .. } => cx.outbox.push_back(Output::CallsMissed),
+                        Event::Private(private) => self.paging.handle_private(private, cx),
+                        Event::Skipped { .. } => self.paging.report_loss(cx),
                         _ => {}
                     }
                 }
@@ -144,6 +146,14 @@ impl People {
         self.paging.handle_message(&Message { earlier: true, ..message }, annotation, cx);
     }
 
+    pub(crate) fn handle_missed(&mut self, missed: Missed, cx: &mut Context<'_>) {
+        self.paging.handle_missed(missed, cx);
+    }
+
+    pub(crate) fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
+        self.paging.handle_found(id, message);
+    }
+
     pub(crate) fn handle_report(&mut self, person: Person, report: Report, cx: &mut Context<'_>) {
         if let Report::Read(messages) = &report
             && cx.chat.guests().account(person).is_some()
@@ -171,6 +181,10 @@ impl People {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    pub(crate) fn fallback(&self) -> Option<&Name> {
+        self.paging.fallback()
     }
 
     /// Returns true if a user's private messages go to a record, and not to the driver.

@@ -132,6 +132,8 @@ pub(crate) enum PeopleCommand {
     },
     /// Keeps the links of these accounts, or of all.
     Confirm(Option<Vec<String>>),
+    /// Pages somebody at once.
+    Test(String),
     /// Closes the guest URL to newcomers (true), or opens it.
     SetClosed(bool),
 }

@@ -1,9 +1,10 @@
 //! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
 
 use folkmoot::{
-    AlertState, Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Reaction, Speaker, User, text,
+    Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, PostError, Query, Reaction, Speaker, User, text,
 };
 
+use super::alerts::room_filter;
 use super::arguments::Target;
 use super::durability::has_disk_failed;
 use super::error::CommandError;
@@ -16,9 +17,6 @@ use super::text::rooms::RoomReply;
 /// What a retraction cannot do.
 const TEXT_STAYS: &str = "members' disks, log files, terminals and members of version 0.1.0 keep the text, so change any \
                           password in it";
-
-/// The number of messages among which `ack` looks for the latest alert.
-const ALERT_WINDOW: usize = 1000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Author<'a> {
@@ -89,19 +87,45 @@ impl<'a> Author<'a> {
     }
 
     pub(super) async fn ack(self, target: Option<Target>, key: Option<MessageKey>) -> Outcome {
-        let post = self.find(target).await?;
-        let target = post.line.message.id;
-        let parts = post.parts();
-        let headline = parts.alert.map_or_else(|| text::quote(parts.body).into(), |alert| alert.text);
-        let message = self.speaker.with_key(key).react(target, Reaction::ACK).await?;
-        Ok(Reply::Room(RoomReply::Acked { message, target, headline }))
+        let speaker = self.speaker.with_key(key);
+        let id = self.resolve_alert(target).await?;
+        let post = speaker.find_subject(id).await;
+        let target = post.as_ref().map_or(id, |post| post.line.message.id);
+        let own_headline = post.map(|post| {
+            let parts = post.parts();
+            parts.alert.map_or_else(|| text::quote(parts.body).into(), |alert| alert.text)
+        });
+        let taker = speaker.id();
+        // A member that is still reading its history can acknowledge a message all the same.
+        let taken = self.node.hooks().alerts(move |alerts| alerts.taken_with(target, taker)).await.unwrap_or_default();
+        let Some((first, others)) = taken.split_first() else {
+            let headline = own_headline?;
+            let message = speaker.react(target, Reaction::ACK).await?;
+            return Ok(Reply::Room(RoomReply::Acked { message, target, headline, is_whole: true }));
+        };
+        let ack = Reaction::new(Reaction::ACK, true).map_err(PostError::from)?;
+        let message = speaker.replying_to(target).answer_alert(first, &ack.text()).await?;
+        let more = if others.is_empty() { String::new() } else { format!(", and {} more", others.len()) };
+        let headline = format!("{}{more}", first.headline);
+        let is_whole = own_headline.is_ok_and(|own| own == headline);
+        Ok(Reply::Room(RoomReply::Acked { message, target, headline, is_whole }))
     }
 
-    /// Returns a public message, or without a target the latest alert.
+    /// Returns a public message, or without a target the alert to take.
     pub(crate) async fn find(self, target: Option<Target>) -> Result<Post, CommandError> {
-        let Some(target) = target else { return self.latest_alert().await };
-        let id = self.resolve(target).await?;
+        let id = self.resolve_alert(target).await?;
         Ok(self.speaker.find_subject(id).await?)
+    }
+
+    async fn resolve_alert(self, target: Option<Target>) -> Result<MessageId, CommandError> {
+        if let Some(target) = target {
+            return self.resolve(target).await;
+        }
+        let is_wanted = room_filter(self.node, self.room).await?;
+        let taker = self.speaker.id();
+        let found = self.node.hooks().alerts(move |alerts| alerts.to_take(taker, is_wanted)).await?;
+        let place = if self.room.is_some() { " in this room" } else { "" };
+        found.ok_or_else(|| CommandError::NoMessage(format!("there is no open alert{place}")))
     }
 
     async fn resolve(self, target: Target) -> Result<MessageId, CommandError> {
@@ -132,22 +156,5 @@ impl<'a> Author<'a> {
         }
         own.map(|message| message.id)
             .ok_or_else(|| CommandError::NoMessage("none of the latest messages is yours".into()))
-    }
-
-    /// Returns the latest alert that still fires, or else the latest whose sender gives no state.
-    async fn latest_alert(self) -> Result<Post, CommandError> {
-        let mut later = Vec::new();
-        let mut stateless = None;
-        for post in posts(self.node, self.room, Query::Last(ALERT_WINDOW)).await?.posts.into_iter().rev() {
-            let Some(alert) = post.parts().alert else { continue };
-            match alert.state {
-                _ if later.iter().any(|other| alert.is_same_alert(other)) => {}
-                Some(AlertState::Firing) => return Ok(post),
-                Some(AlertState::Resolved) => {}
-                None => stateless = stateless.or(Some(post)),
-            }
-            later.push(alert);
-        }
-        stateless.ok_or_else(|| CommandError::NoMessage("none of the latest messages is an open alert".into()))
     }
 }

@@ -46,6 +46,10 @@ pub(crate) enum CommandError {
     NoProposal(u64),
     #[error("{0}: @history shows the messages with their numbers")]
     NoMessage(String),
+    #[error("{0}: `alerts` lists them")]
+    NoAlert(String),
+    #[error("{0}")]
+    PagingFailed(String),
     /// A handle names no message, or several. The text says what to type instead.
     #[error("{0}")]
     Handle(String),
@@ -268,6 +272,8 @@ impl CommandError {
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",
             Self::Vote(VoteError::NoQuorum) => "no_quorum",
+            Self::NoAlert(_) => "unknown_alert",
+            Self::PagingFailed(_) => "paging_failed",
             Self::NoCopy(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Handle(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",

@@ -161,6 +161,8 @@ pub(super) struct Annotated {
     replaces: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     alert: Option<Headline>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    firing: Vec<String>,
 }
 
 /// The fields of a private message that may wait.
@@ -187,6 +189,7 @@ impl Annotated {
             label: parts.label.into(),
             reaction: parts.reaction.map(|reaction| json!({ "with": reaction.with, "on": reaction.is_on })),
             replaces: replaces.iter().map(ToString::to_string).collect(),
+            firing: parts.alert.iter().flat_map(|alert| &alert.firing).map(ToString::to_string).collect(),
             alert: parts.alert,
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
+mod alerts;
 mod arguments;
 mod author;
 pub(crate) mod backup;
@@ -24,6 +25,7 @@ pub(crate) mod reports;
 mod requests;
 mod rooms;
 mod table;
+pub(crate) mod test_page;
 pub(crate) mod text;
 pub(crate) mod typed;
 pub(crate) mod wire;
@@ -95,6 +97,9 @@ pub(crate) enum Command {
         message: Option<Target>,
         key: Option<MessageKey>,
     },
+    Alerts,
+    /// Closes the alert whose id begins with these digits.
+    CloseAlert(String),
     Room(RoomCommand),
     /// A command that [takes a room](Self::takes_room), with that room's name.
     InRoom(String, Box<Command>),
@@ -226,7 +231,7 @@ impl Command {
         match self {
             Self::InRoom(_, command) => command.rules(),
             // These keep their order, because the next command may depend on them.
-            Self::React { .. } | Self::Ack { .. } => (Personal, false),
+            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) => (Personal, false),
             // A message that overtook one of these would become the last, and be lost.
             Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
                 (Personal, false)
@@ -247,6 +252,7 @@ impl Command {
             | Self::Events
             | Self::Topic(None) => (Question, false),
             Self::Members
+            | Self::Alerts
             | Self::History(_)
             | Self::Since(..)
             | Self::Find(_)
@@ -331,7 +337,7 @@ impl Command {
 
     /// Returns true if the reply is a page of the history, which may be long.
     pub(crate) fn returns_page(&self) -> bool {
-        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files)
+        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files | Self::Alerts)
     }
 
     /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.
@@ -348,7 +354,9 @@ impl Command {
 
     fn durability(&self) -> Durability {
         match self.inner() {
-            Self::Hook(HookCommand::List) | Self::People(PeopleCommand::List) => Durability::Unchecked,
+            Self::Hook(HookCommand::List) | Self::People(PeopleCommand::List | PeopleCommand::Test(_)) => {
+                Durability::Unchecked
+            }
             Self::Hook(HookCommand::New { .. })
             | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. }) => Durability::Required,
             Self::Hook(_)
@@ -395,6 +403,8 @@ impl Command {
             Self::Edit { message, text } => author.edit(message, &text).await?,
             Self::React { message, with, is_on, key } => author.react(message, &with, is_on, key).await?,
             Self::Ack { message, key } => author.ack(message, key).await?,
+            Self::Alerts => alerts::list(node, room).await?,
+            Self::CloseAlert(id) => alerts::close(node, user, &id).await?,
             Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,

@@ -7,6 +7,8 @@ use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
+use super::test_page;
+use super::text::alerts::AlertReply;
 use super::text::people::{Listed, PeopleReply};
 use super::wire::Closed;
 use crate::display::links::links;
@@ -20,6 +22,9 @@ impl PeopleCommand {
             Self::Add { name, is_moderator } => add(node, name, is_moderator).await?,
             Self::Renew { name, is_moderator } => renew(node, &name, is_moderator).await?,
             Self::Confirm(names) => confirm(node, names).await?,
+            Self::Test(name) => {
+                return Ok(Reply::Alerts(AlertReply::Paged { paged: test_page::send(node, &name).await? }));
+            }
             Self::Remove(name) => {
                 PeopleReply::Removed { unreached: node.people().remove(&name).await?, closed: is_closed(), name }
             }

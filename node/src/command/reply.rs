@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::error::CommandError;
 use super::fields::{self, Tagged};
+use super::text::alerts::AlertReply;
 use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
@@ -224,6 +225,7 @@ pub(crate) enum Reply {
     },
     People(PeopleReply),
     Room(RoomReply),
+    Alerts(AlertReply),
     /// The events follow.
     Following {},
     /// The member is to leave, once open commands have their replies.
@@ -318,6 +320,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         }
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Room(reply)) => reply.text(),
+        Ok(Reply::Alerts(reply)) => reply.text(now),
         Ok(Reply::Hooks { hooks }) => notices::hooks(hooks),
         Ok(Reply::HookCreated { urls, unreached, .. }) => {
             return Some(notices::hook_created(urls, urls.iter().any(|url| is_local(url)), unreached));

@@ -133,7 +133,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
             key: key(given)?,
         })
     })
-    .in_shell(&[], "Take an alert, by default the latest that is not resolved"),
+    .in_shell(&[], "Take an alert, by default the latest that calls you or is untaken"),
+    define("alerts", "[close ID]", "lists the open alerts and who has them, or closes one", |given| {
+        Ok(given.keyword("close")?.map_or(Command::Alerts, Command::CloseAlert))
+    })
+    .in_shell(&[], "List the open alerts and who has them, or close one"),
     define("room", "[NAME]", "lists the rooms, or writes to one; also new, archive or reopen NAME", room)
         .in_shell(&[], "List the rooms, or create, archive or reopen one"),
     define("send", "PATH", "sends a file of up to 100 MiB to everyone", |given| {
@@ -248,10 +252,10 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define(
         "person",
         "[add|renew|remove NAME]",
-        "manages accounts; also add NAME moderator, and confirm NAME or --all",
+        "manages accounts; also add NAME moderator, confirm NAME|--all, test NAME",
         person,
     )
-    .in_shell(&[], "List accounts and guests, add or remove an account, or renew or confirm its link"),
+    .in_shell(&[], "List accounts and guests, add, remove or test-page an account, or renew or confirm its link"),
     define(
         "hook",
         "[new|revoke NAME]",

@@ -47,8 +47,8 @@ const REPLACED: [&str; 20] = [
 ];
 
 /// The commands that were names before they were commands. After an `@`, a known person of that name wins.
-const ALSO_NAMES: [&str; 11] =
-    ["all", "here", "topic", "hook", "files", "person", "room", "react", "unreact", "ack", "edit"];
+const ALSO_NAMES: [&str; 12] =
+    ["all", "here", "topic", "hook", "files", "person", "room", "react", "unreact", "ack", "edit", "alerts"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {

@@ -93,8 +93,8 @@ impl Answers {
             }
             Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
-            // The reaction's own line says the same.
-            Ok(Reply::Room(RoomReply::Acked { .. })) => Vec::new(),
+            // The reaction's own line says the same, unless the message has other alerts too.
+            Ok(Reply::Room(RoomReply::Acked { is_whole: true, .. })) => Vec::new(),
             _ => reply::shown(outcome, &self.node, Ids::Short, now()).into_iter().collect(),
         }
     }

@@ -47,7 +47,7 @@ pub(super) async fn expand(draft: &str, names: &[Name], node: &Node) -> Result<E
     let searched = arguments(draft, &["search"], &[])
         .map(first_word)
         .filter(|(room, words)| !words.is_empty() && node.rooms().known().find(room).is_ok());
-    Ok(match arguments(draft, &["history", "files", "ack"], names).map(first_word).or(searched) {
+    Ok(match arguments(draft, &["history", "files", "ack", "alerts"], names).map(first_word).or(searched) {
         Some((room, rest)) if is_room(room) => Expanded { line: format!("{command} {rest}"), room: Some(room.into()) },
         _ => Expanded { line: draft.into(), room: None },
     })

@@ -13,9 +13,6 @@ use crate::platform;
 
 const LOG_TARGET: &str = "node::cli::notify";
 
-/// The least time for which `doctor` reports a lost call, however well later ones go.
-pub(super) const LOSS_MEMORY: Duration = Duration::from_secs(3600);
-
 /// The time after which a run is killed. A queue begins one slow run a second, so this bounds the runs at once.
 const RUN_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -33,6 +30,19 @@ pub(super) struct PageCommand {
     variables: Vec<(&'static str, String)>,
 }
 
+/// A run that has not delivered its page.
+pub(super) struct Failed {
+    pub(super) how: String,
+    /// The start of its stderr, escaped.
+    pub(super) said: String,
+}
+
+impl From<String> for Failed {
+    fn from(how: String) -> Self {
+        Self { how, said: String::new() }
+    }
+}
+
 impl PageCommand {
     pub(super) fn new(option: &'static str, command: String, node: &Node) -> Self {
         let variables = vec![("FOLKMOOT_NAME", node.name().to_string()), ("FOLKMOOT_GROUP", node.group().into())];
@@ -45,11 +55,11 @@ impl PageCommand {
     }
 
     /// Runs the command once. Returns how it has failed, if it has.
-    pub(super) fn run(&self, line: String) -> Option<String> {
-        self.try_run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}")))
+    pub(super) fn run(&self, line: String) -> Option<Failed> {
+        self.try_run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}").into()))
     }
 
-    fn try_run(&self, line: String) -> io::Result<Option<String>> {
+    fn try_run(&self, line: String) -> io::Result<Option<Failed>> {
         let mut shell = platform::process::shell(&self.command);
         shell.envs(self.variables.clone()).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         let mut child = shell.spawn()?;
@@ -67,15 +77,11 @@ impl PageCommand {
         let talking = thread::Builder::new().name("notify".into()).spawn(talk);
         let failure = wait(&mut child)?;
         let said = failure.as_ref().and_then(|_| output.recv_timeout(OUTPUT_TIMEOUT).ok()).unwrap_or_default();
-        if !said.trim_ascii().is_empty() {
-            tracing::warn!(
-                target: LOG_TARGET,
-                "the {} command said: {}",
-                self.option,
-                escape(&String::from_utf8_lossy(said.trim_ascii()))
-            );
+        let said = escape(&String::from_utf8_lossy(said.trim_ascii())).into_owned();
+        if !said.is_empty() {
+            tracing::warn!(target: LOG_TARGET, "the {} command said: {said}", self.option);
         }
-        talking.map(|_| failure)
+        talking.map(|_| failure.map(|how| Failed { how, said }))
     }
 }
 

@@ -1,16 +1,18 @@
-//! The record of recent public calls, from which a restarted member learns which of them it has paged.
+//! The file in which versions up to 0.1.3 keep the owner's recent public calls. It mirrors the member's own rows, so that
+//! neither an upgrade nor a rollback repeats or loses a page.
 //!
 //! A thread writes it in the background, so a slow disk delays no page. A write that comes too late repeats one.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use folkmoot::Timestamp;
 use folkmoot::internal::{now, private_file};
-use folkmoot::{Message, MessageId};
+use member::{OwnCall, OwnerRecord};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
@@ -19,13 +21,18 @@ const LOG_TARGET: &str = "node::cli::notify::record";
 /// The record's name in the data directory.
 const FILE: &str = "calls";
 
-/// The most calls in the record: twice as many as can wait.
+/// The most calls in the record: as many as can wait.
 const MAX_RECORDED: usize = 4096;
 
 /// The age up to which a call is paged after a restart. A member that returns after days must not page for old incidents.
 const MAX_MISSED_AGE: Duration = Duration::from_secs(3600);
 
-#[derive(Clone)]
+/// The record before the member has locked its data directory.
+pub(super) struct Unopened {
+    path: Option<PathBuf>,
+    contents: Contents,
+}
+
 pub(super) struct Record {
     contents: Arc<Mutex<Contents>>,
     changed: SyncSender<()>,
@@ -50,73 +57,65 @@ struct Entry {
     is_cancelled: bool,
 }
 
-impl Record {
+impl Unopened {
     /// Reads the record, or begins one if it is missing or damaged. Without a data directory it stays in memory.
-    ///
-    /// # Errors
-    ///
-    /// The system gives no thread.
-    pub(super) fn open(data_dir: Option<&Path>) -> io::Result<Self> {
+    pub(super) fn read(data_dir: Option<&Path>) -> Self {
         let path = data_dir.map(|directory| directory.join(FILE));
         let mut contents =
             path.as_deref().and_then(read).unwrap_or(Contents { since: u64::MAX, calls: BTreeMap::new() });
         contents.since = contents.since.min(now().wall.as_millis());
         contents.prune();
-        let (contents, (changed, changes)) = (Arc::new(Mutex::new(contents)), mpsc::sync_channel::<()>(1));
-        if let Some(path) = path {
+        Self { path, contents }
+    }
+
+    pub(super) fn for_member(&self) -> OwnerRecord {
+        let ids = |is_wanted: fn(&Entry) -> bool| {
+            self.contents
+                .calls
+                .iter()
+                .filter(|(_, entry)| is_wanted(entry))
+                .filter_map(|(id, _)| id.parse().ok())
+                .collect()
+        };
+        let since = Timestamp::from_millis(self.contents.since);
+        OwnerRecord { since, paged: ids(Entry::is_paged), unfinished: ids(|entry| !entry.is_settled) }
+    }
+
+    /// Begins to write the record.
+    ///
+    /// # Errors
+    ///
+    /// The system gives no thread.
+    pub(super) fn open(self) -> io::Result<Record> {
+        let contents = Arc::new(Mutex::new(self.contents));
+        let (changed, changes) = mpsc::sync_channel::<()>(1);
+        if let Some(path) = self.path {
             write(&path, &contents);
             let contents = contents.clone();
             let keep = move || changes.iter().for_each(|()| write(&path, &contents));
             thread::Builder::new().name("notify".into()).spawn(keep)?;
         }
-        Ok(Self { contents, changed })
+        Ok(Record { contents, changed })
     }
+}
 
-    /// Notes a call that awaits its page.
-    pub(super) fn add(&self, call: &Message) {
+impl Record {
+    pub(super) fn note(&self, news: OwnCall) {
         let mut contents = lock(&self.contents);
-        contents.calls.insert(
-            call.id.to_string(),
-            Entry { sent_at: call.sent_at.as_millis(), is_settled: false, is_cancelled: false },
-        );
-        contents.prune();
+        match news {
+            OwnCall::Opened(id, Some(sent_at)) => {
+                let entry = Entry { sent_at: sent_at.as_millis(), is_settled: false, is_cancelled: false };
+                contents.calls.insert(id.to_string(), entry);
+                contents.prune();
+            }
+            OwnCall::Closed(id) | OwnCall::Cancelled(id) => {
+                let Some(entry) = contents.calls.get_mut(&id.to_string()) else { return };
+                entry.is_cancelled = news == OwnCall::Cancelled(id) && !entry.is_paged();
+                entry.is_settled = true;
+            }
+            OwnCall::Opened(_, None) | OwnCall::Missed => return,
+        }
         let _ = self.changed.try_send(());
-    }
-
-    /// Notes that a call was paged.
-    pub(super) fn settle(&self, id: MessageId) {
-        self.end(id, false);
-    }
-
-    /// Notes that a call was retracted.
-    pub(super) fn cancel(&self, id: MessageId) {
-        self.end(id, true);
-    }
-
-    fn end(&self, id: MessageId, is_cancelled: bool) {
-        if let Some(entry) = lock(&self.contents).calls.get_mut(&id.to_string()) {
-            entry.is_cancelled = is_cancelled && !entry.is_paged();
-            entry.is_settled = true;
-            let _ = self.changed.try_send(());
-        }
-    }
-
-    pub(super) fn is_paged(&self, id: MessageId) -> bool {
-        lock(&self.contents).calls.get(&id.to_string()).is_some_and(Entry::is_paged)
-    }
-
-    /// Returns whether a call still needs its page, or `None` if it is older than the record.
-    pub(super) fn is_due(&self, call: &Message) -> Option<bool> {
-        let (contents, sent_at) = (lock(&self.contents), call.sent_at.as_millis());
-        match contents.calls.get(&call.id.to_string()) {
-            Some(entry) => Some(!entry.is_settled),
-            None => (sent_at >= contents.since).then(|| is_recent(sent_at)),
-        }
-    }
-
-    pub(super) fn unsettled(&self) -> Vec<MessageId> {
-        let contents = lock(&self.contents);
-        contents.calls.iter().filter(|(_, entry)| !entry.is_settled).filter_map(|(id, _)| id.parse().ok()).collect()
     }
 }
 
@@ -136,11 +135,6 @@ impl Contents {
             self.calls.remove(&oldest);
         }
     }
-}
-
-/// Returns true if a call from this time, in milliseconds since 1970, is still worth a page.
-pub(super) fn is_recent(sent_at: u64) -> bool {
-    sent_at >= earliest()
 }
 
 fn earliest() -> u64 {

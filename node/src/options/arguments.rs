@@ -12,8 +12,9 @@ use super::gateway::GatewayOptions;
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::network::NetworkOptions;
 use super::page::PageOptions;
+use super::paging::PagingOptions;
 use super::service::ServiceOptions;
-use super::values::{Age, Retention, age, command, mode, path, size};
+use super::values::{Age, Retention, age, mode, path, size};
 use super::{Mode, Options};
 use crate::admission::invitation::InvitationAt;
 use crate::process::exit::Failure;
@@ -123,13 +124,8 @@ pub(super) struct Arguments {
     #[structopt(flatten)]
     pub(super) consul: ConsulOptions,
 
-    /// A shell command that gets each live message which calls this member, as JSON on stdin [default: none]
-    #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
-    notify: Option<String>,
-
-    /// The same for each call that an account has not read after 10 s, with its name in FOLKMOOT_PERSON [default: none]
-    #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
-    notify_person: Option<String>,
+    #[structopt(flatten)]
+    paging: PagingOptions,
 
     /// Speak newline-delimited JSON on stdin and stdout instead of the console
     #[structopt(long)]
@@ -188,10 +184,11 @@ impl Arguments {
             page,
             discovery,
             checks,
-            notify: self.notify,
-            notify_person: self.notify_person,
+            notify: None,
+            notify_person: None,
             origin: if is_configured { Origin::Configured } else { Origin::Default },
         };
+        self.paging.apply(&mut wanted)?;
         wanted.builder.extras.is_headless = self.headless;
         if mode == Mode::Headless {
             wanted.leave_unattended();

@@ -16,6 +16,7 @@ mod network;
 mod open;
 mod operands;
 mod page;
+mod paging;
 mod restore;
 mod run;
 mod secret;

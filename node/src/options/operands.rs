@@ -121,9 +121,14 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
             Arg::with_name("alert").value_name("MESSAGE").help(meaning("MESSAGE")),
             room("Take the latest alert of this room").conflicts_with("alert"),
         ],
+        "alerts" => vec![
+            action(&["close"]).requires("name"),
+            Arg::with_name("name").value_name("ID").help("The id of the alert, or its first digits"),
+            filter.conflicts_with("action"),
+        ],
         "person" => vec![
-            action(&["add", "renew", "confirm", "remove", "list"]),
-            name.required_ifs(&[("action", "add"), ("action", "renew"), ("action", "remove")]),
+            action(&["add", "renew", "confirm", "test", "remove", "list"]),
+            name.required_ifs(&[("action", "add"), ("action", "renew"), ("action", "test"), ("action", "remove")]),
             Arg::with_name("more").value_name("NAMES").multiple(true).help("With confirm, further names"),
             option("--all 'With confirm, keep the links of all accounts'").conflicts_with("name").requires("action"),
             option("--moderator 'Let the account manage rooms and topics, take messages down and keep guests out'"),

@@ -61,6 +61,13 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             }
             if let Some(action) = people::newer_action(&fields).filter(|_| name == "person") {
                 versions::require_option(&format!("person {action}"), &mut member, json)?;
+                // A paging command may take half a minute to fail.
+                if action == "test" {
+                    handling.wait = Wait::AtLength;
+                }
+            }
+            if name == "alerts" {
+                versions::require_option(name, &mut member, json)?;
             }
             if name == "remove" && fields.get("lost").is_some() {
                 versions::require_option("--lost", &mut member, json)?;

@@ -23,8 +23,7 @@ use crate::admission::{joining, knock};
 use crate::control::{self, Control};
 use crate::discovery::Search;
 use crate::logs::diagnostics;
-use crate::notify;
-use crate::notify::PersonPager;
+use crate::notify::Pager;
 use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::process::exit::Failure;
 use crate::session::Member;
@@ -72,9 +71,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     } = wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
-    let (subscriber, calls) = async_channel::bounded(1);
-    builder.extras.early_subscriber = notify.is_some().then_some(subscriber);
-    let pager = notify_person.map(|command| PersonPager::attach(command, &mut builder.extras));
+    let pager = Pager::attach(notify, notify_person, builder.config.data_dir.as_deref(), &mut builder.extras);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!(target: LOG_TARGET, "--insecure does nothing beside a secret: leave it out");
@@ -109,11 +106,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         consul.serve(&node);
     }
     let callee = node.callee().await.map_err(|_| Failure::Fault)?;
-    if let Some(command) = notify {
-        let events = calls.try_recv().map_err(|_| Failure::Fault)?;
-        notify::start(command, events, &node, callee.clone(), config.data_dir.as_deref())?;
+    if let Some(pager) = pager {
+        pager.start(&node)?;
     }
-    pager.into_iter().for_each(|pager| pager.start(&node));
     follow_files(secret_file(admission, &origin, &config)?, allow_file, hangups, &node)?;
     if let Some(page) = page {
         page.serve(&node).await?;

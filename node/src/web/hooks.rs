@@ -17,7 +17,7 @@ use transport::runtime;
 use super::answer::{self, Content};
 use super::guard;
 use super::tally::{Share, Tally};
-use crate::webhook::{self, Rendered, Unreadable};
+use crate::webhook::{self, Hints, Rendered, Unreadable};
 
 /// The longest body, in bytes. It has room for a group of many thousand alerts.
 const MAX_BODY_BYTES: usize = 8 << 20;
@@ -53,13 +53,21 @@ pub(super) async fn answer(
     }
     let (status, text) = match post(node, pending, token, head, body).await {
         // Senders that speak Slack's format compare these very bytes.
-        Ok(()) => (StatusCode::OK, "ok".into()),
+        Ok(None) => (StatusCode::OK, "ok".into()),
+        Ok(Some(complaint)) => (StatusCode::OK, format!("ok, but {complaint}\n")),
         Err(Refused(status, why)) => (status, why + "\n"),
     };
     answer::text(status, "text/plain; charset=utf-8", text, None)
 }
 
-async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Incoming) -> Result<(), Refused> {
+/// Returns what the sender should correct, if anything.
+async fn post(
+    node: &Node,
+    pending: &Tally,
+    token: &str,
+    head: &Parts,
+    body: Incoming,
+) -> Result<Option<String>, Refused> {
     let token: Token = token.trim_end_matches('/').parse().map_err(|_| AlertError::Unknown)?;
     runtime::timeout(LOOKUP_TIMEOUT, node.hooks().check(token))
         .await
@@ -70,9 +78,10 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
     let read = runtime::timeout(BODY_TIMEOUT, read(body, pending)).await;
     let (body, share) = read.ok_or_else(|| busy("the body did not arrive in time"))??;
     let (is_large, is_json) = (body.len() > LARGE_BODY_BYTES, guard::declares_json(&head.headers));
-    let title = title_of(head);
+    let hints = Hints { title: title_of(head), key: parameter(head, "key"), state: parameter(head, "state") };
+    let complaint = hints.complaint();
     let alert = move || {
-        let Rendered { text, series, content } = webhook::render(&title, &body, is_json)?;
+        let Rendered { text, series, content } = webhook::render(&hints, &body, is_json)?;
         Ok(Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()))
     };
     let alert: Result<_, Unreadable> = if is_large {
@@ -87,7 +96,8 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
         alert()
     };
     drop(share);
-    Ok(node.hooks().post(alert?).await?)
+    node.hooks().post(alert?).await?;
+    Ok(complaint)
 }
 
 /// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
@@ -95,8 +105,12 @@ fn title_of(head: &Parts) -> String {
     if let Some(title) = ["title", "x-title"].into_iter().find_map(|name| head.headers.get(name)) {
         return webhook::decode(title.as_bytes()).into_owned();
     }
+    parameter(head, "title")
+}
+
+fn parameter(head: &Parts, wanted: &str) -> String {
     let mut query = head.uri.query().unwrap_or_default().split('&').filter_map(webhook::decode_field);
-    query.find(|(name, _)| name == "title").map(|(_, title)| title).unwrap_or_default()
+    query.find(|(name, _)| name == wanted).map(|(_, value)| value).unwrap_or_default()
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {

@@ -81,7 +81,10 @@ impl Draft {
             Command::Ack { message, .. } => Command::Ack { message, key },
             other => other,
         };
-        Ok(command.in_room(self.room))
+        // Somebody who follows a page lands in the main room, wherever the alert is.
+        let is_in_main = self.room.as_deref() == Some(RoomName::MAIN);
+        let is_for_all_rooms = command == Command::Alerts || matches!(command, Command::Ack { .. }) && is_in_main;
+        Ok(command.in_room(self.room.filter(|_| !is_for_all_rooms)))
     }
 }
 

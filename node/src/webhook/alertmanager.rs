@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use chat::alerting::layout::{LEFT_OUT, SHORTENED, through_parentheses};
+use chat::markup::without_colours;
 use serde_json::Value;
 
-use super::credentials::{HIDDEN, hide_query_secrets, is_secret};
-use super::draft::{Draft, MAX_ALERT_BYTES, bold, labelled, lost_calls, says_more};
+use super::credentials::{HIDDEN, hide_query_secrets, is_secret, without_logins};
+use super::draft::{Draft, MAX_ALERT_BYTES, labelled, lost_calls, says_more};
 use super::fields::{add_rest, children, discard, list, take, take_link, text};
 
 /// The links of an alert, with their labels.
@@ -19,9 +21,13 @@ const PROSE: [&str; 3] = ["summary", "description", "message"];
 const GROUP_BOOKKEEPING: [&str; 6] = ["receiver", "status", "state", "version", "orgId", "notification_reason"];
 const ALERT_BOOKKEEPING: [&str; 6] = ["status", "startsAt", "endsAt", "fingerprint", "ruleUID", "orgId"];
 
+/// The longest label, in characters. A header that fills a message would hide the other alerts.
+const MAX_LABEL_CHARS: usize = 4096;
+
 /// An alert at both of its lengths.
 struct Alert {
     is_resolved: bool,
+    header: String,
     brief: String,
     detailed: String,
 }
@@ -34,7 +40,9 @@ pub(super) fn is_group(json: &Value) -> bool {
 }
 
 /// Adds a group of alerts, the firing ones first. If they are too many for all details, each gets one line.
-pub(super) fn add(group: &mut Value, draft: &mut Draft) {
+/// Returns the lines that structure the group.
+pub(super) fn add(group: &mut Value, draft: &mut Draft) -> Vec<String> {
+    let mut structure = Vec::new();
     let (title, common) = (take(group, "title"), take(group, "status"));
     let message = custom_lines(&take(group, "message"), list(&group["alerts"]));
     discard_repeats(group);
@@ -47,21 +55,30 @@ pub(super) fn add(group: &mut Value, draft: &mut Draft) {
         }
     } else {
         let resolved = alerts.iter().filter(|alert| alert.is_resolved).count();
+        let title = on_one_line(&title).replace('*', "∗");
         draft.heading(&labelled(&title, &format!("{} firing, {resolved} resolved", alerts.len() - resolved)));
+        structure.push(draft.last_line());
     }
     draft.line(&message);
     if let Ok(count @ 1..) = take(group, "truncatedAlerts").parse::<u64>() {
-        draft.line(&format!("The sender has left out {count} more."));
+        draft.line(&format!("{LEFT_OUT} {count} more."));
+        structure.push(draft.last_line());
     }
     let mut details = Draft::default();
     alerts.iter().for_each(|alert| details.line(&alert.detailed));
     if draft.len() + details.len() < MAX_ALERT_BYTES {
         draft.line(details.as_str());
-        return draft.line(&take_link(group, "externalURL", ""));
+        draft.line(&take_link(group, "externalURL", ""));
+        structure.extend(alerts.into_iter().map(|alert| alert.header));
+        return structure;
     }
-    draft.line(&format!("Shortened to the first line of each alert.{}", lost_calls(details.as_str(), "")));
+    draft.line(&format!("{SHORTENED}{}", lost_calls(details.as_str(), "")));
     draft.line(&take_link(group, "externalURL", "Details"));
-    alerts.iter().for_each(|alert| draft.line(&alert.brief));
+    for alert in alerts {
+        draft.line(&alert.brief);
+        structure.push(draft.last_line());
+    }
+    structure
 }
 
 fn status(alert: &Value, common: &str) -> String {
@@ -112,14 +129,14 @@ fn custom_lines(message: &str, alerts: &[Value]) -> String {
 /// `alert` must be an object.
 fn read(alert: &mut Value, common: &str) -> Alert {
     let status = status(alert, common);
-    let name = bold(&format!("[{status}] {}", take(&mut alert["labels"], "alertname")));
-    let labels: Vec<_> = take_pairs(&mut alert["labels"], "=").iter().map(|label| hide_query_secrets(label)).collect();
-    let headline = if labels.is_empty() { name } else { format!("{name} ({})", labels.join(", ")) };
+    let header = take_header(alert, &status);
     let prose = PROSE.map(|name| take(&mut alert["annotations"], name));
-    let brief = format!("{headline} {}", prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
+    let about = prose.iter().find_map(|about| about.lines().next()).unwrap_or_default().replace("```", "'''");
+    // Prose in parentheses would pass for labels.
+    let brief = format!("{header} {}{about}", if about.starts_with('(') { "- " } else { "" });
 
     let mut draft = Draft::default();
-    draft.line(&headline);
+    draft.line(&header);
     prose.iter().for_each(|about| draft.line_once(about));
     if alert["values"].is_object() {
         discard(alert, &["valueString"]);
@@ -131,7 +148,36 @@ fn read(alert: &mut Value, common: &str) -> Alert {
     draft.line(&links.into_iter().filter(|link| !link.is_empty()).collect::<Vec<_>>().join(" · "));
     discard(alert, &ALERT_BOOKKEEPING);
     add_rest(alert, &mut draft);
-    Alert { is_resolved: status == "RESOLVED", brief, detailed: draft.finish().unwrap_or_default() }
+    Alert { is_resolved: status == "RESOLVED", header, brief, detailed: draft.finish().unwrap_or_default() }
+}
+
+/// Returns the one line that identifies an alert. If that cannot show the labels as they are, it has the fingerprint too.
+fn take_header(alert: &mut Value, status: &str) -> String {
+    let name = take(&mut alert["labels"], "alertname");
+    let labels = take_pairs(&mut alert["labels"], "=");
+    let shown_name = on_one_line(&name).replace('*', "∗");
+    let mut shown: Vec<_> = labels.iter().map(|label| balanced(on_one_line(&hide_query_secrets(label)))).collect();
+    let is_whole = shown_name == name && shown == labels && !labels.iter().any(|label| label.ends_with(HIDDEN));
+    let fingerprint = balanced(on_one_line(&take(alert, "fingerprint")));
+    if !is_whole && !fingerprint.is_empty() {
+        shown.push(format!("fingerprint={fingerprint}"));
+    }
+    let title = format!("[{status}] {shown_name}");
+    let labels = if shown.is_empty() { String::new() } else { format!(" ({})", shown.join(", ")) };
+    let mut draft = Draft::default();
+    draft.line(&format!("**{}**{labels}", title.trim()));
+    draft.last_line()
+}
+
+fn on_one_line(text: &str) -> String {
+    let text = without_logins(&without_colours(text)).replace(['\r', '\n'], " ").replace("```", "'''");
+    text.chars().take(MAX_LABEL_CHARS).collect()
+}
+
+/// In a shortened post, only the parentheses show where the labels end.
+fn balanced(label: String) -> String {
+    let enclosed = format!("({label})");
+    if through_parentheses(&enclosed) == Some(&enclosed) { label } else { label.replace('(', "[").replace(')', "]") }
 }
 
 /// Takes out the fields that have a text, and returns those that are not internal to Grafana.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use chat::alerting::layout::QUOTE;
 use chat::markup::without_colours;
 use folkmoot::mention::calling_words;
 
@@ -76,14 +77,36 @@ impl Draft {
         self.line(&bold(title));
     }
 
+    /// Quotes the lines that `is_stray` picks, as far as a message has room for them.
+    pub(super) fn quote(&mut self, mut is_stray: impl FnMut(&str) -> bool) {
+        let mut quoted = String::new();
+        for line in self.kept().split_inclusive('\n') {
+            quoted.extend([if is_stray(line.trim()) { QUOTE } else { "" }, line]);
+        }
+        self.text.replace_range(..self.kept().len(), &quoted);
+        self.open_fence = self.open_fence.and_then(|_| self.text.rfind("```"));
+    }
+
+    pub(super) fn last_line(&self) -> String {
+        self.text.lines().next_back().unwrap_or_default().trim().into()
+    }
+
+    /// Returns the part of the text that fits a message.
+    pub(super) fn kept(&self) -> &str {
+        if self.len() <= MAX_ALERT_BYTES {
+            return &self.text;
+        }
+        let end = (0..=MAX_ALERT_BYTES).rfind(|at| self.text.is_char_boundary(*at)).unwrap_or_default();
+        &self.text[..self.text[..end].rfind('\n').filter(|at| *at > MAX_ALERT_BYTES / 2).unwrap_or(end)]
+    }
+
     /// Returns the text, unless there is none. A long one is cut, says so, and still calls whom it called.
     pub(super) fn finish(self) -> Option<String> {
+        let end = self.kept().len();
         let whole = self.text;
         if whole.len() <= MAX_ALERT_BYTES {
             return Some(whole).filter(|whole| !whole.is_empty());
         }
-        let end = (0..=MAX_ALERT_BYTES).rfind(|at| whole.is_char_boundary(*at)).unwrap_or_default();
-        let end = whole[..end].rfind('\n').filter(|at| *at > MAX_ALERT_BYTES / 2).unwrap_or(end);
         let (kept, rest) = whole.split_at(end);
         let fence = if kept.matches("```").count() % 2 == 1 { "\n```" } else { "" };
         let calls = lost_calls(&whole, kept);

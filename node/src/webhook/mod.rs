@@ -9,9 +9,13 @@ mod credentials;
 mod draft;
 mod envelope;
 mod fields;
+mod marks;
+#[cfg(any(test, fuzzing))]
+mod round_trip;
 mod slack;
 mod tree;
 
+use folkmoot::AlertState;
 use serde_json::Value;
 use thiserror::Error;
 
@@ -19,6 +23,8 @@ use self::credentials::hide_query_secrets;
 use self::draft::{Draft, labelled};
 pub(crate) use self::envelope::{decode, decode_field};
 use self::fields::{add_rest, children, discard, take, take_link, text};
+pub(crate) use self::marks::Hints;
+use self::marks::Known;
 
 /// An alert, ready to be posted.
 #[derive(PartialEq, Eq, Debug)]
@@ -41,12 +47,12 @@ pub(crate) enum Unreadable {
     TooManyFields,
 }
 
-/// Renders a body under a title, which may be empty. `is_json` says that the sender has declared the body so.
-pub(crate) fn render(title: &str, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
+/// Renders a body. `is_json` says that the sender has declared it so.
+pub(crate) fn render(hints: &Hints, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
     let mut content = envelope::open(&envelope::decode(body))?;
     let mut draft = Draft::default();
-    draft.heading(title);
-    let series = match envelope::parse(&content) {
+    draft.heading(&hints.title);
+    let (series, known) = match envelope::parse(&content) {
         Some(Ok(mut json)) => {
             // Other bodies stay as they are, so that members of all versions agree on their copies.
             if slack::remove_timestamps(&mut json) {
@@ -57,27 +63,31 @@ pub(crate) fn render(title: &str, body: &[u8], is_json: bool) -> Result<Rendered
         Some(Err(error)) if is_json => return Err(Unreadable::Json(error.to_string())),
         _ => {
             draft.line(&content);
-            String::new()
+            (String::new(), Known::Nothing)
         }
     };
-    let content = labelled(title, &content);
-    Ok(Rendered { text: draft.finish().ok_or(Unreadable::Empty)?, series, content })
+    let series = hints.apply(known, series, &mut draft);
+    let content =
+        [&hints.title, &hints.state, &hints.key].into_iter().fold(content, |content, hint| labelled(hint, &content));
+    let text = draft.finish().ok_or(Unreadable::Empty)?;
+    let note = hints.complaint().map(|complaint| format!("\nNote: {complaint}")).unwrap_or_default();
+    Ok(Rendered { text: text + &note, series, content })
 }
 
-/// Adds what JSON says, and returns its series. Each format takes its part, so a body may mix them.
-fn add_json(mut json: Value, draft: &mut Draft) -> String {
-    let series = if alertmanager::is_group(&json) {
-        alertmanager::add(&mut json, draft);
-        take(&mut json, "groupKey")
+/// Adds what JSON says, and returns its series and states. Each format takes its part, so a body may mix them.
+fn add_json(mut json: Value, draft: &mut Draft) -> (String, Known) {
+    let found = if alertmanager::is_group(&json) {
+        let structure = alertmanager::add(&mut json, draft);
+        (take(&mut json, "groupKey"), Known::Group(structure))
     } else if is_uptime_kuma(&json) {
         add_uptime_kuma(&mut json, draft)
     } else {
-        slack::series(&json)
+        (slack::series(&json), Known::Nothing)
     };
     add_plain_fields(&mut json, draft);
     slack::add(&mut json, draft);
     add_rest(&mut json, draft);
-    series
+    found
 }
 
 fn is_uptime_kuma(json: &Value) -> bool {
@@ -85,14 +95,14 @@ fn is_uptime_kuma(json: &Value) -> bool {
     monitor.get("id").is_some() && (monitor.get("interval").is_some() || json.get("heartbeat").is_some())
 }
 
-/// Returns the series. The rest of `monitor` is dropped, because it may hold passwords.
-fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
+/// Returns the series and the state. The rest of `monitor` is dropped, because it may hold passwords.
+fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> (String, Known) {
     let mut monitor = json["monitor"].take();
     let heartbeat = if json["heartbeat"]["status"].is_u64() { json["heartbeat"].take() } else { Value::Null };
-    let state = match heartbeat["status"].as_u64() {
-        Some(0) => "is down",
-        Some(1) => "is up",
-        _ => "",
+    let (state, known) = match heartbeat["status"].as_u64() {
+        Some(0) => ("is down", Known::State(AlertState::Firing)),
+        Some(1) => ("is up", Known::State(AlertState::Resolved)),
+        _ => ("", Known::Nothing),
     };
     let start = draft.len();
     draft.line(&take(json, "msg"));
@@ -102,7 +112,7 @@ fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
     draft.line_once(&text(&monitor["name"]));
     draft.line_once(&text(&heartbeat["msg"]));
     draft.line_once(&hide_query_secrets(&monitored_address(&mut monitor)));
-    text(&monitor["id"])
+    (text(&monitor["id"]), known)
 }
 
 /// A monitor that was cloned or edited keeps the fields of its former type, so only the type says which one counts.
@@ -146,13 +156,15 @@ fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
 ///
 /// # Panics
 ///
-/// The result could not be sent, a small tree differs from `serde_json`'s, or the bytes show as a URL's password.
+/// The result could not be sent or is misread, a small tree differs from `serde_json`'s, or the bytes
+/// show as a URL's password.
 #[cfg(any(test, fuzzing))]
 pub fn fuzz(body: &[u8]) {
-    if let Ok(rendered) = render("", body, false) {
+    if let Ok(rendered) = render(&Hints::default(), body, false) {
         assert_eq!(folkmoot::text::check(&rendered.text), Ok(()));
     }
     let text = String::from_utf8_lossy(&body[..body.len().min(1 << 16)]);
+    round_trip::check(&text.split('\0').take(16).collect::<Vec<_>>(), body.len());
     // `serde_json` gives a meaning to keys with its own name.
     if !text.contains("$serde_json") {
         assert_eq!(tree::parse(&text).ok(), serde_json::from_str(&text).ok());

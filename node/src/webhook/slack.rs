@@ -2,6 +2,7 @@
 //!
 //! See <https://docs.slack.dev/messaging/formatting-message-text/>.
 
+use chat::alerting::layout::is_receiver_link;
 use chat::markup::without_colours;
 use serde_json::Value;
 
@@ -94,7 +95,9 @@ fn add_attachment(attachment: &mut Value, draft: &mut Draft) {
     let (fallback, link) = (take_mrkdwn(attachment, "fallback"), take_link(attachment, "title_link", ""));
     // Alertmanager's default ends in the title's link.
     let fallback = fallback.strip_suffix(format!(" | {link}").as_str()).unwrap_or(&fallback);
-    if fallback != draft.as_str() && says_more(fallback, &draft.as_str()[start..]) {
+    // Its values tell the alerts of one group apart, so they must stand together.
+    let identifies = is_receiver_link(&link) && fallback.ends_with(')') && !draft.as_str()[start..].contains(fallback);
+    if identifies || fallback != draft.as_str() && says_more(fallback, &draft.as_str()[start..]) {
         draft.line(fallback);
     }
     draft.line(&link);

@@ -3,7 +3,7 @@ use serde_json::json;
 use super::*;
 
 fn shown(body: impl ToString) -> String {
-    render("", body.to_string().as_bytes(), true).unwrap().text
+    render(&Hints::default(), body.to_string().as_bytes(), true).unwrap().text
 }
 
 fn alert(status: &str, host: &str) -> Value {
@@ -24,7 +24,7 @@ fn each_alert_of_a_group_has_its_own_status_and_links() {
         "**1 firing, 1 resolved**\n**[FIRING] DiskFull** (instance=db2)\ndb2 {about}\n\
          **[RESOLVED] DiskFull** (instance=db1)\ndb1 {about}"
     );
-    let rendered = render("", group.to_string().as_bytes(), true).unwrap();
+    let rendered = render(&Hints::default(), group.to_string().as_bytes(), true).unwrap();
     assert_eq!((rendered.text, &*rendered.series), (wanted, "k"));
 }
 
@@ -95,7 +95,7 @@ fn uptime_kuma_shows_its_address_and_no_password() {
     let monitor =
         json!({ "id": 4, "name": "Shop", "url": "https://al:hunter2@shop.example/", "basic_auth_pass": "hunter2" });
     let down = json!({ "msg": "[Shop] [Down] refused", "monitor": monitor, "heartbeat": { "status": 0 } });
-    assert_eq!(shown(down), "[Shop] [Down] refused\nhttps://shop.example/");
+    assert_eq!(shown(down), "[FIRING] [Shop] [Down] refused\nhttps://shop.example/");
     assert_eq!(shown(json!({ "msg": "Testing", "monitor": null, "heartbeat": null })), "Testing");
 }
 
@@ -113,7 +113,7 @@ fn every_envelope_has_the_same_content() {
     let json = r#"{"text":"a+b & c"}"#;
     let multipart = format!("--1\r\nContent-Disposition: form-data; name=\"data\"\r\n\r\n{json}\r\n--1--\r\n");
     for body in [json, &format!("payload={json}"), "payload=%7B%22text%22%3A%22a%2Bb+%26+c%22%7D", &multipart] {
-        let rendered = render("", body.as_bytes(), false).unwrap();
+        let rendered = render(&Hints::default(), body.as_bytes(), false).unwrap();
         assert_eq!((&*rendered.text, &*rendered.content), ("a+b & c", json), "{body}");
     }
 }
@@ -125,12 +125,12 @@ fn what_has_no_known_format_is_shown_as_it_is() {
     assert_eq!(shown(r#"{"text":"\ud83d\ude00 \\ud83d, cut \ud83d"}"#), "😀 \\ud83d, cut \u{fffd}");
     assert_eq!([shown("text=a+b%21&channel=ops"), shown("text=a+b is wrong")], ["a b!", "text=a+b is wrong"]);
     assert_eq!(shown(json!({ "job": 7 })), "job: 7");
-    assert_eq!(render("", b"{oops \xff", false).unwrap().text, "{oops ÿ");
+    assert_eq!(render(&Hints::default(), b"{oops \xff", false).unwrap().text, "{oops ÿ");
 }
 
 #[test]
 fn the_encodings_of_windows_are_read() {
-    let read = |body: &[u8]| render("", body, true).unwrap().text;
+    let read = |body: &[u8]| render(&Hints::default(), body, true).unwrap().text;
     assert_eq!(read(b"@J\xf6rg \x96 5 \x80 \x9f"), "@Jörg – 5 € Ÿ");
     for body in ["\u{feff}@Jörg 😀\r\n", "\u{feff}{\"text\":\"@Jörg 😀\"}"] {
         for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
@@ -145,7 +145,7 @@ fn terminal_colours_hide_neither_a_call_nor_a_word() {
     let coloured = "\x1b[1;31m@all\x1b[0m \x1b[KERROR\x1b(B\x1b[m [1m]";
     assert_eq!([shown(coloured), shown(json!({ "text": coloured }))], ["@all ERROR [1m]"; 2]);
     assert_eq!(shown("a\x1b[é\x1b"), "a\x1b[é\x1b");
-    assert_eq!(render("", b"\x1b[0m", false), Err(Unreadable::Empty));
+    assert_eq!(render(&Hints::default(), b"\x1b[0m", false), Err(Unreadable::Empty));
 }
 
 #[test]
@@ -302,7 +302,10 @@ fn uptime_kuma_shows_no_address_that_is_left_from_another_type() {
         [("http", "db\nhttp://shop.example"), ("ping", "db\nhost1"), ("port", "db\nhost1:5432"), ("docker", "db")]
     {
         let monitor = json!({ "id": 4, "type": kind, "url": "http://shop.example", "hostname": "host1", "port": 5432 });
-        assert_eq!(shown(json!({ "msg": "db", "monitor": monitor, "heartbeat": { "status": 0 } })), wanted);
+        assert_eq!(
+            shown(json!({ "msg": "db", "monitor": monitor, "heartbeat": { "status": 0 } })),
+            format!("[FIRING] {wanted}")
+        );
     }
 }
 
@@ -333,7 +336,10 @@ fn slacks_recipient_is_called_and_its_sender_is_named() {
     let text = shown(json!({ "channel": "@bob", "text": "down", "username": "db1" }));
     assert_eq!(text, "down\nchannel: @bob\nusername: db1");
     assert_eq!(shown(json!({ "channel": "#ops", "text": "down", "username": "Grafana" })), "down");
-    assert_eq!(render("", br#"{"channel":"@bob","text":"","username":"db1"}"#, true), Err(Unreadable::Empty));
+    assert_eq!(
+        render(&Hints::default(), br#"{"channel":"@bob","text":"","username":"db1"}"#, true),
+        Err(Unreadable::Empty)
+    );
 }
 
 #[test]
@@ -439,10 +445,10 @@ fn an_alert_with_too_many_values_keeps_its_text_and_its_calls() {
 #[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
-        assert_eq!(render("", body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
+        assert_eq!(render(&Hints::default(), body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
     }
     for body in ["{oops", &"[".repeat(100_000), &r#"{"a":"#.repeat(100_000)] {
-        assert!(matches!(render("", body.as_bytes(), true), Err(Unreadable::Json(_))));
+        assert!(matches!(render(&Hints::default(), body.as_bytes(), true), Err(Unreadable::Json(_))));
     }
 }
 

@@ -54,6 +54,7 @@
 //! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
 //! | accounts | deliberate revival, final removal, two disks, trusted holders, readable page | [`accounts`] |
 //! | people | reserved name, settled home, private record, lasting message, paged call | [`people`] |
+//! | paging | same alerts, exact acknowledgement, paged alert, ordered pages | [`paging`] |
 //! | rooms | partitioned history, silent facts, surviving text | [`rooms`] |
 //! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
 //! | visible work | every member says where work runs, or why it has stalled | [`work`] |
@@ -121,6 +122,7 @@ pub mod names;
 pub mod once;
 mod outputs;
 pub mod owners;
+pub mod paging;
 pub mod people;
 pub mod privates;
 pub mod proposals;
@@ -180,6 +182,8 @@ pub struct Invariants {
     pub salvaged: salvaged::Salvaged,
     /// Named locks, sessions and keys.
     pub locks: locks::Locks,
+    /// Open alerts and their pages.
+    pub paging: paging::Paging,
     /// Accounts, devices and pages.
     pub people: people::People,
     /// The links of accounts.

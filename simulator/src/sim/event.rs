@@ -68,6 +68,7 @@ pub(crate) enum Input {
     Trimmed(Read<PeerId>, Box<history::Snapshot<PeerId>>),
     /// A page of the messages that a rollback cut from the log.
     Displaced(DisplacedRead, Vec<Say>),
+    Log(member::board::StoredLog),
     /// The disk has finished a commit, with the time that it took if it synced.
     DiskProgress(Option<Duration>),
     /// The initial configuration is durable.

@@ -15,6 +15,7 @@ mod large;
 mod locks;
 mod mutations;
 mod observers;
+mod paging;
 mod people;
 mod random;
 mod rooms;

@@ -227,7 +227,10 @@ fn deliver(world: &mut World, from: HostId, ana: Person) {
 
 /// Starts pagers with disks and two accounts. The hosts come in the order of their turns.
 pub(crate) fn crew(seed: u64, size: usize) -> (World, Vec<HostId>, [Person; 2]) {
-    let mut world = World::new(seed);
+    crew_in(World::new(seed), size)
+}
+
+pub(crate) fn crew_in(mut world: World, size: usize) -> (World, Vec<HostId>, [Person; 2]) {
     world.give_disks(1.0);
     world.serve_devices();
     let mut hosts = world.group_of(size);

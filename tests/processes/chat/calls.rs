@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, PATIENCE, Process};
+use mesh_tests::{Cluster, Launch, PATIENCE, Process};
 use serde_json::{Value, json};
 
 #[test]
@@ -82,6 +82,22 @@ fn a_failed_page_is_repeated_and_its_success_hides_no_other_failure() {
     alice.say("@bob still flaky");
     eventually("later calls are paged", || pages() == 3);
     assert!(has_failed());
+}
+
+#[test]
+fn a_refused_text_holds_up_no_call_and_is_marked_late_when_it_gets_through() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let pager = r#"cd "$PAGER_HOME" && if test -s paged; then cat; else grep -v refused; fi >>paged"#;
+    mesh.start(mesh.through_first("bob").with("--notify", pager).env("PAGER_HOME", home.path().display())).ready();
+    let alice = mesh.peer("alice");
+    place_of(alice, &mesh.peer("bob").say("I am on call"));
+    alice.say("@bob refused");
+    alice.say("@bob next");
+    let read = || fs::read_to_string(home.path().join("paged")).unwrap_or_default();
+    eventually("both are paged", || read().matches('\n').count() == 2);
+    let pages: Vec<Value> = read().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let marks: Value = pages.iter().map(|page| json!([page["text"], page["late"]])).collect();
+    assert_eq!(marks, json!([["@bob next", null], ["@bob refused", true]]));
 }
 
 #[test]
@@ -220,10 +236,10 @@ fn a_persons_call_does_not_wait_behind_a_storm_of_alerts() {
 }
 
 #[test]
-fn a_restarted_member_warns_if_it_missed_more_messages_than_it_checks_for_calls() {
+fn a_restarted_member_pages_a_missed_call_that_later_messages_have_buried() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
-    let launch = mesh.through_first("bob").with("--data-dir", home.path().display()).with("--notify", "true");
-    let bob = mesh.start(launch.clone());
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().display());
+    let bob = mesh.start(launch.clone().with("--notify", "true"));
     place_of(bob, &bob.say("I am on call"));
     bob.tell(json!({"do": "leave"}));
     assert_eq!(bob.process().exit_code(), 0);
@@ -233,14 +249,14 @@ fn a_restarted_member_warns_if_it_missed_more_messages_than_it_checks_for_calls(
         alice.say(&format!("filler {number}"));
     }
     place_of(alice, &alice.say("the last"));
-    mesh.start(launch).process().complaint("the gap", |line| line.contains("may have missed calls"));
+    assert_restart_pages_buried_call(mesh, launch);
 }
 
 #[test]
-fn a_restarted_member_warns_of_an_unfinished_call_that_later_messages_have_buried() {
+fn a_restarted_member_pages_an_unfinished_call_that_later_messages_have_buried() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
-    let launch = mesh.through_first("bob").with("--data-dir", home.path().display()).with("--notify", "exit 3");
-    mesh.start(launch.clone()).ready();
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().display());
+    mesh.start(launch.clone().with("--notify", "exit 3")).ready();
     let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
     place_of(alice, &bob.say("I am on call"));
     let call = alice.say("@bob buried");
@@ -251,11 +267,11 @@ fn a_restarted_member_warns_of_an_unfinished_call_that_later_messages_have_burie
     place_of(bob, &alice.say("the last"));
     bob.tell(json!({"do": "leave"}));
     assert_eq!(bob.process().exit_code(), 0);
-    mesh.start(launch).process().complaint("the gap", |line| line.contains("may have missed calls"));
+    assert_restart_pages_buried_call(mesh, launch);
 }
 
 #[test]
-fn a_lone_member_warns_of_an_unfinished_call_behind_long_retracted_messages() {
+fn a_lone_member_pages_an_unfinished_call_behind_long_retracted_messages() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let launch = mesh.launch("bob").with("--data-dir", home.path().display()).with("--web", 0);
     mesh.start(launch.clone().with("--notify", "exit 3")).ready();
@@ -269,10 +285,14 @@ fn a_lone_member_warns_of_an_unfinished_call_behind_long_retracted_messages() {
     }
     bob.tell(json!({"do": "leave"}));
     assert_eq!(bob.process().exit_code(), 0);
-    let bob = mesh.start(launch.with("--notify", "true"));
-    eventually_within(3 * PATIENCE, "doctor reports the loss", || {
-        bob.ask(json!({"do": "doctor"}))["findings"].to_string().contains("may have missed calls")
-    });
+    assert_restart_pages_buried_call(mesh, launch);
+}
+
+fn assert_restart_pages_buried_call(mut mesh: Cluster, launch: Launch) {
+    let paged = tempfile::NamedTempFile::new().expect("a file can be made");
+    let launch = launch.with("--notify", r#"cat >>"$PAGED""#);
+    mesh.start(launch.env("PAGED", paged.path().display()));
+    eventually("the call is paged", || fs::read_to_string(paged.path()).is_ok_and(|text| text.contains("@bob buried")));
 }
 
 #[test]

@@ -114,7 +114,7 @@ fn a_folded_alert_shows_its_call_and_ack_stays_in_the_chosen_room() {
     Hook::create(alice, "am").post(alice, &format!("{FIRING}\nplease look, @bob"));
     expect(&mut bob, &["[+3 lines]", "\n  please look, @bob"]);
     bob.send_line("/room new db\n/room db\n/ack\n/ack #main").unwrap();
-    expect(&mut bob, &["is an open alert", "Bob acknowledged"]);
+    expect(&mut bob, &["no open alert in this room", "Bob acknowledged"]);
 }
 
 #[test]

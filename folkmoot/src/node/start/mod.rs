@@ -31,7 +31,7 @@ use crate::services::machine;
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
 use crate::settings::extras::Extras;
-use crate::storage::{Job, Saved, Seen, Storage};
+use crate::storage::{Job, Saved, Storage};
 use crate::time::clock::now;
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::{BlobStore, Files};
@@ -139,11 +139,7 @@ async fn start_holding(
 
     let (gateway, (reader, events)) = (listener.as_ref().map(PlainListener::local), Reader::new());
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
-    let subscriber = extras.early_subscriber.as_ref().and_then(|subscriber| {
-        let (reader, events) = Reader::subscriber();
-        subscriber.try_send((events, saved.as_ref().and_then(Seen::of))).ok().map(|()| reader)
-    });
-    let readers = gateway_reader.into_iter().chain([reader]).chain(subscriber).collect();
+    let readers = gateway_reader.into_iter().chain([reader]).collect();
 
     if let Some(saved) = saved.as_ref().filter(|_| extras.is_roaming) {
         seeds::dial_for_anybody(&mesh, saved);

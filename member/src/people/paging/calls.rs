@@ -1,116 +1,286 @@
 //! The calls that a member knows: those that are open, and those that must not be paged again. Both outlast a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chat::Record;
+use chat::alerting::{AlertId, Report};
 use chat::retention::age;
-use group::{Now, Timestamp};
-use overlay::decode;
+use chat::{Person, Record};
+use group::{Now, Private, Timestamp};
+use history::MessageId;
+use overlay::{PeerId, decode};
 use tracing::warn;
 
-use crate::call::{Call, CallId};
+use crate::board::Key;
+use crate::call::{Call, CallId, OwnCall};
+use crate::output::{Outbox, Output};
 
-/// The kind of their rows. Each has the time of its last change, and the call unless that is closed.
+/// The kind of the accounts' rows. Each has the time of its last change, and the call unless that is closed.
 const KIND: &str = "call";
 
 /// The time in which a person can read a call instead of being paged. The pagers also hear of each other's claims in it.
-const GRACE: Duration = Duration::from_secs(10);
+pub(super) const GRACE: Duration = Duration::from_secs(10);
+
+/// The time in which a pager hears what the others claim, or have paged or retracted in its absence.
+pub(super) const LISTENING: Duration = Duration::from_secs(3);
 
 /// How long a call is worth a page. A closed one is remembered twice as long.
 pub(super) const CALL_LIFETIME: Duration = Duration::from_secs(3600);
 
-/// The most open calls by people, and the bytes of their texts. Alerts have as much room again, so a storm displaces none.
+/// How long it is remembered that somebody was paged about an outage, so that they hear of its end.
+const RECEIPT_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// The most open calls by people, and the bytes of their texts. Alerts have as much room again, and so have repeats.
 const MAX_OPEN: usize = 2_048;
 const MAX_OPEN_BYTES: usize = 16 << 20;
 
-/// The most closed calls, which together fit one envelope.
+/// The most closed calls, and the most receipts. Either fit one envelope.
 const MAX_CLOSED: usize = 16_384;
+
+/// The parts of the owner's private message that its call lacks: the author, the text and the time.
+type PrivateParts = (PeerId, String, Timestamp);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
+    pub(super) is_owners: bool,
     pub(super) open: BTreeMap<CallId, Open>,
-    closed: BTreeSet<CallId>,
-    closed_by_age: BTreeSet<(Timestamp, CallId)>,
-    pub(super) rows: Vec<Record>,
+    /// What the open calls take: people's, alerts and repeats.
+    used: [Usage; 3],
+    closed: Ledger,
+    receipts: Ledger,
+    rows: Vec<Record>,
+    changes: Vec<OwnCall>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Open {
     pub(super) call: Call,
+    pub(super) subject: Subject,
     since: Timestamp,
     /// The earliest time for its next run.
     pub(super) due: Instant,
     pub(super) failures: u32,
+    /// Those of its failures in which no other topic had a part.
+    pub(super) own_failures: u32,
+    /// True if it has failed while a later call got through. It is then retried on its own, and holds up nothing.
+    pub(super) is_aside: bool,
     /// True once any run has failed here, so that all other pagers go first.
     pub(super) is_yielded: bool,
 }
 
+/// What a call is about.
+#[derive(Clone, Debug)]
+pub(super) enum Subject {
+    Chat,
+    Alerts(Arc<Report>),
+    /// An alert that is still untaken, and when its outage began.
+    Repeat(Key, Timestamp),
+}
+
+/// What calls with much the same text have in common.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Topic {
+    Alert(AlertId),
+    Message(MessageId),
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Usage {
+    calls: usize,
+    bytes: usize,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Ledger {
+    ids: BTreeSet<CallId>,
+    by_age: BTreeSet<(Timestamp, CallId)>,
+}
+
 impl Calls {
-    pub(super) fn restore(rows: &[Record], now: Instant) -> Self {
-        let mut calls = Self::default();
-        for row in rows.iter().filter(|row| row.kind == KIND) {
-            match decode(&[&row.key, row.value.as_deref().unwrap_or_default()].concat()) {
-                Ok((_, wall, Some(call))) => _ = calls.add(call, Now { instant: now, wall }),
-                Ok((id, wall, None)) => calls.close(id, wall),
+    pub(super) fn restore(
+        rows: &[Record],
+        is_owners: bool,
+        mut subject_of: impl FnMut(&Call) -> Subject,
+        now: Instant,
+    ) -> Self {
+        let mut calls = Self { is_owners, ..Self::default() };
+        let kind = calls.kind();
+        // An account's row ends before the optional private parts.
+        let padding: &[u8] = if is_owners { &[] } else { &[0] };
+        for row in rows.iter().filter(|row| row.kind == kind) {
+            let bytes = [&row.key, row.value.as_deref().unwrap_or_default(), padding].concat();
+            match decode::<(CallId, _, Option<Call>, Option<PrivateParts>)>(&bytes) {
+                Ok((id, wall, Some(mut call), parts)) => {
+                    call.details.private = parts.map(|(from_id, text, sent_at)| Private {
+                        id: id.message,
+                        from: call.from.clone(),
+                        from_id,
+                        to: call.to.clone(),
+                        text,
+                        sent_at,
+                    });
+                    let subject = subject_of(&call);
+                    calls.add(call, subject, Now { instant: now, wall });
+                }
+                Ok((id, wall, None, _)) => calls.close(id, wall),
                 Err(error) => warn!(%error, "a stored call is damaged"),
             }
         }
-        calls.rows.clear();
+        calls.rows.retain(|row| row.value.is_none());
         calls
     }
 
     /// Opens a call, unless it is known. Returns false if there is no room.
-    pub(super) fn add(&mut self, call: Call, now: Now) -> bool {
+    pub(super) fn add(&mut self, call: Call, subject: Subject, now: Now) -> bool {
         if self.is_closed(call.id) || self.open.contains_key(&call.id) {
             return true;
         }
-        let alike = || self.open.values().map(|open| &open.call).filter(|other| other.is_alert() == call.is_alert());
-        let has_room = alike().count() < MAX_OPEN && alike().map(Call::text_bytes).sum::<usize>() < MAX_OPEN_BYTES;
-        if has_room {
-            self.rows.push(Record::put(KIND, &call.id, &(now.wall, Some(&call))));
-            self.open.insert(
-                call.id,
-                Open { call, since: now.wall, due: now.instant + GRACE, failures: 0, is_yielded: false },
-            );
+        let used = &mut self.used[subject.class()];
+        if used.calls >= MAX_OPEN || used.bytes >= MAX_OPEN_BYTES {
+            return false;
         }
-        has_room
+        used.calls += 1;
+        used.bytes += call.text_bytes();
+        let delay = match subject {
+            Subject::Repeat(..) => LISTENING,
+            _ if self.is_owners => Duration::ZERO,
+            _ => GRACE,
+        };
+        // A restarted pager finds its repeats in the table of alerts.
+        if !call.id.is_derived() {
+            self.store(call.id, Some(&call), now.wall);
+            self.changes.push(OwnCall::Opened(call.id.message, call.sent_at()));
+        }
+        let due = now.instant + delay;
+        let open = Open {
+            call,
+            subject,
+            since: now.wall,
+            due,
+            failures: 0,
+            own_failures: 0,
+            is_aside: false,
+            is_yielded: false,
+        };
+        self.open.insert(open.call.id, open);
+        true
     }
 
     pub(super) fn close(&mut self, id: CallId, now: Timestamp) {
-        self.open.remove(&id);
-        if self.closed.insert(id) {
-            self.closed_by_age.insert((now, id));
-            self.rows.push(Record::put(KIND, &id, &(now, None::<Call>)));
+        self.remove(id);
+        let kind = self.kind();
+        let (ledger, lifetime) = if id.is_receipt() {
+            (&mut self.receipts, RECEIPT_LIFETIME)
+        } else {
+            (&mut self.closed, 2 * CALL_LIFETIME)
+        };
+        if !ledger.ids.insert(id) {
+            return;
         }
-        while let Some(&(at, oldest)) = self.closed_by_age.first()
-            && (self.closed.len() > MAX_CLOSED || age(at, now) > 2 * CALL_LIFETIME)
+        while let Some(&(at, oldest)) = ledger.by_age.first()
+            && (ledger.ids.len() > MAX_CLOSED || age(at, now) > lifetime)
         {
-            self.closed_by_age.pop_first();
-            self.closed.remove(&oldest);
-            self.rows.push(Record::delete(KIND, &oldest));
+            ledger.by_age.pop_first();
+            ledger.ids.remove(&oldest);
+            self.rows.push(Record::delete(kind, &oldest));
+        }
+        ledger.by_age.insert((now, id));
+        self.store(id, None, now);
+        if !id.is_derived() {
+            self.changes.push(OwnCall::Closed(id.message));
         }
     }
 
-    /// Drops the open calls that `ends` picks, without a record that would count as a page.
-    pub(super) fn forget_if(&mut self, ends: impl Fn(&Open) -> bool) {
-        self.rows.extend(self.open.values().filter(|open| ends(open)).map(|open| Record::delete(KIND, &open.call.id)));
-        self.open.retain(|_, open| !ends(open));
+    /// Drops an open call, without a record that would count as a page.
+    pub(super) fn forget(&mut self, id: CallId) {
+        self.remove(id);
+        if !id.is_derived() {
+            self.rows.push(Record::delete(self.kind(), &id));
+            self.changes.push(OwnCall::Cancelled(id.message));
+        }
     }
 
     /// Gives up the calls that are too old, and returns their number.
     pub(super) fn expire(&mut self, now: Timestamp) -> usize {
-        let old = self.open.values().filter(|open| age(open.since, now) > CALL_LIFETIME);
-        let ids: Vec<_> = old.map(|open| open.call.id).collect();
-        ids.iter().for_each(|id| self.close(*id, now));
-        ids.len()
+        let old = self.select(|open| age(open.since, now) > CALL_LIFETIME);
+        old.iter().for_each(|id| self.close(*id, now));
+        old.len()
+    }
+
+    /// Hands the changes to the driver.
+    pub(super) fn flush(&mut self, outbox: &mut Outbox) {
+        if !self.rows.is_empty() {
+            outbox.push_back(Output::Store(std::mem::take(&mut self.rows)));
+        }
+        if !self.changes.is_empty() {
+            outbox.extend(self.changes.drain(..).filter(|_| self.is_owners).map(Output::OwnCall));
+        }
+    }
+
+    pub(super) fn select(&self, is_wanted: impl Fn(&Open) -> bool) -> Vec<CallId> {
+        self.open.values().filter(|open| is_wanted(open)).map(|open| open.call.id).collect()
     }
 
     pub(super) fn is_closed(&self, id: CallId) -> bool {
-        self.closed.contains(&id)
+        if id.is_receipt() { &self.receipts } else { &self.closed }.ids.contains(&id)
     }
 
-    pub(super) fn closed(&self) -> Vec<CallId> {
-        self.closed.iter().copied().collect()
+    /// Returns the closed calls, and the receipts.
+    pub(super) fn closed(&self) -> [Vec<CallId>; 2] {
+        [&self.closed, &self.receipts].map(|ledger| ledger.ids.iter().copied().collect())
+    }
+
+    /// Returns true if a call is closed under any of the links that its person has had.
+    pub(super) fn is_closed_for(&self, message: MessageId, identities: &[Person]) -> bool {
+        identities.iter().any(|&person| self.is_closed(CallId { message, person }))
+    }
+
+    fn remove(&mut self, id: CallId) {
+        if let Some(open) = self.open.remove(&id) {
+            let used = &mut self.used[open.subject.class()];
+            used.calls -= 1;
+            used.bytes -= open.call.text_bytes();
+        }
+    }
+
+    fn store(&mut self, id: CallId, call: Option<&Call>, now: Timestamp) {
+        let private = call.and_then(|call| call.details.private.as_ref());
+        let parts = private.map(|private| (private.from_id, &private.text, private.sent_at));
+        let kind = self.kind();
+        self.rows.push(if self.is_owners {
+            Record::put(kind, &id, &(now, call, parts))
+        } else {
+            Record::put(kind, &id, &(now, call))
+        });
+    }
+
+    fn kind(&self) -> &'static str {
+        if self.is_owners { Record::OWN_CALL } else { KIND }
+    }
+}
+
+impl Open {
+    pub(super) fn topic(&self) -> Topic {
+        match &self.subject {
+            Subject::Repeat((_, alert), _) => Topic::Alert(*alert),
+            Subject::Alerts(report) if report.alerts.len() == 1 => Topic::Alert(report.alerts[0].identities[0].id),
+            _ => Topic::Message(self.call.id.message),
+        }
+    }
+
+    /// Returns its position in its queue. Messages do not always arrive in the order in which they were sent.
+    pub(super) fn order(&self) -> (Timestamp, MessageId) {
+        (self.call.sent_at().map_or(self.since, |sent_at| sent_at.min(self.since)), self.call.id.message)
+    }
+}
+
+impl Subject {
+    fn class(&self) -> usize {
+        match self {
+            Self::Chat => 0,
+            Self::Alerts(_) => 1,
+            Self::Repeat(..) => 2,
+        }
     }
 }

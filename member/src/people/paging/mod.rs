@@ -1,39 +1,46 @@
-//! Pages accounts for the calls that they have not read: once if nothing fails, and otherwise at least once.
+//! Pages people for the calls that they have not read: once if nothing fails, and otherwise at least once.
 //!
-//! A *pager* is a member with `--notify-person`. Each finds the public calls by itself, and hears of the private ones from
-//! their senders' members. Whoever pages a call, or hears that it was read, closes it everywhere. At each contact a
-//! member tells a pager all that it knows, so neither a restart nor a partition loses a call.
+//! A member has a [`Pager`] for the accounts, and with `--notify` another for its owner. Only the first concerns other
+//! members. Each member with `--notify-person` finds the public calls by itself, and hears of the private ones from their
+//! senders' members. Whoever pages a call, or hears that it was read, closes it everywhere. At each contact a member tells
+//! a pager all that it knows, so neither a restart nor a partition loses a call.
 
 mod callees;
 mod calls;
+mod claims;
+mod lookups;
+mod news;
+mod pager;
+mod rounds;
+mod seen;
 mod turns;
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use chat::mention::may_mention;
 use chat::retention::age;
-use chat::{Annotation, Person, Record};
+use chat::{Annotation, Chat, Person, Reaction, Record};
 use group::extension::Extension;
-use group::{Now, Timestamp};
+use group::{Name, Now, Private, Settings};
 use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use self::calls::{CALL_LIFETIME, Calls, Open};
-use self::turns::{Claims, Turns};
+use self::calls::CALL_LIFETIME;
+use self::claims::Claims;
+use self::lookups::{Lookups, Thread};
+use self::pager::{Pager, Role};
+use self::seen::Seen;
 use super::context::Context;
+use crate::board::Missed;
 use crate::call::{Call, CallId};
 use crate::envelope::{self, TAG_PAGING};
-use crate::output::Output;
+use crate::output::{Outbox, Output};
+use crate::setup::Setup;
 
 /// The kind of the row with the time since which this member has been a pager.
 const KIND: &str = "pager";
-
-/// The time between two announcements of a pager's claims, and between two looks at the open calls.
-const TICK: Duration = Duration::from_secs(1);
-
-/// After a suspension this long, a pager waits as long again to hear what the others have paged meanwhile.
-const LISTENING: Duration = Duration::from_secs(3);
 
 /// The number of known pagers from which the unreachable ones are forgotten.
 const MAX_IDLE_PAGERS: usize = 64;
@@ -51,38 +58,48 @@ enum Message {
 
 #[derive(Clone, Debug)]
 pub(super) struct Paging {
-    /// Since when this member has been a pager, if it is one.
-    since: Option<Timestamp>,
+    accounts: Pager,
+    owner: Option<Pager>,
     pagers: BTreeSet<PeerId>,
-    calls: Calls,
-    turns: Turns,
-    tick_at: Instant,
-    /// True if a run has ended, so that the next need not wait for the tick.
-    may_proceed: bool,
+    lookups: Lookups,
+    seen: Option<Seen>,
+    /// The owner's calls that an earlier run has not finished.
+    unfinished: BTreeSet<MessageId>,
 }
 
 impl Paging {
-    pub(super) fn new(rows: &[Record], is_pager: bool, now: Now) -> Self {
-        let mut calls = Calls::restore(rows, now.instant);
+    pub(super) fn new(settings: &Settings, setup: &Setup, chat: &Chat, outbox: &mut Outbox, now: Now) -> Self {
+        let Setup { records: rows, paging, .. } = setup;
         let stored = rows.iter().find(|row| row.kind == KIND).and_then(|row| overlay::decode(row.value.as_ref()?).ok());
-        let since = is_pager.then(|| stored.unwrap_or(now.wall).min(now.wall));
+        let since = setup.is_pager.then(|| stored.unwrap_or(now.wall).min(now.wall));
+        // Without `--notify`, nothing would ever delete the private text in the owner's calls.
+        let orphans = rows.iter().filter(|row| row.kind == Record::OWN_CALL && paging.owner.is_none());
+        let mut changes: Vec<_> = orphans.map(|row| Record { value: None, ..row.clone() }).collect();
         if since != stored {
-            calls
-                .rows
-                .push(since.map_or_else(|| Record::delete(KIND, &0_u8), |since| Record::put(KIND, &0_u8, &since)));
+            changes.push(since.map_or_else(|| Record::delete(KIND, &0_u8), |since| Record::put(KIND, &0_u8, &since)));
         }
+        if !changes.is_empty() {
+            outbox.push_back(Output::Store(changes));
+        }
+        let pager = |role, since| Pager::new(role, since, paging.repeat, rows, chat, now.instant);
+        let owner = paging.owner.as_ref().map(|record| {
+            let mut owner = pager(Role::Owner { original_name: settings.name.clone() }, Some(record.since));
+            let person = Person::of(settings.me.id);
+            record.paged.iter().for_each(|&message| owner.calls.close(CallId { message, person }, now.wall));
+            owner
+        });
         Self {
-            since,
+            accounts: pager(Role::Accounts { fallback: paging.fallback.clone() }, since),
+            owner,
             pagers: BTreeSet::new(),
-            calls,
-            turns: Turns::default(),
-            tick_at: now.instant,
-            may_proceed: false,
+            lookups: Lookups::default(),
+            seen: settings.disk.as_ref().filter(|_| setup.pages()).and_then(Seen::of),
+            unfinished: paging.owner.iter().flat_map(|record| &record.unfinished).copied().collect(),
         }
     }
 
     pub(super) fn handle_contact(&mut self, peer: PeerId, cx: &mut Context<'_>) {
-        if self.is_pager() {
+        if self.accounts.since.is_some() {
             envelope::send(vec![peer], TAG_PAGING, &Message::Hello, cx.outbox);
         }
         if self.pagers.contains(&peer) {
@@ -101,124 +118,150 @@ impl Paging {
                 self.pagers.insert(from);
                 self.brief(from, cx);
             }
-            Message::Open(call) if self.calls.is_closed(call.id) => {
+            Message::Open(call) if self.accounts.calls.is_closed(call.id) => {
                 envelope::send(vec![from], TAG_PAGING, &Message::Closed(vec![call.id]), cx.outbox);
             }
-            Message::Open(call) if call.text_bytes() <= group::text::MAX_TEXT_BYTES => self.add(*call, cx),
+            Message::Open(call) if call.text_bytes() <= group::text::MAX_TEXT_BYTES => {
+                self.accounts.handle_call(*call, cx)
+            }
             Message::Open(_) => {}
-            Message::Claims(claims) => self.turns.handle_claims(from, claims, cx.now.instant),
-            Message::Closed(ids) => ids.into_iter().for_each(|id| self.calls.close(id, cx.now.wall)),
+            Message::Claims(claims) => self.accounts.rivals.handle_claims(from, claims, cx.now.instant),
+            Message::Closed(ids) => self.accounts.handle_closed(&ids, cx),
         }
         true
     }
 
-    /// Opens the calls of a public message. An earlier one counts if this pager has missed it in a recent restart.
+    /// Opens the calls of a public message. An earlier one counts if a pager has missed it in a recent restart.
     pub(super) fn handle_message(&mut self, message: &group::Message, annotation: &Annotation, cx: &mut Context<'_>) {
-        // Whoever replies or reacts to a call has read it.
+        let author = Person::of(message.from_id);
+        // An account that replies or reacts to a call has read it.
         if let Some(answered) = annotation.reply_to
-            && let Some(id) =
-                ids_of(answered, Person::of(message.from_id), cx).find(|id| self.calls.open.contains_key(id))
+            && let Some(id) = ids_of(answered, author, cx).find(|id| self.accounts.calls.open.contains_key(id))
         {
             self.close(vec![id], cx);
         }
-        let was_missed = |since| since <= message.sent_at && age(message.sent_at, cx.now.wall) < CALL_LIFETIME;
-        if self.since.is_some_and(|since| !message.earlier || was_missed(since)) {
-            callees::new_calls_in(message, annotation, cx).into_iter().for_each(|call| self.add(call, cx));
+        let may_call = || author == Person::HOOK || annotation.reply_to.is_some() || may_mention(&message.text);
+        if self.interested(message, cx.now).next().is_some()
+            && may_call()
+            && Reaction::of(&message.text, annotation).is_none()
+            && let Some(thread) = self.lookups.begin(message.clone(), annotation.clone(), cx)
+        {
+            self.handle_thread(&thread, cx);
+        }
+    }
+
+    /// Looks for calls among the messages that no event has shown.
+    pub(super) fn handle_missed(&mut self, missed: Missed, cx: &mut Context<'_>) {
+        if missed.has_gap && self.seen.is_some() {
+            self.report_loss(cx);
+        }
+        for (message, mut annotation) in missed.messages {
+            if self.unfinished.contains(&message.id) || self.seen.as_ref().is_none_or(|seen| !seen.contains(message.id))
+            {
+                annotation.replaces = cx.chat.replaced_by(message.id);
+                self.handle_message(&message, &annotation, cx);
+            }
+        }
+    }
+
+    pub(super) fn handle_found(&mut self, id: MessageId, message: Option<&group::Message>) {
+        self.lookups.handle_found(id, message);
+    }
+
+    /// Takes a private message to the member itself.
+    pub(super) fn handle_private(&mut self, private: Private, cx: &mut Context<'_>) {
+        if let Some(owner) = self.owner.as_mut().filter(|_| private.from_id != cx.me()) {
+            let id = CallId { message: private.id, person: Person::of(cx.me()) };
+            let mut call = Call::private(id, private.from.clone(), private.to.clone());
+            call.details.private = Some(private);
+            owner.handle_call(call, cx);
         }
     }
 
     /// Asks for the page of a private message that this member has accepted.
     pub(super) fn request(&mut self, call: Call, cx: &mut Context<'_>) {
         envelope::send(self.other_pagers(cx), TAG_PAGING, &Message::Open(call.clone().into()), cx.outbox);
-        self.add(call, cx);
+        self.accounts.handle_call(call, cx);
     }
 
     pub(super) fn close(&mut self, ids: Vec<CallId>, cx: &mut Context<'_>) {
-        ids.iter().for_each(|id| self.calls.close(*id, cx.now.wall));
-        if self.is_pager() || !self.pagers.is_empty() {
+        ids.iter().for_each(|id| self.accounts.calls.close(*id, cx.now.wall));
+        if !ids.is_empty() && (self.accounts.since.is_some() || !self.pagers.is_empty()) {
             envelope::send(cx.peers.iter().copied().collect(), TAG_PAGING, &Message::Closed(ids), cx.outbox);
         }
     }
 
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
-        self.turns.handle_end(id, has_succeeded, &mut self.calls, cx.now.instant);
-        self.may_proceed = true;
-        if has_succeeded {
-            self.close(vec![id], cx);
+        if let Some(owner) = self.owner.as_mut().filter(|_| id.person == Person::of(cx.me())) {
+            owner.handle_paged(id, has_succeeded, cx);
+        } else {
+            let closed = self.accounts.handle_paged(id, has_succeeded, cx);
+            self.close(closed, cx);
         }
     }
 
     /// Returns true if there was work.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
-        if self.poll_timeout().is_some_and(|at| at + LISTENING < cx.now.instant) {
-            self.calls.open.values_mut().for_each(|open| open.due = open.due.max(cx.now.instant + LISTENING));
+        while let Some(thread) = self.lookups.poll(cx.now.instant) {
+            self.handle_thread(&thread, cx);
         }
-        let is_tick = self.poll_timeout().is_some_and(|at| at <= cx.now.instant);
-        if std::mem::take(&mut self.may_proceed) || is_tick {
-            self.proceed(cx);
+        if let Some(claims) = self.accounts.poll(cx) {
+            envelope::send(self.other_pagers(cx), TAG_PAGING, &Message::Claims(claims), cx.outbox);
         }
-        if is_tick {
-            self.tick_at = cx.now.instant + TICK;
-            if self.is_pager() {
-                envelope::send(
-                    self.other_pagers(cx),
-                    TAG_PAGING,
-                    &Message::Claims(self.turns.claims(&self.calls)),
-                    cx.outbox,
-                );
-            }
-        }
-        if !self.calls.rows.is_empty() {
-            cx.outbox.push_back(Output::Store(std::mem::take(&mut self.calls.rows)));
+        if let Some(owner) = &mut self.owner {
+            owner.poll(cx);
         }
         !cx.outbox.is_empty()
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        (!self.calls.open.is_empty()).then_some(self.tick_at)
+        self.all().filter_map(Pager::poll_timeout).chain(self.lookups.poll_timeout()).min()
     }
 
-    pub(super) fn is_pager(&self) -> bool {
-        self.since.is_some()
+    /// Reports that messages have gone unseen.
+    pub(super) fn report_loss(&self, cx: &mut Context<'_>) {
+        self.all().for_each(|pager| pager.report_loss(cx.outbox));
     }
 
-    /// Drops the calls that have lost their point, and begins the runs that are due.
-    fn proceed(&mut self, cx: &mut Context<'_>) {
-        // Before a call is due, the facts about its account may still be on their way.
-        let is_due = |open: &Open| open.due <= cx.now.instant;
-        // A retracted call is not closed, because a correction may inherit it.
-        self.calls.forget_if(|open| is_due(open) && cx.chat.hides(open.call.id.message, &open.call.annotation()));
-        let is_void = |id: &CallId| {
-            let has_had = |message| ids_of(message, id.person, cx).any(|id| self.calls.is_closed(id));
-            let mut versions = cx.chat.versions(id.message).into_iter().chain([id.message]);
-            cx.chat.guests().is_gone(id.person) || versions.any(has_had)
-        };
-        let due = self.calls.open.values().filter(|open| is_due(open)).map(|open| open.call.id);
-        for id in due.filter(is_void).collect::<Vec<_>>() {
-            self.calls.close(id, cx.now.wall);
-        }
-        let expired = self.calls.expire(cx.now.wall);
-        if self.is_pager() {
-            cx.outbox.extend((expired > 0).then_some(Output::CallsMissed));
-            while let Some(mut call) = self.turns.begin(cx.me(), &self.calls, cx.now.instant) {
-                let guests = cx.chat.guests();
-                if guests.get(guests.current(call.id.person)).is_none() {
-                    call.redact();
-                }
-                cx.outbox.push_back(Output::Page(call.into()));
-            }
-        }
+    /// Returns true if the member has either command.
+    pub(super) fn is_active(&self) -> bool {
+        self.all().any(|pager| pager.since.is_some())
     }
 
-    fn add(&mut self, call: Call, cx: &mut Context<'_>) {
-        if !self.calls.add(call, cx.now) && self.is_pager() {
-            cx.outbox.push_back(Output::CallsMissed);
-        }
+    pub(super) fn fallback(&self) -> Option<&Name> {
+        if let Role::Accounts { fallback } = &self.accounts.role { fallback.as_ref() } else { None }
+    }
+
+    fn handle_thread(&mut self, thread: &Thread, cx: &mut Context<'_>) {
+        self.interested(&thread.message, cx.now).for_each(|pager| pager.handle_thread(thread, cx));
+    }
+
+    /// Returns the pagers for which a message is not too old.
+    fn interested(&mut self, message: &group::Message, now: Now) -> impl Iterator<Item = &mut Pager> {
+        let is_recent = age(message.sent_at, now.wall) < CALL_LIFETIME;
+        // The owner also gets what came while their member was away, even if it had no command before.
+        let is_owed =
+            self.seen.as_ref().map(|seen| !seen.contains(message.id) || self.unfinished.contains(&message.id));
+        [&mut self.accounts].into_iter().chain(&mut self.owner).filter(move |pager| {
+            let Some(since) = pager.since else { return false };
+            let is_later = since <= message.sent_at;
+            let was_missed =
+                if pager.calls.is_owners { is_owed.is_some_and(|is_owed| is_owed || is_later) } else { is_later };
+            !message.earlier || is_recent && was_missed
+        })
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Pager> {
+        [&self.accounts].into_iter().chain(&self.owner)
     }
 
     fn brief(&self, pager: PeerId, cx: &mut Context<'_>) {
-        let open = self.calls.open.values().map(|open| Message::Open(open.call.clone().into()));
-        for message in [Message::Closed(self.calls.closed())].into_iter().chain(open) {
+        let calls = &self.accounts.calls;
+        let [closed, receipts] = calls.closed();
+        let closed = [closed].into_iter().chain(Some(receipts).filter(|ids| !ids.is_empty())).map(Message::Closed);
+        // Each pager derives its own repeats.
+        let open = calls.open.values().filter(|open| !open.call.id.is_derived());
+        for message in closed.chain(open.map(|open| Message::Open(open.call.clone().into()))) {
             envelope::send(vec![pager], TAG_PAGING, &message, cx.outbox);
         }
     }
@@ -235,10 +278,12 @@ fn ids_of(message: MessageId, person: Person, cx: &Context<'_>) -> impl Iterator
 
 #[cfg(test)]
 mod tests {
+    use group::Timestamp;
     use history::Session;
     use overlay::encode;
     use uuid::Uuid;
 
+    use super::calls::{Calls, Subject};
     use super::*;
 
     /// The rows on the disk have the same calls.
@@ -251,8 +296,8 @@ mod tests {
         let said = group::Message { id, from, from_id, text: "hi".into(), sent_at, earlier: false };
         let call = Call::public(said, Annotation::default(), Person([5; 6]), to);
         let mut calls = Calls::default();
-        calls.add(call.clone(), Now { instant: testkit::start(), wall: sent_at });
-        let claims = Turns::default().claims(&calls);
+        calls.add(call.clone(), Subject::Chat, Now { instant: testkit::start(), wall: sent_at });
+        let claims = Claims::new(&calls, BTreeSet::new());
         let messages = [
             Message::Hello,
             Message::Open(call.clone().into()),

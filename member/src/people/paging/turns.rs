@@ -1,91 +1,241 @@
-//! Decides which call this pager runs next.
+//! Decides which calls a pager runs next.
 //!
-//! Every pager keeps announcing the calls that it means to page. It leaves a call to any pager with a lower id that
-//! claims it, and to any that is running it. So nobody waits for a pager that is silent, has failed, or lacks the message.
+//! Each person has two ordered queues: one for people's calls, and one for alerts. A failure pauses its whole queue. If the
+//! oldest call then fails again, another is tried as a *probe*, which tells a broken service from a text that it refuses.
+//! Such a text is set aside. If it is somewhere in a bundle, the alerts go out singly until it is found.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::Person;
-use overlay::PeerId;
-use serde::{Deserialize, Serialize};
+use group::Timestamp;
+use history::MessageId;
 
-use super::calls::{CALL_LIFETIME, Calls, Open};
+use super::calls::{CALL_LIFETIME, Calls, Open, Subject};
 use crate::call::{Call, CallId};
 
-/// How long a pager's claims hold.
-const SILENCE: Duration = Duration::from_secs(5);
-
-/// How long a run holds up its queue. Alerts have one queue, and people another.
+/// How long a run holds up all others of its kind. This bounds the runs at once.
 const HEAD_START: Duration = Duration::from_secs(1);
 
-/// The pause after a call's first failure. Each further one is five times as long, up to the limit.
+/// The pause after an alert's first failure. Each further one is five times as long, up to the limit.
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Claims {
-    pending: BTreeSet<CallId>,
-    running: BTreeSet<CallId>,
-}
+/// A person's call is retried at this interval during its first minute. ntfy's default limit admits one page as often.
+const URGENT_PAUSE: Duration = Duration::from_secs(5);
+const URGENT_FOR: Duration = Duration::from_secs(60);
+
+/// The longest that failed alerts wait for such calls. Those to somebody without an address would never stop failing.
+const MAX_DEFERRAL: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Turns {
-    others: BTreeMap<PeerId, (Instant, Claims)>,
+    queues: BTreeMap<QueueId, Queue>,
     running: BTreeMap<CallId, Run>,
-    /// When each person's latest run began. They take turns, so that a storm for one does not delay the others.
-    served_at: BTreeMap<Person, Instant>,
+    /// The least time between a person's pages about alerts, if those are bundled.
+    pace: Option<Duration>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct QueueId {
+    person: Person,
+    is_alert: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Queue {
+    /// When its latest run began. Queues take turns, so that a storm for one person does not delay the others.
+    served_at: Option<Instant>,
+    failed_at: Option<Instant>,
+    wants_probe: bool,
+    /// True while a refused bundle is searched for the text that is to blame.
+    is_splitting: bool,
+    /// When its latest bundle went out, from any pager.
+    bundled_at: Option<Instant>,
+    /// The position of the latest call that was paged.
+    latest: Option<(Timestamp, MessageId)>,
 }
 
 #[derive(Clone, Debug)]
 struct Run {
     began: Instant,
-    is_alert: bool,
+    /// The first of its calls, which may be retracted meanwhile.
+    first: Open,
+    /// Its calls, and whatever else its success closes.
+    closes: Vec<CallId>,
+    is_probe: bool,
 }
 
 impl Turns {
-    pub(super) fn handle_claims(&mut self, from: PeerId, claims: Claims, now: Instant) {
-        self.others.insert(from, (now, claims));
+    pub(super) fn new(pace: Option<Duration>) -> Self {
+        Self { pace, ..Self::default() }
     }
 
-    pub(super) fn handle_end(&mut self, id: CallId, has_succeeded: bool, calls: &mut Calls, now: Instant) {
-        self.running.remove(&id);
-        if has_succeeded {
-            return;
+    /// Returns the calls for the next run, in order, if it is time for one.
+    pub(super) fn next(&self, calls: &Calls, is_mine: impl Fn(&Open) -> bool, now: Instant) -> Option<Vec<CallId>> {
+        let running = self.running();
+        let mut due = BTreeMap::<_, Vec<_>>::new();
+        // The repeats of a refused text would spoil each bundle, and its own retries say the same.
+        let topic = |open: &Open| (open.call.id.person, open.topic());
+        let refused: BTreeSet<_> = calls.open.values().filter(|open| open.is_aside).map(topic).collect();
+        let spoils = |open: &Open| open.call.id.is_derived() && !open.is_aside && refused.contains(&topic(open));
+        for open in calls.open.values().filter(|open| open.due <= now && is_mine(open) && !spoils(open)) {
+            due.entry(QueueId::of(&open.call)).or_default().push(open);
         }
+        let defers_alerts = due.values().any(|queue| has_failed(queue) && is_urgent(queue, now));
+        let mut queues = Vec::from_iter(due);
+        queues.sort_by_key(|(id, _)| (id.is_alert, self.queue(*id).served_at));
+        queues.into_iter().find_map(|(id, mut waiting)| {
+            waiting.retain(|open| !running.contains(&open.call.id));
+            if waiting.iter().any(|open| !open.is_aside) {
+                waiting.retain(|open| !open.is_aside);
+            }
+            waiting.sort_by_key(|open| open.order());
+            let chosen = self.choose(id, waiting, defers_alerts, now);
+            let is_free = !self.is_held_up(chosen.first()?, calls.is_owners, now);
+            is_free.then(|| chosen.iter().map(|open| open.call.id).collect())
+        })
+    }
+
+    /// Notes the start of a run. Returns true if a later call has overtaken it.
+    pub(super) fn begin(&mut self, first: &Open, closes: Vec<CallId>, now: Instant) -> bool {
+        self.queues.retain(|_, queue| queue.served_at.max(queue.bundled_at).is_some_and(|at| now < at + CALL_LIFETIME));
+        let queue = self.queues.entry(QueueId::of(&first.call)).or_default();
+        queue.served_at = Some(now);
+        let is_probe = std::mem::take(&mut queue.wants_probe);
+        self.running.insert(first.call.id, Run { began: now, first: first.clone(), closes, is_probe });
+        Some(first.order()) < queue.latest
+    }
+
+    /// Ends a run that has succeeded, and returns what it closes.
+    pub(super) fn handle_success(&mut self, id: CallId, calls: &mut Calls) -> Vec<CallId> {
+        let Some(run) = self.running.remove(&id) else { return vec![id] };
+        let queue_id = QueueId::of(&run.first.call);
+        let queue = self.queues.entry(queue_id).or_default();
+        queue.latest = queue.latest.max(Some(run.first.order()));
+        queue.bundled_at = Some(run.began);
+        queue.failed_at = None;
+        let is_bundled = queue_id.is_alert && self.pace.is_some();
+        let mut failed: Vec<_> = calls.open.values_mut().filter(|open| open.failures > 0 && !open.is_aside).collect();
+        failed.retain(|open| QueueId::of(&open.call) == queue_id && !run.closes.contains(&open.call.id));
+        for open in &mut failed {
+            open.is_aside = open.own_failures > 0 && (is_bundled || open.order() < run.first.order());
+        }
+        let is_unexplained = !failed.is_empty() && failed.iter().all(|open| !open.is_aside);
+        queue.is_splitting = is_bundled && (run.is_probe || queue.is_splitting) && is_unexplained;
+        run.closes
+    }
+
+    pub(super) fn handle_failure(&mut self, id: CallId, calls: &mut Calls, now: Instant) {
+        let Some(run) = self.running.remove(&id) else { return };
         // Whatever is wrong is likely to fail the other calls too, and perhaps slowly.
         calls.open.values_mut().for_each(|open| open.is_yielded = true);
-        if let Some(open) = calls.open.get_mut(&id) {
-            open.due = now + FIRST_PAUSE.saturating_mul(5_u32.saturating_pow(open.failures)).min(MAX_PAUSE);
+        let queue_id = QueueId::of(&run.first.call);
+        let queue = self.queues.entry(queue_id).or_default();
+        let is_refused = std::mem::take(&mut queue.is_splitting) || run.first.is_aside;
+        let is_alone =
+            run.closes.iter().filter_map(|id| calls.open.get(id)).all(|open| open.topic() == run.first.topic());
+        for id in &run.closes {
+            let Some(open) = calls.open.get_mut(id) else { continue };
             open.failures += 1;
+            open.own_failures += u32::from(is_alone);
+            if is_refused && is_alone {
+                open.is_aside = true;
+                open.due = now + back_off(open.failures);
+            }
+        }
+        if !(is_refused && is_alone) {
+            let waiting = calls.select(|open| QueueId::of(&open.call) == queue_id && open.due <= now && !open.is_aside);
+            queue.failed_at = Some(now);
+            queue.wants_probe = !run.is_probe && run.first.failures > 0 && waiting.len() > 1;
         }
     }
 
-    /// Begins the next run, if it is time for one.
-    pub(super) fn begin(&mut self, me: PeerId, calls: &Calls, now: Instant) -> Option<Call> {
-        self.others.retain(|_, (heard_at, _)| now < *heard_at + SILENCE);
-        let is_held_up = |call: &Call| {
-            self.running.values().any(|run| run.is_alert == call.is_alert() && now < run.began + HEAD_START)
-        };
-        let due =
-            calls.open.values().filter(|open| open.due <= now && !is_held_up(&open.call) && self.is_mine(me, open));
-        let call = &due.min_by_key(|open| (self.served_at.get(&open.call.id.person), open.failures, open.due))?.call;
-        self.served_at.retain(|_, at| now < *at + CALL_LIFETIME);
-        self.served_at.insert(call.id.person, now);
-        self.running.insert(call.id, Run { began: now, is_alert: call.is_alert() });
-        Some(call.clone())
+    /// Notes that another pager has just sent somebody a bundle.
+    pub(super) fn handle_bundled(&mut self, person: Person, now: Instant) {
+        self.queues.entry(QueueId { person, is_alert: true }).or_default().bundled_at = Some(now);
     }
 
-    pub(super) fn claims(&self, calls: &Calls) -> Claims {
-        let pending = calls.open.values().filter(|open| !open.is_yielded).map(|open| open.call.id).collect();
-        Claims { pending, running: self.running.keys().copied().collect() }
+    pub(super) fn running(&self) -> BTreeSet<CallId> {
+        self.running.values().flat_map(|run| &run.closes).copied().filter(|id| !id.is_receipt()).collect()
     }
 
-    fn is_mine(&self, me: PeerId, open: &Open) -> bool {
-        let id = &open.call.id;
-        let goes_first = |(peer, (_, claims)): (&PeerId, &(Instant, Claims))| {
-            claims.running.contains(id) || claims.pending.contains(id) && (*peer < me || open.is_yielded)
-        };
-        !self.running.contains_key(id) && !self.others.iter().any(goes_first)
+    /// Picks among the calls that wait in one queue.
+    fn choose<'a>(&self, id: QueueId, mut waiting: Vec<&'a Open>, defers_alerts: bool, now: Instant) -> Vec<&'a Open> {
+        let queue = self.queue(id);
+        let pace = self.pace.filter(|_| id.is_alert);
+        let mut is_single = queue.is_splitting && has_failed(&waiting) || waiting.iter().any(|open| open.is_aside);
+        if !is_single && queue.bundled_at.zip(pace).is_some_and(|(at, pace)| now < at + pace) {
+            return Vec::new();
+        }
+        if let Some(failed_at) = queue.failed_at.filter(|_| has_failed(&waiting)) {
+            let is_deferred = id.is_alert && defers_alerts && now < failed_at + MAX_DEFERRAL;
+            let has_news = waiting.iter().any(|open| open.due > failed_at);
+            // A probe that comes later says nothing about the text: the service may have recovered.
+            let is_probe = queue.wants_probe && now < failed_at + URGENT_PAUSE;
+            if is_deferred || !is_probe && !has_news && now < failed_at + pause(&waiting, now) {
+                return Vec::new();
+            }
+            if is_probe {
+                waiting.sort_by_key(|open| open.own_failures);
+                is_single = true;
+            }
+        }
+        if pace.is_none() {
+            waiting.truncate(1);
+        } else if let Some(topic) = waiting.first().map(|open| open.topic()).filter(|_| is_single) {
+            waiting.retain(|open| open.topic() == topic);
+            waiting.sort_by_key(|open| open.order());
+        }
+        waiting
     }
+
+    fn is_held_up(&self, open: &Open, is_owners: bool, now: Instant) -> bool {
+        let id = QueueId::of(&open.call);
+        self.running.values().filter(|run| run.first.call.is_alert() == id.is_alert).any(|run| {
+            // The owner's command may keep a dialogue open, so only pages that depend on each other wait for its end.
+            let keeps_order = !is_owners || id.is_alert && self.pace.is_some() || follows(open, &run.first);
+            now < run.began + HEAD_START || run.first.call.id.person == id.person && keeps_order
+        })
+    }
+
+    fn queue(&self, id: QueueId) -> Queue {
+        self.queues.get(&id).copied().unwrap_or_default()
+    }
+}
+
+impl QueueId {
+    fn of(call: &Call) -> Self {
+        Self { person: call.id.person, is_alert: call.is_alert() }
+    }
+}
+
+fn has_failed(queue: &[&Open]) -> bool {
+    queue.iter().any(|open| open.failures > 0 && !open.is_aside)
+}
+
+fn is_urgent(queue: &[&Open], now: Instant) -> bool {
+    queue.iter().any(|open| !open.call.is_alert() && !open.is_aside && now < open.due + URGENT_FOR)
+}
+
+/// Returns how long a queue pauses after a failure.
+fn pause(queue: &[&Open], now: Instant) -> Duration {
+    let usual = back_off(queue.iter().map(|open| open.failures).max().unwrap_or_default());
+    let has_untried = queue.iter().any(|open| open.own_failures == 0);
+    if has_untried || is_urgent(queue, now) { usual.min(URGENT_PAUSE) } else { usual }
+}
+
+fn back_off(failures: u32) -> Duration {
+    FIRST_PAUSE.saturating_mul(5_u32.saturating_pow(failures.saturating_sub(1))).min(MAX_PAUSE)
+}
+
+/// Returns true if a call corrects another, or may give a later state of one of its alerts.
+fn follows(later: &Open, earlier: &Open) -> bool {
+    let scopes = |open: &Open| match &open.subject {
+        Subject::Alerts(report) => {
+            report.alerts.iter().flat_map(|alert| &alert.identities).map(|it| it.scope).collect()
+        }
+        _ => BTreeSet::new(),
+    };
+    later.call.annotation().replaces.contains(&earlier.call.id.message) || !scopes(later).is_disjoint(&scopes(earlier))
 }

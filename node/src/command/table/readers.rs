@@ -59,8 +59,11 @@ pub(super) fn web(given: &mut dyn Arguments) -> Result<Command, String> {
 pub(super) fn person(given: &mut dyn Arguments) -> Result<Command, String> {
     let names = [given.keyword("add")?, given.keyword("renew")?, given.keyword("remove")?];
     let confirmed = given.keyword_list("confirm")?;
+    let tested = given.keyword("test")?;
     let mut switch = || given.one_of(&["list", "moderator", "--moderator"]);
     let command = match (names, confirmed) {
+        ([None, None, None], None) if tested.is_some() && switch()?.is_none() => tested.map(PeopleCommand::Test),
+        _ if tested.is_some() => None,
         ([None, None, None], None) => matches!(switch()?, None | Some("list")).then_some(PeopleCommand::List),
         ([Some(name), None, None], None) => match switch()? {
             Some("list") => None,
@@ -73,7 +76,7 @@ pub(super) fn person(given: &mut dyn Arguments) -> Result<Command, String> {
         }
         _ => None,
     };
-    let usage = "give one of add, renew, confirm, remove and list; only add and renew can make a moderator";
+    let usage = "give one of add, renew, confirm, test, remove and list; only add and renew can make a moderator";
     command.map(Command::People).ok_or_else(|| usage.into())
 }
 

@@ -124,7 +124,8 @@ impl Row {
                     1 => " [+1 line]".into(),
                     count => format!(" [+{count} lines]"),
                 };
-                let call = self.folded_call(alert).map(|line| format!("\n{}", cut(line, MAX_CALL))).unwrap_or_default();
+                let call =
+                    self.folded_calls(alert).fold(String::new(), |calls, line| calls + "\n" + &cut(line, MAX_CALL));
                 Body { state: alert.state, ..Body::new(format!("{}{more}{call}", alert.headline)) }
             }
             _ => self.with_file(self.unlabelled(), view.ids),
@@ -186,10 +187,15 @@ impl Row {
         self.text.strip_prefix(&self.label).filter(|body| !body.is_empty()).unwrap_or(&self.text)
     }
 
-    /// Returns the first line below an alert's headline that calls somebody, who should see why their terminal rings.
-    fn folded_call(&self, alert: &Alert) -> Option<&str> {
-        let calls = |line: &&str| mention::calling_words(line).iter().any(|word| !alert.headline.contains(word));
-        self.unlabelled().trim().lines().skip(1).filter(|line| mention::may_mention(line)).find(calls)
+    /// Returns the first line for each mention below an alert's headline. Whoever it calls should see why their terminal rings.
+    fn folded_calls(&self, alert: &Alert) -> impl Iterator<Item = &str> {
+        let mut shown = mention::calling_words(&alert.headline);
+        let calls_another = move |line: &&str| {
+            let before = shown.len();
+            shown.extend(mention::calling_words(line));
+            shown.len() > before
+        };
+        self.unlabelled().trim().lines().skip(1).filter(|line| mention::may_mention(line)).filter(calls_another)
     }
 
     fn further_lines(&self) -> usize {

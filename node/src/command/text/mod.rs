@@ -1,5 +1,6 @@
 //! Events and replies as text for people, on any front end.
 
+pub(crate) mod alerts;
 mod emphasis;
 pub(crate) mod files;
 pub(crate) mod format;

@@ -34,6 +34,9 @@ pub(crate) enum RoomReply {
         #[serde(serialize_with = "text::display")]
         target: MessageId,
         headline: String,
+        /// True if that is the headline of the message.
+        #[serde(skip)]
+        is_whole: bool,
     },
     Edited {
         #[serde(serialize_with = "text::display")]

@@ -1,8 +1,12 @@
 //! The commands about hooks, their alerts, and the topic.
 
-use chat::{Alert, Token};
+use chat::{Alert, Annotation, Token};
+use history::MessageId;
 
 use super::Client;
+use crate::invariants::authors::Said;
+use crate::invariants::paging::GroupPost;
+use crate::sim::mutations::Mutation;
 
 impl Client<'_, '_> {
     pub(crate) fn create_hook(&mut self, name: &str) -> Option<Token> {
@@ -28,11 +32,41 @@ impl Client<'_, '_> {
     pub(crate) fn send_alert(&mut self, hook: Token, body: &str) -> Option<u64> {
         self.active_run()?;
         let alert = Alert::new(hook.hook(), body.into(), ("", body.as_bytes()), self.driver.scheduler.random());
+        Some(self.deliver(alert))
+    }
+
+    /// Does the same for a group of alerts. Like Alertmanager's, no two bodies are equal.
+    pub(crate) fn send_group(&mut self, hook: Token, post: &GroupPost) -> Option<u64> {
+        self.active_run()?;
+        let body: [u8; 8] = self.driver.scheduler.random();
+        let alert = Alert::new(hook.hook(), post.text(), (&post.series, &body), self.driver.scheduler.random());
+        self.driver.invariants().paging.note_sent(alert.key, post.clone());
+        Some(self.deliver(alert))
+    }
+
+    pub(crate) fn acknowledge(&mut self, message: MessageId) -> Option<()> {
+        self.active_run()?;
+        let (author, name) = self.me();
+        let mut annotation = Annotation::default();
+        annotation.reply_to = Some(message);
+        if self.driver.mutations.has(&Mutation::MisdirectedAck) {
+            annotation.reply_to = self.driver.call_member(|it, now| it.open_alerts(now).to_take(author, |_| true));
+        }
+        let text = String::from("[+] ack");
+        let id = self.driver.call_member(|it, now| it.say(author, text.clone(), Some(&annotation), now)).ok()?;
+        self.driver.invariants().paging.note_ack(name.clone(), message);
+        self.driver.invariants().retractions.note_sent(id, &annotation);
+        self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
+        self.driver.flush();
+        Some(())
+    }
+
+    fn deliver(&mut self, alert: Alert) -> u64 {
         let request = self.next_request();
-        self.driver.log(format_args!("{} receives alert {request}: {body}", self.driver.host()));
+        self.driver.log(format_args!("{} receives alert {request}: {:?}", self.driver.host(), alert.text));
         self.driver.invariants().alerts.note_sent(request, alert.key);
         self.driver.step_member(|member, now| member.deliver_alert(request, alert, now));
-        Some(request)
+        request
     }
 
     pub(crate) fn set_topic(&mut self, text: &str) -> Option<()> {

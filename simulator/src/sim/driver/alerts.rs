@@ -3,6 +3,7 @@
 use chat::{Alert, AlertError, Annotation, Person};
 use group::Group;
 use history::MessageId;
+use member::Call;
 
 use super::Driver;
 use crate::invariants::alerts::Post;
@@ -26,6 +27,8 @@ impl Driver<'_> {
         if self.invariants().authors.said(message).is_some() {
             return;
         }
+        let now = self.scheduler.now();
+        self.invariants().paging.note_posted(message, alert.key, now);
         let mut annotation = Annotation::default();
         annotation.key = Some((Person::HOOK, alert.key));
         self.invariants().retractions.note_sent(message, &annotation);
@@ -49,6 +52,22 @@ impl Driver<'_> {
         };
         let verdict = self.observer.invariants_mut().alerts.note_answer(request, answer, survives);
         self.check(verdict);
+    }
+
+    /// Shows the invariants what reaches a phone.
+    pub(super) fn check_page(&mut self, call: &Call, works: bool) {
+        let Some(paging) = &self.others.paging else { return };
+        if !works {
+            self.process.application.failed_page = self.mutations.has(&Mutation::ReplayedPage).then(|| call.clone());
+            return;
+        }
+        let listed = paging.repeat.map(|_| self.process.member().open_alerts(self.now()).list());
+        let run = self.process.pid.run;
+        let replayed = self.process.application.failed_page.take_if(|failed| failed.id != call.id);
+        for call in [call].into_iter().chain(&replayed) {
+            let verdict = self.invariants().paging.note_paged(run, call, listed.as_deref());
+            self.check(verdict);
+        }
     }
 
     /// Returns true for a whole group whose death nothing can survive.

@@ -103,6 +103,7 @@ impl Driver<'_> {
             Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
             Input::MessagesSynced(ticket) => self.step_member(|member, _| member.handle_synced(ticket)),
             Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
+            Input::Log(stored) => self.step_member(|member, now| member.handle_stored_log(stored, now)),
             Input::Paged(call, is_done) => self.step_member(|member, now| member.handle_paged(call, is_done, now)),
             Input::Copied(file, size) => self.finish_copy(file, size),
             Input::CopiedExtra(file, size) => self.finish_extra_copy(file, size),

@@ -43,6 +43,10 @@ impl Driver<'_> {
             Output::Check(run) => return self.begin_check(run),
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
             Output::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => return,
+            Output::Store(mut records) if self.mutations.has(&Mutation::UnstoredAlerts) => {
+                records.retain(|record| record.kind != chat::Record::ALERT || record.key.len() == 1);
+                return self.submit(Job::Records(records));
+            }
             Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
             Output::Extension(Extension::Envelope(from, chat::TAG_FILE_REQUEST, content)) => {
                 self.check_passing("a file", from);
@@ -68,7 +72,11 @@ impl Driver<'_> {
             Output::Guests(guests) => return self.follow_guests(guests),
             Output::SyncRecords => return self.sync_records(),
             Output::RecordChanged(person) => return self.refresh_tab(person),
-            Output::Page(ref call) => self.page(call.id),
+            Output::Page(ref call) => self.page(call),
+            // Other plans never ask for the open alerts, so these reads would only slow them down.
+            Output::ReadLog(_) if self.others.paging.is_none() => return,
+            Output::ReadLog(after) => return self.submit(Job::ReadLog(after)),
+            Output::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
             Output::ExtendGuards(until) => return self.extend_guards(until),
             Output::MeasureLog => return self.begin_measuring(),
             Output::State(task) => {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::{Guest, Guests, Person, Token};
-use member::CallId;
+use member::Call;
 use member::personal::Report;
 use overlay::PeerId;
 
@@ -115,13 +115,16 @@ impl Driver<'_> {
         self.flush();
     }
 
-    pub(super) fn page(&mut self, call: CallId) {
+    pub(super) fn page(&mut self, page: &Call) {
+        let call = page.id;
         let pager = self.others.workload(self.host()).pager;
-        let works = pager == Some(Probe::Passes);
+        let is_refused = |text: &String| page.details.summary.as_ref().is_some_and(|summary| summary.contains(text));
+        let works = pager == Some(Probe::Passes) && !self.others.refused_texts.iter().any(is_refused);
         let has_lapsed = self.process.application.guests.lapsed(call.person).is_some();
         if works && !(has_lapsed && self.mutations.has(&Mutation::SilentLapse)) {
             self.invariants().people.note_paged(call.message, call.person);
         }
+        self.check_page(page, works);
         let takes = match pager {
             Some(Probe::Hangs) => Duration::from_secs(30),
             _ => self.scheduler.between(Duration::ZERO..Duration::from_millis(1_500)),

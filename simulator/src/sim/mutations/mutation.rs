@@ -97,4 +97,10 @@ pub enum Mutation {
     AbruptDeparture,
     /// No record reaches the disk, so a member forgets its withdrawals and missed runs.
     UnstoredRecords,
+    /// The disk gets the position of the table of alerts, but not its rows.
+    UnstoredAlerts,
+    /// An acknowledgement goes to the latest alert, whichever message its author has seen.
+    MisdirectedAck,
+    /// The command keeps a page that has failed, and sends it after the next one.
+    ReplayedPage,
 }

@@ -49,6 +49,8 @@ pub(crate) struct Tab {
 
 #[derive(Debug, Default)]
 pub(crate) struct Application {
+    /// The page that a faulty command keeps for later.
+    pub(crate) failed_page: Option<member::Call>,
     /// How much longer than usual a task of the state machine takes.
     pub(crate) task_delay: Duration,
     /// True once the state machine does no more tasks.

@@ -42,6 +42,10 @@ pub(crate) struct Processes {
     /// True if they also copy every recent small file.
     pub(super) takes_extra_copies: bool,
     pub(super) serves_devices: bool,
+    /// What makes the push service refuse a page.
+    pub(super) refused_texts: Vec<String>,
+    /// How the pagers treat alerts, in a world that checks those.
+    pub(super) paging: Option<member::PagingSetup>,
     /// The secrets of the guest URLs, once they have been changed. The links between members ignore them.
     pub(super) secrets: Option<Vec<chat::SecretTag>>,
 }
@@ -234,6 +238,7 @@ impl Processes {
         let mut setup = Setup::default();
         setup.serves_devices = self.serves_devices;
         setup.is_pager = workload.pager.is_some();
+        setup.paging = self.paging.clone().filter(|_| setup.is_pager).unwrap_or_default();
         setup.repairs_files = self.repairs_files;
         setup.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {

@@ -10,6 +10,7 @@ mod hooks;
 mod laptops;
 mod load;
 mod locks;
+mod paging;
 mod people;
 mod rooms;
 mod slowness;

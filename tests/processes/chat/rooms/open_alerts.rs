@@ -32,8 +32,8 @@ fn every_member_lists_open_alerts_before_taken_ones_and_the_newest_first() {
 
     let message = &entries(alice, "db")[0];
     let wanted = json!({
-        "id": message["alert"]["firing"][0], "hook": "prom", "room": "db", "state": "taken", "headline": "Disk",
-        "message": disk, "since": message["sent_at"], "calls": ["bob"], "taken_by": ["bob"],
+        "id": message["firing"][0], "hook": "prom", "room": "db", "state": "taken", "headline": "Disk",
+        "detail": "@bob look", "message": disk, "since": message["sent_at"], "calls": ["bob"], "taken_by": ["bob"],
     });
     assert_eq!(done(alice, json!({"do": "alerts", "room": "db"}))["alerts"], json!([wanted]));
     let printed = crew.output("bob", &["alerts", "--room", "main"]);

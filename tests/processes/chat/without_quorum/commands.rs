@@ -73,6 +73,7 @@ fn for_anybody(crew: &Crew, message: &str, file: &str) -> Vec<Value> {
         json!({"do": "reply", "message": message, "text": "a what?"}),
         json!({"do": "react", "message": message, "with": "+1"}),
         json!({"do": "unreact", "message": message, "with": "+1"}),
+        json!({"do": "alerts"}),
         json!({"do": "ack", "message": message}),
         json!({"do": "ack"}),
         json!({"do": "history", "message": message}),

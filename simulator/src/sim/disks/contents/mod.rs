@@ -14,6 +14,7 @@ use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op,
     Read, Say, Session, Snapshot, Write,
 };
+use member::board::StoredLog;
 use member::state::Outcome;
 use overlay::{Incarnation, PeerId};
 
@@ -35,6 +36,7 @@ pub(crate) enum Job {
     Write(Write<PeerId>),
     Read(Read<PeerId>),
     ReadDisplaced(DisplacedRead),
+    ReadLog(u64),
     Keep(Batch),
     Forget(Session, Range<u64>),
     Charter(Charter),
@@ -54,7 +56,12 @@ impl Job {
     /// Returns true if the job waits until the disk has it.
     pub(super) fn syncs(&self) -> bool {
         match self {
-            Self::Read(_) | Self::ReadDisplaced(_) | Self::Keep(_) | Self::Forget(..) | Self::Witness(_) => false,
+            Self::Read(_)
+            | Self::ReadLog(_)
+            | Self::ReadDisplaced(_)
+            | Self::Keep(_)
+            | Self::Forget(..)
+            | Self::Witness(_) => false,
             Self::Records(records) => records.iter().any(Record::is_durable),
             _ => true,
         }
@@ -165,6 +172,10 @@ impl Contents {
                     None => Input::Read(read, self.read_after(read.from)),
                 });
             }
+            Job::ReadLog(after) if after < self.log.base => {
+                return Some(Input::Log(StoredLog::StartsAfter(self.log.base)));
+            }
+            Job::ReadLog(after) => return Some(Input::Log(StoredLog::Entries(self.read_after(after)))),
             Job::ReadDisplaced(read) => return Some(Input::Displaced(read, self.read_displaced(read))),
             Job::Charter(charter) => {
                 self.charter = Some(charter);

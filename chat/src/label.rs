@@ -92,7 +92,7 @@ pub(crate) fn split(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns a text without its label, if it has one.
-pub(crate) fn strip(text: &str) -> &str {
+pub fn strip(text: &str) -> &str {
     split(text).map_or(text, |(_, body)| body)
 }
 

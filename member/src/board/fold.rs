@@ -1,0 +1,187 @@
+//! What each message does to the table. Messages count in the order of the log, but a late one never undoes a newer one.
+
+use std::collections::BTreeSet;
+
+use chat::alerting::{AlertId, Identity, Report, Reported, strip_label};
+use chat::mention::Audience;
+use chat::{AlertState, Annotation, Chat, Person, Reaction, RoomName};
+use group::{Message, Name};
+use history::MessageId;
+
+use super::row::{Effect, Key, Row, Stamp, Taker};
+use super::table::Table;
+
+/// A message that concerns alerts.
+#[derive(Clone, Debug)]
+pub(super) struct Input {
+    pub(super) stamp: Stamp,
+    author: Person,
+    name: Name,
+    action: Action,
+}
+
+#[derive(Clone, Debug)]
+enum Action {
+    Post(Report, Option<RoomName>),
+    Take(MessageId),
+    GiveBack(MessageId),
+    /// Closes one alert of a message, or all.
+    Close(MessageId, Option<AlertId>),
+}
+
+/// Returns the reply that closes one alert. The headline is code, so that it calls nobody.
+pub fn closing_text(id: AlertId, headline: &str) -> String {
+    format!("{} alert {id} `{}`", AlertState::Resolved.mark(), headline.replace('`', "'"))
+}
+
+impl Input {
+    pub(super) fn read(
+        message: &Message,
+        annotation: &Annotation,
+        index: Option<u64>,
+        is_by_user: impl FnOnce() -> bool,
+        chat: &Chat,
+    ) -> Option<Self> {
+        let author = Person::of(message.from_id);
+        let action = if author == Person::HOOK {
+            let room = chat.rooms().room_of(&message.text).map(|room| room.name.clone());
+            Action::Post(chat.rooms().report(message, annotation)?, room)
+        } else if let Some(ack) = Reaction::of(&message.text, annotation).filter(|it| it.with == Reaction::ACK) {
+            annotation.reply_to.map(if ack.is_on { Action::Take } else { Action::GiveBack })?
+        } else {
+            let target = annotation.reply_to?;
+            let rest = strip_label(&message.text).strip_prefix(AlertState::Resolved.mark())?;
+            let word = rest.strip_prefix(" alert ").and_then(|rest| rest.split(' ').next());
+            let id = word.filter(|word| word.len() == 16).and_then(|word| word.parse().ok());
+            (chat.guests().has_had_account(author) || !is_by_user()).then_some(Action::Close(target, id))?
+        };
+        let is_skewed = author == Person::HOOK && annotation.reply_to.is_some();
+        let stamp = Stamp { id: message.id, key: annotation.key, sent_at: message.sent_at, index, is_skewed };
+        Some(Self { stamp, author, name: message.from.clone(), action })
+    }
+
+    pub(super) fn apply(&self, table: &mut Table, chat: &Chat) {
+        match &self.action {
+            Action::Post(report, room) => self.post(report, room.as_ref(), table, chat),
+            &Action::Take(target) => {
+                let taker = Taker { person: self.author, name: self.name.clone(), ack: self.stamp, target };
+                for key in covered(table, target, &names_of(self.author, &self.name, chat)) {
+                    table.change(key, |row| row.take(taker.clone()));
+                }
+            }
+            &Action::GiveBack(target) => {
+                let identities = chat.guests().identities(self.author);
+                for key in still_firing(table.iter(), target) {
+                    table.change(key, |row| row.give_back(|person| identities.contains(&person)));
+                }
+            }
+            &Action::Close(target, id) => {
+                let meant = table.iter().filter(|row| id.is_none_or(|id| row.identity.id == id));
+                for key in still_firing(meant, target) {
+                    table.change(key, |row| self.close(row, target));
+                }
+            }
+        }
+    }
+
+    fn post(&self, report: &Report, room: Option<&RoomName>, table: &mut Table, chat: &Chat) {
+        if self.note_copy(report, table) {
+            return;
+        }
+        let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
+        let overtaking = self.newer_resolutions(&firing, table);
+        for alert in firing {
+            let mut row = self.row(&alert.identities[0], table);
+            let at = row.position_for(&self.stamp);
+            if at == row.posts.len() {
+                row.has_state = alert.state.is_some() || row.has_state && !row.firings().is_empty();
+                let before = std::mem::replace(&mut row.description, alert.description.clone());
+                // An update without a mention must not silence an outage.
+                if row.description.calls.is_empty() && !row.firings().is_empty() {
+                    row.description.calls = before.calls;
+                }
+                row.room = room.cloned();
+            }
+            row.insert(at, self.stamp, Effect::Fires);
+            for (_, end) in overtaking.iter().filter(|(ended, _)| ended.overlaps(&alert.identities[0])) {
+                row.insert(row.position_for(end), *end, Effect::Ends);
+            }
+            table.put(row, chat);
+        }
+        // The rows above have this message by now, so it cannot end them.
+        for ended in resolved.into_iter().flat_map(|alert| &alert.identities).chain(&report.superseded) {
+            self.resolve(ended, table, chat);
+        }
+    }
+
+    fn resolve(&self, ended: &Identity, table: &mut Table, chat: &Chat) {
+        let position = |row: &Row| row.position_for(&self.stamp);
+        let was_firing = |row: &&Row| row.posts[..position(row)].last().is_some_and(|post| post.fires());
+        let others = table.overlapping(ended).filter(|row| row.identity != *ended).filter(was_firing);
+        for key in others.map(Row::key).collect::<Vec<_>>() {
+            table.change(key, |row| row.insert(position(row), self.stamp, Effect::Ends));
+        }
+        let mut row = self.row(ended, table);
+        row.insert(position(&row), self.stamp, Effect::Resolves);
+        table.put(row, chat);
+    }
+
+    /// A person's clock may be behind, but they have seen the message that they answer.
+    fn close(&self, row: &mut Row, target: MessageId) {
+        let after_target = row.position_of(target).map_or(0, |at| at + 1);
+        row.insert(row.position_for(&self.stamp).max(after_target), self.stamp, Effect::Ends);
+    }
+
+    /// Returns true if another member has posted this very alert. People may have been shown either message.
+    fn note_copy(&self, report: &Report, table: &mut Table) -> bool {
+        let rows = report.alerts.iter().filter_map(|alert| table.find(&alert.identities[0]));
+        let original = |row: &Row| row.posts.iter().position(|post| post.stamp.key == self.stamp.key);
+        let originals: Vec<_> = rows.filter_map(|row| Some((row.key(), original(row)?))).collect();
+        for &(key, at) in &originals {
+            table.change(key, |row| {
+                let first = row.posts[at];
+                if first.fires() {
+                    row.insert(at, Stamp { sent_at: first.stamp.sent_at, ..self.stamp }, Effect::Fires);
+                }
+            });
+        }
+        !originals.is_empty()
+    }
+
+    /// Returns the resolutions in the scopes of some alerts that have overtaken this message.
+    fn newer_resolutions(&self, firing: &[&Reported], table: &Table) -> Vec<(Identity, Stamp)> {
+        let scopes: BTreeSet<_> = firing.iter().map(|alert| alert.identities[0].scope).collect();
+        let first_newer = |row: &Row| {
+            let newer = &row.posts[row.position_for(&self.stamp)..];
+            newer.iter().find(|post| post.effect == Effect::Resolves).map(|post| (row.identity.clone(), post.stamp))
+        };
+        scopes.into_iter().flat_map(|scope| table.in_scope(scope)).filter_map(first_newer).collect()
+    }
+
+    fn row(&self, identity: &Identity, table: &Table) -> Row {
+        table.find(identity).cloned().unwrap_or_else(|| Row::new(identity.clone(), self.name.clone()))
+    }
+}
+
+/// Returns the alerts that an acknowledgement takes: those of its message that call the taker, or else all of them.
+pub(super) fn covered(table: &Table, message: MessageId, taker: &Audience) -> Vec<Key> {
+    let is_reported = |row: &&Row| row.position_of(message).is_some_and(|at| row.posts[at].fires());
+    // One that has ended counts here too, or a late acknowledgement of it would take a colleague's.
+    let (calling, others): (Vec<_>, Vec<_>) =
+        table.iter().filter(is_reported).partition(|row| !row.description.calls.among(taker).is_empty());
+    still_firing(if calling.is_empty() { others } else { calling }.into_iter(), message)
+}
+
+/// Returns the names by which somebody is called: their present one, and that of their account.
+pub(super) fn names_of(person: Person, name: &Name, chat: &Chat) -> Audience {
+    let guests = chat.guests();
+    let current = guests.current(person);
+    let reserved = guests.account(current).map(|account| account.name.clone());
+    let reserved = reserved.or_else(|| guests.lapsed(current).map(|guest| guest.name));
+    Audience::default().with_reserved(reserved.into_iter().chain([name.clone()]).collect())
+}
+
+/// Picks the alerts that have fired ever since a message.
+fn still_firing<'a>(rows: impl Iterator<Item = &'a Row>, message: MessageId) -> Vec<Key> {
+    rows.filter(|row| row.firings().iter().any(|post| post.stamp.id == message)).map(Row::key).collect()
+}

@@ -1,0 +1,215 @@
+//! One alert: the latest messages about it, and who has taken it.
+
+use std::time::Duration;
+
+use chat::alerting::{AlertId, Calls, Description, Identity};
+use chat::{Annotation, Chat, MessageKey, Person, RoomName};
+use group::{Name, Timestamp};
+use history::MessageId;
+use serde::{Deserialize, Serialize};
+
+/// The most messages that a row remembers. An acknowledgement of an older one takes nothing.
+const MAX_POSTS: usize = 64;
+
+/// The most people who have one alert. The earliest gives way.
+const MAX_TAKERS: usize = 16;
+
+/// How long an acknowledgement covers further firings. Some senders never resolve, so a later one is a new outage.
+const TAKEN_FOR: Duration = Duration::from_secs(4 * 3600);
+
+/// How long after its last message an alert repeats, and is listed if it has no state.
+pub(crate) const FRESH_FOR: Duration = Duration::from_secs(24 * 3600);
+
+/// An alert's scope and id.
+pub(crate) type Key = (u64, AlertId);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) identity: Identity,
+    /// The author of its messages.
+    pub(crate) hook: Name,
+    pub(crate) room: Option<RoomName>,
+    pub(crate) description: Description,
+    pub(crate) has_state: bool,
+    /// The oldest first. A row in the table has at least one.
+    pub(crate) posts: Vec<Post>,
+    takers: Vec<Taker>,
+    /// Whom it called when it was last taken.
+    pub(crate) calls_when_taken: Calls,
+}
+
+/// A message, and what orders it among others.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Stamp {
+    pub(crate) id: MessageId,
+    pub(crate) key: Option<(Person, MessageKey)>,
+    pub(crate) sent_at: Timestamp,
+    /// `None` until it is confirmed.
+    pub(crate) index: Option<u64>,
+    /// True if its poster knew a message with a later time, so that its own time says nothing about their order.
+    pub(super) is_skewed: bool,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Post {
+    pub(crate) stamp: Stamp,
+    pub(super) effect: Effect,
+    /// When the outage began that it reports or ends.
+    pub(crate) episode: Timestamp,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) enum Effect {
+    Fires,
+    /// It ends every alert that overlaps this row's identity, also one whose message arrives later.
+    Resolves,
+    /// It ends only this alert.
+    Ends,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Taker {
+    pub(super) person: Person,
+    pub(super) name: Name,
+    pub(super) ack: Stamp,
+    pub(super) target: MessageId,
+}
+
+impl Row {
+    pub(super) fn new(identity: Identity, hook: Name) -> Self {
+        Self {
+            identity,
+            hook,
+            room: None,
+            description: Description::default(),
+            has_state: false,
+            posts: Vec::new(),
+            takers: Vec::new(),
+            calls_when_taken: Calls::default(),
+        }
+    }
+
+    /// Adds a message at a position among the posts, unless it is there already.
+    pub(super) fn insert(&mut self, at: usize, stamp: Stamp, effect: Effect) {
+        if self.position_of(stamp.id).is_some() {
+            return;
+        }
+        let (earlier, later) = self.posts.split_at_mut(at);
+        let mut episode = earlier.last().filter(|post| post.fires()).map(|post| post.episode);
+        let has_run_out = match self.takers.last() {
+            Some(taker) => stamp.sent_at.saturating_since(taker.ack.sent_at) > TAKEN_FOR,
+            None => earlier.last().is_some_and(|post| stamp.sent_at.saturating_since(post.stamp.sent_at) > FRESH_FOR),
+        };
+        match (effect, later.first().filter(|post| post.fires()).copied()) {
+            (Effect::Fires, _) if later.is_empty() && has_run_out => {
+                self.takers.clear();
+                episode = None;
+            }
+            (Effect::Fires, next) => episode = episode.or(next.map(|post| post.episode)),
+            (_, next) => {
+                self.takers.retain(|taker| later.iter().any(|post| post.stamp.id == taker.target));
+                // A late resolution shows that the firings after it are another outage.
+                if let Some(next) = next {
+                    let continued = later.iter_mut().take_while(|post| Some(post.episode) == episode);
+                    continued.for_each(|post| post.episode = next.stamp.sent_at);
+                }
+            }
+        }
+        self.posts.insert(at, Post { stamp, effect, episode: episode.unwrap_or(stamp.sent_at) });
+        if self.posts.len() > MAX_POSTS {
+            // People acknowledge the first message of a long outage too.
+            self.posts.remove(usize::from(self.posts.iter().all(Post::fires)));
+        }
+    }
+
+    pub(super) fn take(&mut self, taker: Taker) {
+        self.give_back(|person| person == taker.person);
+        if self.takers.len() == MAX_TAKERS {
+            self.takers.remove(0);
+        }
+        self.takers.push(taker);
+        self.calls_when_taken = self.description.calls.clone();
+    }
+
+    pub(super) fn give_back(&mut self, is_meant: impl Fn(Person) -> bool) {
+        self.takers.retain(|taker| !is_meant(taker.person));
+    }
+
+    /// Forgets the messages after an index. Returns false if none is left.
+    pub(super) fn truncate(&mut self, last: u64) -> bool {
+        let stays = |stamp: Stamp| stamp.index.is_some_and(|index| index <= last);
+        self.posts.retain(|post| stays(post.stamp));
+        self.takers.retain(|taker| stays(taker.ack));
+        !self.posts.is_empty()
+    }
+
+    pub(crate) fn key(&self) -> Key {
+        (self.identity.scope, self.identity.id)
+    }
+
+    pub(crate) fn latest(&self) -> &Post {
+        self.posts.last().expect("a row in the table has a post")
+    }
+
+    /// Returns the firings since it last ended.
+    pub(super) fn firings(&self) -> &[Post] {
+        &self.posts[self.posts.iter().rposition(|post| !post.fires()).map_or(0, |end| end + 1)..]
+    }
+
+    pub(crate) fn position_of(&self, message: MessageId) -> Option<usize> {
+        self.posts.iter().position(|post| post.stamp.id == message)
+    }
+
+    /// Returns where a message belongs: at the end, unless it is late.
+    pub(super) fn position_for(&self, stamp: &Stamp) -> usize {
+        self.posts.iter().rposition(|post| !stamp.precedes(&post.stamp)).map_or(0, |older| older + 1)
+    }
+
+    /// Retractions are facts, which reach members in any order. So they are looked up, and never change a row.
+    pub(crate) fn is_open(&self, chat: &Chat) -> bool {
+        self.latest().fires() && !self.latest().stamp.is_retracted(chat)
+    }
+
+    pub(crate) fn is_listed(&self, chat: &Chat, now: Timestamp) -> bool {
+        (self.has_state || !self.description.calls.is_empty() && self.is_fresh(now)) && self.is_open(chat)
+    }
+
+    pub(crate) fn is_fresh(&self, now: Timestamp) -> bool {
+        now.saturating_since(self.latest().stamp.sent_at) < FRESH_FOR
+    }
+
+    /// Returns those who have it. Somebody who was removed does not.
+    pub(super) fn takers(&self, chat: &Chat) -> impl Iterator<Item = &Taker> {
+        self.takers.iter().filter(|taker| !taker.ack.is_retracted(chat) && !chat.guests().is_removed(taker.person))
+    }
+
+    pub(crate) fn is_taken(&self, chat: &Chat) -> bool {
+        self.takers(chat).next().is_some()
+    }
+}
+
+impl Post {
+    pub(crate) fn fires(&self) -> bool {
+        self.effect == Effect::Fires
+    }
+}
+
+impl Stamp {
+    pub(crate) fn annotation(&self) -> Annotation {
+        let mut annotation = Annotation::default();
+        annotation.key = self.key;
+        annotation
+    }
+
+    fn precedes(&self, other: &Self) -> bool {
+        if self.id.session == other.id.session {
+            self.id.number < other.id.number
+        } else {
+            self.sent_at < other.sent_at && !self.is_skewed
+        }
+    }
+
+    fn is_retracted(&self, chat: &Chat) -> bool {
+        chat.is_retracted(self.id, &self.annotation())
+    }
+}

@@ -1,0 +1,156 @@
+use chat::{Alert, HookId, Person};
+use group::Timestamp;
+use history::{MessageId, Session};
+use overlay::PeerId;
+use uuid::Uuid;
+
+use super::*;
+
+const BOTH: &str = "**2 firing, 0 resolved**\n**[FIRING] A** (x=1)\n@ana\n**[FIRING] B** (x=1)\n@ben";
+const ONLY_B: &str = "**[FIRING] B** (x=1)\n@ben";
+
+#[test]
+fn an_acknowledgement_takes_the_alerts_that_call_its_author_or_else_all() {
+    let mut log = Log::new();
+    let both = log.post(1, "group", BOTH);
+    log.reply(2, "ana", both, "[+] ack");
+    assert_eq!(log.open(), ["A (x=1) ana", "B (x=1)"]);
+    log.reply(3, "cy", both, "[+] ack");
+    log.reply(4, "ana", both, "[-] ack");
+    assert_eq!(log.open(), ["A (x=1) cy", "B (x=1) cy"]);
+}
+
+#[test]
+fn a_late_acknowledgement_takes_neither_a_colleagues_alert_nor_the_next_outage() {
+    let mut log = Log::new();
+    let first = log.post(1, "group", BOTH);
+    log.post(2, "group", ONLY_B);
+    log.post(3, "group", BOTH);
+    log.reply(4, "ana", first, "[+] ack");
+    assert_eq!(log.open(), ["A (x=1)", "B (x=1)"]);
+}
+
+#[test]
+fn only_a_complete_post_ends_the_alerts_that_it_omits() {
+    let mut log = Log::new();
+    log.post(1, "group", BOTH);
+    log.post(2, "group", &format!("The sender has left out 1 more.\n{ONLY_B}"));
+    log.post(3, "group", &format!("**2 firing, 0 resolved**\n{ONLY_B}\n… shortened"));
+    log.post(4, "other", "**[RESOLVED] A** (x=1)");
+    assert_eq!(log.open().len(), 2);
+    log.post(5, "group", ONLY_B);
+    assert_eq!(log.open(), ["B (x=1)"]);
+}
+
+#[test]
+fn posts_give_the_same_alerts_in_whatever_order_a_partition_delivers_them() {
+    for (series, texts, open) in [
+        ("group", [ONLY_B, BOTH, ONLY_B], &["B (x=1)"][..]),
+        ("", ["[FIRING] A\ndb1", "[RESOLVED] A", "[FIRING] A\ndb2"], &["A"]),
+        ("", ["[FIRING:1] A (db1)", "[FIRING:2] A", "[RESOLVED] A"], &[]),
+        ("", ["[FIRING:1] A (web warn)", "[FIRING:1] A (db)", "[RESOLVED] A (web warn)"], &["A (db)"]),
+        ("key", ["[FIRING] x", "[FIRING] y", "[RESOLVED] z"], &[]),
+    ] {
+        for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+            let mut log = Log::new();
+            order.into_iter().for_each(|nth| _ = log.post(nth as u64, series, texts[nth]));
+            assert_eq!(log.open(), open, "{texts:?} in the order {order:?}");
+        }
+    }
+}
+
+#[test]
+fn a_late_resolution_frees_the_outage_after_it() {
+    let mut log = Log::new();
+    let first = log.post(1, "", "[FIRING] A");
+    log.reply(2, "ana", first, "[+] ack");
+    log.post(4, "", "[FIRING] A");
+    log.post(3, "", "[RESOLVED] A");
+    assert_eq!(log.open(), ["A"]);
+}
+
+#[test]
+fn an_update_without_a_mention_calls_the_same_people_until_the_outage_ends() {
+    let mut log = Log::new();
+    for (minute, text, calls) in
+        [(1, "[FIRING] A @ana", true), (2, "[FIRING] still", true), (3, "[OK]", true), (4, "[FIRING] A", false)]
+    {
+        log.post(minute, "key", text);
+        assert_eq!(log.table.iter().any(|row| !row.description.calls.is_empty()), calls, "{text}");
+    }
+}
+
+#[test]
+fn a_firing_four_hours_after_the_acknowledgement_opens_the_alert_again() {
+    let mut log = Log::new();
+    let first = log.post(0, "", "[FIRING] A");
+    (1..100).for_each(|minute| _ = log.post(minute, "", "[FIRING] A"));
+    log.reply(100, "ana", first, "[+] ack");
+    log.post(340, "", "[FIRING] A");
+    assert_eq!(log.open(), ["A ana"]);
+    log.post(341, "", "[FIRING] A");
+    assert_eq!(log.open(), ["A"]);
+}
+
+#[test]
+fn a_full_table_keeps_its_open_alerts_and_frees_the_ended_ones() {
+    let mut log = Log::new();
+    (0..=MAX_ALERTS).for_each(|nth| _ = log.post(1, "", &format!("[FIRING] host{nth}")));
+    assert_eq!(log.open().len(), MAX_ALERTS);
+    assert!(log.table.losses.overflowed_at.is_some());
+    log.post(2, "", "[RESOLVED] host0");
+    log.post(3, "", "[FIRING] A");
+    assert_eq!(log.open()[..2], ["A", "host1"]);
+}
+
+struct Log {
+    table: Table,
+    chat: Chat,
+    len: u64,
+}
+
+impl Log {
+    fn new() -> Self {
+        let chat = Chat::new(PeerId::new(Uuid::nil()), Vec::new(), testkit::start());
+        Self { table: Table::default(), chat, len: 0 }
+    }
+
+    fn post(&mut self, minute: u64, series: &str, text: &str) -> MessageId {
+        let alert = Alert::new(HookId([0; 32]), text.into(), (series, &self.len.to_be_bytes()), [0; 4]);
+        let mut annotation = Annotation::default();
+        annotation.key = Some((Person::HOOK, alert.key));
+        self.append(minute, Person::HOOK, "prom", text, &annotation)
+    }
+
+    fn reply(&mut self, minute: u64, name: &str, target: MessageId, text: &str) {
+        let mut annotation = Annotation::default();
+        annotation.reply_to = Some(target);
+        self.append(minute, Person([name.as_bytes()[0]; 6]), name, text, &annotation);
+    }
+
+    /// Each message comes from another member.
+    fn append(&mut self, minute: u64, author: Person, name: &str, text: &str, annotation: &Annotation) -> MessageId {
+        self.len += 1;
+        let message = Message {
+            id: MessageId { session: Session::new(Uuid::from_u128(self.len.into())), number: 1 },
+            from: name.parse().unwrap(),
+            from_id: author.user_id(PeerId::new(Uuid::nil()), 0),
+            text: text.into(),
+            sent_at: Timestamp::from_millis(minute * 60_000),
+            earlier: false,
+        };
+        let input = Input::read(&message, annotation, Some(self.len), || false, &self.chat).unwrap();
+        input.apply(&mut self.table, &self.chat);
+        message.id
+    }
+
+    fn open(&self) -> Vec<String> {
+        let describe = |row: &Row| {
+            row.takers(&self.chat)
+                .fold(row.description.headline.clone(), |text, taker| format!("{text} {}", taker.name))
+        };
+        let mut open: Vec<_> = self.table.iter().filter(|row| row.is_open(&self.chat)).map(describe).collect();
+        open.sort();
+        open
+    }
+}

@@ -1,0 +1,84 @@
+//! The inputs and questions about alerts.
+
+use chat::{AlertError, HookId};
+use group::{Event, Message, Name, Now};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Member;
+use crate::alerts::posting;
+use crate::board::{StoredLog, View};
+use crate::output::Output;
+
+impl Member {
+    /// Takes the answer to [`Output::ReadLog`].
+    #[doc(hidden)]
+    pub fn handle_stored_log(&mut self, stored: StoredLog, now: Now) {
+        self.board.handle_stored(stored, now.instant);
+    }
+
+    /// Takes the answer to [`Output::FindMessage`], which is `None` if the disk does not have that message.
+    #[doc(hidden)]
+    pub fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
+        self.people.handle_found(id, message);
+    }
+
+    /// Returns the members to ask for [posting](Self::post_alert) a hook's alert, in order. The last is this member. All who
+    /// reach each other begin with the same one, which therefore recognises copies.
+    ///
+    /// # Errors
+    ///
+    /// This member does not know the hook.
+    pub fn alert_posters(&self, hook: HookId) -> Result<Vec<PeerId>, AlertError> {
+        posting::posters(hook, self.chat(), &self.group)
+    }
+
+    /// Returns the reachable members that take alerts from senders, each with the URL of its page.
+    pub fn alert_receivers(&self) -> Vec<(PeerId, String)> {
+        posting::receivers(self.chat(), &self.group)
+    }
+
+    /// Returns the open alerts, as far as the member [knows](Self::knows_alerts) them.
+    #[doc(hidden)]
+    pub fn open_alerts(&self, now: Now) -> View<'_> {
+        View { table: &self.board.table, chat: self.chat(), group: &self.group, now: now.wall }
+    }
+
+    /// Returns false while the member is still reading its history for alerts.
+    #[doc(hidden)]
+    pub fn knows_alerts(&self) -> bool {
+        self.board.is_current(&self.group) && self.has_facts()
+    }
+
+    /// Returns the name of the fallback, if no account has it.
+    #[doc(hidden)]
+    pub fn unknown_fallback(&self) -> Option<&Name> {
+        self.people.fallback().filter(|name| self.chat().guests().account_named(name.as_str()).is_none())
+    }
+
+    /// Shows the board a message on its way to the driver, and adds what the board knows about it.
+    pub(super) fn follow_alerts(&mut self, output: &mut Output, now: Now) {
+        let chat = self.chat.get();
+        match output {
+            Output::Annotated(message, annotation) => {
+                self.board.handle_message(message, annotation, chat, &self.group);
+                annotation.untaken = self.open_alerts(now).untaken_in(message, annotation);
+            }
+            Output::Hidden(Event::Message(message)) => {
+                if let Some(annotation) = chat.annotation(message.id) {
+                    self.board.handle_message(message, annotation, chat, &self.group);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns true if there was work.
+    pub(super) fn poll_board(&mut self, now: Now) -> bool {
+        let has_worked = self.board.poll(self.chat.get(), &self.group, &mut self.outbox, now);
+        if let Some(missed) = self.board.take_missed() {
+            self.with_people(now, |people, cx| people.handle_missed(missed, cx));
+        }
+        has_worked
+    }
+}

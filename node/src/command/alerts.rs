@@ -1,0 +1,55 @@
+//! The command `alerts`.
+
+use folkmoot::text::quote;
+use folkmoot::{Node, Person, RoomName, User};
+use member::board::{OpenAlert, closing_text};
+
+use super::error::CommandError;
+use super::reply::{Outcome, Reply};
+use super::text::alerts::AlertReply;
+
+/// The fewest digits by which a person can name an alert.
+const MIN_DIGITS: usize = 4;
+
+pub(super) async fn list(node: &Node, room: Option<&str>) -> Outcome {
+    let is_wanted = room_filter(node, room).await?;
+    let (mut alerts, complete) = all(node).await?;
+    alerts.retain(|alert| is_wanted(alert.room.as_ref()));
+    Ok(Reply::Alerts(AlertReply::Listed { alerts, complete }))
+}
+
+pub(super) async fn close(node: &Node, user: Option<&User>, given: &str) -> Outcome {
+    if user.is_some_and(|user| node.lobby().guests().account(Person::of(user.id())).is_none()) {
+        return Err(CommandError::Invalid("only members and people with accounts can close an alert".into()));
+    }
+    if given.len() < MIN_DIGITS {
+        return Err(CommandError::NoAlert(format!("give at least {MIN_DIGITS} digits of an alert's id")));
+    }
+    let (mut alerts, _) = all(node).await?;
+    alerts.retain(|alert| alert.id.to_string().starts_with(&given.to_lowercase()));
+    let alert = match alerts.as_slice() {
+        [only] => only,
+        [] => return Err(CommandError::NoAlert(format!("no open alert has the id `{}`", quote(given)))),
+        _ => return Err(CommandError::NoAlert(format!("the ids of several alerts begin with `{given}`"))),
+    };
+    let speaker = user.map_or(node.speaker(), |user| node.speaker().for_user(user));
+    speaker.answer_alert(alert, &closing_text(alert.id, &alert.headline)).await?;
+    Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), headline: alert.headline.clone() }))
+}
+
+/// Returns a function that picks a room, or without one all rooms.
+pub(super) async fn room_filter(
+    node: &Node,
+    room: Option<&str>,
+) -> Result<impl Fn(Option<&RoomName>) -> bool + Send + use<>, CommandError> {
+    let wanted = match room {
+        Some(name) => Some(node.rooms().get(name).await?.map(|room| room.name)),
+        None => None,
+    };
+    Ok(move |room: Option<&RoomName>| wanted.as_ref().is_none_or(|wanted| wanted.as_ref() == room))
+}
+
+/// Returns the open alerts, and false if the member may have missed some news of them.
+async fn all(node: &Node) -> Result<(Vec<OpenAlert>, bool), CommandError> {
+    Ok(node.hooks().alerts(|alerts| (alerts.list(), alerts.is_complete())).await?)
+}

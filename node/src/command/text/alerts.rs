@@ -1,0 +1,84 @@
+//! The replies about alerts and pages, for programs and for people.
+
+use folkmoot::text::escape;
+use folkmoot::{Name, RoomName, Timestamp};
+use member::board::OpenAlert;
+use serde::{Serialize, Serializer};
+use serde_json::json;
+
+use super::format::{between, span, table};
+
+/// The digits of an id that people see.
+const SHOWN_DIGITS: usize = 8;
+
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum AlertReply {
+    Listed {
+        #[serde(serialize_with = "of_alerts")]
+        alerts: Vec<OpenAlert>,
+        complete: bool,
+    },
+    Closed {
+        closed: String,
+        headline: String,
+    },
+    Paged {
+        paged: Name,
+    },
+}
+
+impl AlertReply {
+    pub(crate) fn text(&self, now: Timestamp) -> String {
+        match self {
+            Self::Listed { alerts, complete: true } => list(alerts, now),
+            Self::Listed { alerts, .. } => {
+                list(alerts, now) + "\nthis may be wrong: the member lacks part of the history, or its list was full"
+            }
+            Self::Closed { headline, .. } => format!("you have closed: {}", escape(headline)),
+            Self::Paged { paged } => format!("a test page was sent: ask {paged} whether it has arrived"),
+        }
+    }
+}
+
+fn list(alerts: &[OpenAlert], now: Timestamp) -> String {
+    let mut rows = vec![["id", "age", "room", "calls", "taken by", "alert"].map(String::from)];
+    rows.extend(alerts.iter().map(|alert| row(alert, alerts, now)));
+    if alerts.is_empty() { "no alert is open".into() } else { table(&rows) }
+}
+
+fn row(alert: &OpenAlert, all: &[OpenAlert], now: Timestamp) -> [String; 6] {
+    let names = |names: Vec<&str>| if names.is_empty() { "-".into() } else { names.join(", ") };
+    let is_ambiguous =
+        !alert.detail.is_empty() && all.iter().filter(|other| other.headline == alert.headline).nth(1).is_some();
+    let cells = [
+        alert.id.to_string()[..SHOWN_DIGITS].into(),
+        span(between(alert.since, now)),
+        format!("#{}", room_of(alert)),
+        names(alert.calls.iter().map(String::as_str).collect()),
+        names(alert.taken_by.iter().map(Name::as_str).collect()),
+        if is_ambiguous { format!("{}: {}", alert.headline, alert.detail) } else { alert.headline.clone() },
+    ];
+    cells.map(|cell| escape(&cell).into())
+}
+
+fn room_of(alert: &OpenAlert) -> &str {
+    alert.room.as_ref().map_or(RoomName::MAIN, RoomName::as_str)
+}
+
+fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(alerts.iter().map(|alert| {
+        json!({
+            "id": alert.id.to_string(),
+            "hook": alert.hook.as_str().trim_end_matches("[hook]"),
+            "room": room_of(alert),
+            "state": if alert.taken_by.is_empty() { "open" } else { "taken" },
+            "headline": alert.headline,
+            "detail": alert.detail,
+            "message": alert.message.to_string(),
+            "since": alert.since.to_string(),
+            "calls": alert.calls,
+            "taken_by": alert.taken_by,
+        })
+    }))
+}

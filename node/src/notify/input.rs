@@ -1,0 +1,26 @@
+//! The event that a paging command gets on stdin.
+
+use folkmoot::mention::Callee;
+use folkmoot::{Node, Update};
+use member::{Call, PageDetails};
+use serde_json::json;
+
+use crate::command::json::{EventLines, Object, line};
+
+pub(super) fn of(call: &Call, node: &Node) -> String {
+    let PageDetails { is_for_owner, private, summary, is_late, repeat, .. } = &call.details;
+    let mut event: String = match (call.message(), private) {
+        (Some((message, annotation)), _) => {
+            let owner = is_for_owner.then(|| Callee::new(node.id(), call.to.clone(), |_| false));
+            EventLines::new(0, owner, node).of_update(&Update::Annotated(message, annotation.into())).collect()
+        }
+        (None, Some(private)) => line("private", private),
+        (None, None) => line("private", Object([("from", json!(call.from)), ("to", json!(call.to))])),
+    };
+    let additions = [("summary", json!(summary)), ("late", json!(is_late.then_some(true))), ("repeat", json!(repeat))];
+    // They go before the closing brace, so that the other fields keep their order.
+    for (field, value) in additions.into_iter().filter(|(_, value)| !value.is_null()) {
+        event.insert_str(event.len() - 1, &format!(",\"{field}\":{value}"));
+    }
+    event
+}
