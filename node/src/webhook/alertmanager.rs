@@ -131,9 +131,10 @@ fn read(alert: &mut Value, common: &str) -> Alert {
     let status = status(alert, common);
     let header = take_header(alert, &status);
     let prose = PROSE.map(|name| take(&mut alert["annotations"], name));
-    let about = prose.iter().find_map(|about| about.lines().next()).unwrap_or_default().replace("```", "'''");
-    // Prose in parentheses would pass for labels.
-    let brief = format!("{header} {}{about}", if about.starts_with('(') { "- " } else { "" });
+    let about = on_one_line(prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
+    // Such prose would pass for labels, or for the count of the group.
+    let is_misleading = about.starts_with('(') || about.contains(" firing, ");
+    let brief = if is_misleading { format!("{header} “{about}”") } else { format!("{header} {about}") };
 
     let mut draft = Draft::default();
     draft.line(&header);

@@ -85,12 +85,12 @@ impl Paging {
         self.acks.push((taker, message));
     }
 
-    /// Ordered pages. If alerts repeat, a page must give their present state, which is what the pager has `listed`.
+    /// Ordered pages.
     ///
     /// # Errors
     ///
     /// The page contradicts a later state.
-    pub fn note_paged(&mut self, pager: u32, call: &Call, listed: Option<&[OpenAlert]>) -> Verdict {
+    pub fn note_paged(&mut self, pager: u32, call: &Call, may_bundle: bool) -> Verdict {
         let Some(((message, _), summary)) = call.message().zip(call.details.summary.as_ref()) else { return Ok(()) };
         let lines = summary.lines().filter_map(|line| line.split_once("] "));
         let alerts = lines.map(|(mark, rest)| (name_in(rest).into(), mark == "[FIRING")).collect();
@@ -102,10 +102,8 @@ impl Paging {
                     && earlier.alerts.get(alert) == Some(&!fires)
                     && self.precedes(page.message, earlier.message)
             };
-            let is_stale = match listed {
-                Some(listed) => listed.iter().any(|open| name_in(&open.headline) == alert) != *fires,
-                None => self.pages.iter().any(contradicts),
-            };
+            let is_stale =
+                if may_bundle { !self.follows_posts(alert, &page) } else { self.pages.iter().any(contradicts) };
             if is_stale {
                 return Err(format!("ordered pages: {alert} has a later state than in {page:?}"));
             }
@@ -169,6 +167,16 @@ impl Paging {
     fn accepted_posts(&self) -> impl Iterator<Item = (MessageId, &GroupPost)> {
         let accepted = self.messages.iter().filter(|(_, (_, key))| self.accepted.contains(key));
         accepted.map(|(message, (_, key))| (*message, &self.sent[key]))
+    }
+
+    /// A bundle names only one of its messages. But the states on a phone must have occurred in that order.
+    fn follows_posts(&self, alert: &str, page: &Page) -> bool {
+        let own = self.pages.iter().filter(|earlier| earlier.pager == page.pager && earlier.to == page.to);
+        let mut paged: Vec<_> = own.chain([page]).filter_map(|page| page.alerts.get(alert)).collect();
+        paged.dedup();
+        let by_time: BTreeSet<_> = self.messages.values().collect();
+        let mut posts = by_time.iter().map(|(_, key)| &self.sent[key]).filter(|post| alert.starts_with(&post.series));
+        paged.into_iter().all(|fires| posts.any(|post| post.firing.contains_key(alert) == *fires))
     }
 
     fn has_taken(&self, taker: &Name, alert: &str) -> bool {

@@ -151,6 +151,8 @@ fn a_poster_whose_clock_is_behind_still_opens_and_ends_alerts() {
 fn rare_schedules_keep_passing() {
     // A merge brings back an old firing, and rounds begin just before a page goes out.
     play_all(&[111, 124, 169, 75, 168, 197], play);
+    // Two pagers each hold a part of a bundle, and calls arrive while the table lacks their messages.
+    play_all(&[71, 74, 467, 506, 607, 644], play);
 }
 
 /// Returns the number of pages.

@@ -40,6 +40,16 @@ impl Rivals {
         self.0.retain(|_, (heard_at, _)| now < *heard_at + SILENCE);
     }
 
+    /// Returns true if this pager sends a bundle. That uses up the person's turn at every pager, so the first one that
+    /// claims any of its calls sends them all.
+    pub(super) fn leave_bundle_to(&self, me: PeerId, bundle: &[&Open]) -> bool {
+        let goes_first = |(peer, (_, claims)): (&PeerId, &(Instant, Claims))| {
+            let mut ids = bundle.iter().map(|open| &open.call.id);
+            ids.any(|id| claims.running.contains(id) || claims.pending.contains(id) && *peer < me)
+        };
+        !self.0.iter().any(goes_first) && bundle.iter().any(|open| self.leave_to(me, open))
+    }
+
     /// Returns true if no other pager goes first with a call.
     pub(super) fn leave_to(&self, me: PeerId, open: &Open) -> bool {
         let id = &open.call.id;

@@ -13,6 +13,7 @@ mod news;
 mod pager;
 mod rounds;
 mod seen;
+mod sent;
 mod turns;
 
 use std::collections::BTreeSet;

@@ -10,6 +10,7 @@ use history::MessageId;
 use super::callees::Recipients;
 use super::calls::{Calls, Open, Subject};
 use super::rounds::Rounds;
+use super::sent::{Sent, Source};
 use crate::board::{Row, View};
 use crate::call::{Call, CallId};
 
@@ -24,6 +25,7 @@ pub(super) struct Editor<'a> {
     pub(super) person: Person,
     pub(super) recipients: &'a Recipients<'a>,
     pub(super) calls: &'a Calls,
+    pub(super) sent: &'a Sent,
     /// Present if alerts repeat.
     pub(super) rounds: Option<&'a Rounds>,
     pub(super) view: View<'a>,
@@ -31,7 +33,8 @@ pub(super) struct Editor<'a> {
 
 /// What a person should hear about one alert.
 pub(super) struct Item<'a> {
-    id: AlertId,
+    pub(super) id: AlertId,
+    pub(super) source: Source,
     state: Option<AlertState>,
     description: &'a Description,
     /// The round, if it is a repeat.
@@ -43,7 +46,6 @@ pub(super) struct Item<'a> {
 impl<'a> Editor<'a> {
     /// Returns what is still worth saying about a call for alerts.
     pub(super) fn items(&self, open: &'a Open) -> Vec<Item<'a>> {
-        let chat = self.view.chat;
         match &open.subject {
             Subject::Chat => Vec::new(),
             Subject::Alerts(report) => {
@@ -53,18 +55,15 @@ impl<'a> Editor<'a> {
                 if meant.is_empty() {
                     meant.extend(&report.alerts);
                 }
-                meant.into_iter().filter(|alert| self.is_news(alert, message)).map(|alert| self.item(alert)).collect()
+                meant
+                    .into_iter()
+                    .filter(|alert| self.is_news(alert, message))
+                    .filter_map(|alert| self.item(alert, &open.call))
+                    .collect()
             }
             Subject::Repeat(key, episode) => {
                 let row = self.view.table.get(*key).filter(|row| row.latest().episode == *episode);
-                let row = row.filter(|row| self.due_round(row).is_none_or(|round| !self.is_closed(round.message)));
-                Vec::from_iter(row.filter(|row| row.is_open(chat) && !row.is_taken(chat)).map(|row| Item {
-                    id: row.identity.id,
-                    state: row.has_state.then_some(AlertState::Firing),
-                    description: &row.description,
-                    round: self.rounds.map(|rounds| rounds.round(row, self.view.now).max(1)),
-                    closes: self.closed_with(row),
-                }))
+                Vec::from_iter(row.and_then(|row| self.repeat(row)))
             }
         }
     }
@@ -140,18 +139,36 @@ impl<'a> Editor<'a> {
         self.calls.is_closed_for(message, &self.view.chat.guests().identities(self.person))
     }
 
-    fn item(&self, alert: &'a Reported) -> Item<'a> {
+    fn repeat(&self, row: &'a Row) -> Option<Item<'a>> {
+        let id = row.identity.id;
+        let source = Source { message: row.latest().stamp.id, sent_at: row.latest().stamp.sent_at, fires: true };
+        let is_wanted = row.is_open(self.view.chat) && !row.is_taken(self.view.chat);
+        let is_done = self.due_round(row).is_some_and(|round| self.is_closed(round.message));
+        (is_wanted && !is_done && !self.sent.outdates(self.person, id, source, Some(row))).then(|| Item {
+            id,
+            source,
+            state: row.has_state.then_some(AlertState::Firing),
+            description: &row.description,
+            round: self.rounds.map(|rounds| rounds.round(row, self.view.now).max(1)),
+            closes: self.closed_with(row),
+        })
+    }
+
+    fn item(&self, alert: &'a Reported, call: &Call) -> Option<Item<'a>> {
+        let id = alert.identities[0].id;
+        let source = Source { message: call.id.message, sent_at: call.sent_at()?, fires: alert.is_open() };
         let row = self.view.table.find(&alert.identities[0]);
         // A script's resolution may consist of its key, which means little to a person.
         let is_bare = !alert.is_open() && alert.description.detail.is_empty() && alert.description.calls.is_empty();
         let ended = row.map(|row| &row.description).filter(|ended| is_bare && !ended.headline.is_empty());
-        Item {
-            id: alert.identities[0].id,
+        (!self.sent.outdates(self.person, id, source, row)).then(|| Item {
+            id,
+            source,
             state: alert.state,
             description: ended.unwrap_or(&alert.description),
             round: None,
             closes: row.map(|row| self.closed_with(row)).unwrap_or_default(),
-        }
+        })
     }
 
     /// Any page about an alert also serves as that of the round which is due.

@@ -19,6 +19,7 @@ use super::claims::{Claims, Rivals};
 use super::lookups::Thread;
 use super::news::Editor;
 use super::rounds::Rounds;
+use super::sent::Sent;
 use super::turns::Turns;
 use crate::board::View;
 use crate::call::{Call, CallId, OwnCall};
@@ -52,6 +53,7 @@ pub(super) struct Pager {
     pub(super) calls: Calls,
     pub(super) rivals: Rivals,
     turns: Turns,
+    sent: Sent,
     rounds: Option<Rounds>,
     /// The time of the next look, unless there is nothing to look at.
     tick_at: Option<Instant>,
@@ -82,6 +84,7 @@ impl Pager {
             rivals: Rivals::default(),
             turns: Turns::new(repeat.map(|interval| interval.min(BUNDLE_INTERVAL))),
             rounds: repeat.map(Rounds::new),
+            sent: Sent::default(),
             tick_at: None,
             may_proceed: false,
         }
@@ -258,7 +261,7 @@ impl Pager {
         let view = cx.view();
         let recipients = LazyCell::new(|| role.recipients(view));
         let mut pages = Vec::new();
-        while let Some(ids) = self.turns.next(&self.calls, |open| self.rivals.leave_to(cx.me(), open), now) {
+        while let Some(ids) = self.turns.next(&self.calls, &self.rivals, cx.me(), now) {
             let first = &self.calls.open[&ids[0]].call;
             let page =
                 if first.is_alert() { self.compose(&ids, &recipients, view) } else { Some((first.clone(), ids)) };
@@ -290,13 +293,15 @@ impl Pager {
         let first = told.first().map(|id| &self.calls.open[id]);
         let further: BTreeSet<_> = items.iter().flat_map(|item| &item.closes).filter(|id| !told.contains(id)).collect();
         told.extend(further);
+        let states: Vec<_> = items.iter().map(|item| ((editor.person, item.id), item.source)).collect();
         let page = first.map(|first| (editor.page(first, is_bundle, items), told));
+        self.sent.note(states);
         void.into_iter().for_each(|id| self.calls.close(id, view.now));
         page
     }
 
     fn editor<'a>(&'a self, person: Person, recipients: &'a Recipients<'a>, view: View<'a>) -> Editor<'a> {
-        Editor { person, recipients, calls: &self.calls, rounds: self.rounds.as_ref(), view }
+        Editor { person, recipients, calls: &self.calls, sent: &self.sent, rounds: self.rounds.as_ref(), view }
     }
 }
 

@@ -14,6 +14,12 @@ use super::calls::{Calls, GRACE, LISTENING, Subject};
 use crate::board::{Key, Row, View};
 use crate::call::{Call, CallId};
 
+/// The delay from an alert to the start of its rounds. The rest of the grace period is for the pagers' claims.
+const LEAD: Duration = GRACE.saturating_sub(LISTENING);
+
+/// How much of that rest a late look at the table may use up.
+const MAX_BACKDATING: Duration = Duration::from_millis(1_200);
+
 #[derive(Clone, Debug)]
 pub(super) struct Rounds {
     interval: Duration,
@@ -52,7 +58,7 @@ impl Rounds {
         let mut begun = Vec::new();
         for row in view.table.iter().filter(|row| may_repeat(row)) {
             self.idle_at = None;
-            let current = (row.latest().episode, self.count(row, GRACE.saturating_sub(LISTENING), now.wall));
+            let current = (row.latest().episode, self.count(row, LEAD, now.wall));
             let last = self.considered.get(&row.key()).copied();
             if last != Some(current) {
                 begun.push((last.map_or(u64::MAX, |(_, round)| current.1.abs_diff(round)), current, row));
@@ -62,7 +68,11 @@ impl Rounds {
         begun.sort_by_key(|(missed, ..)| std::cmp::Reverse(*missed));
         for (_, (episode, round), row) in begun {
             let is_due = round > 0 && row.is_open(view.chat) && !row.is_taken(view.chat);
-            if is_due && !open_round(row, round, &recipients, calls, view, now) {
+            // The call must fall due together with its round, or it could miss the bundle of that round.
+            let began = Self::age(row, LEAD, now.wall).saturating_sub(self.interval.saturating_mul(round as u32));
+            let opened =
+                Now { instant: now.instant.checked_sub(began.min(MAX_BACKDATING)).unwrap_or(now.instant), ..now };
+            if is_due && !open_round(row, round, &recipients, calls, view, opened) {
                 return;
             }
             self.considered.insert(row.key(), (episode, round));
@@ -79,8 +89,11 @@ impl Rounds {
     }
 
     fn count(&self, row: &Row, delay: Duration, now: Timestamp) -> u64 {
-        let age = now.saturating_since(row.latest().episode).saturating_sub(delay);
-        (age.as_millis() / self.interval.as_millis().max(1)) as u64
+        (Self::age(row, delay, now).as_millis() / self.interval.as_millis().max(1)) as u64
+    }
+
+    fn age(row: &Row, delay: Duration, now: Timestamp) -> Duration {
+        now.saturating_since(row.latest().episode).saturating_sub(delay)
     }
 }
 
@@ -93,8 +106,9 @@ fn open_round(row: &Row, round: u64, recipients: &Recipients<'_>, calls: &mut Ca
         let id = |round| CallId::of_round(row.identity.id, episode, round, person);
         let Some(recipient) = recipients.people.get(&person) else { return true };
         let waiting = calls.open.range(id(0)..id(round)).filter(|(earlier, _)| earlier.person == person);
-        // Rounds do not pile up behind a failing command. The oldest stays, because it knows of the failures.
-        for overtaken in waiting.skip(1).map(|(earlier, _)| *earlier).collect::<Vec<_>>() {
+        // Rounds do not pile up behind a failing command. The oldest knows of the failures, so it stays until a page.
+        let kept = usize::from(!calls.is_closed(id(round - 1)));
+        for overtaken in waiting.skip(kept).map(|(earlier, _)| *earlier).collect::<Vec<_>>() {
             calls.forget(overtaken);
         }
         // Its text is written when it is paged.

@@ -10,8 +10,10 @@ use std::time::{Duration, Instant};
 use chat::Person;
 use group::Timestamp;
 use history::MessageId;
+use overlay::PeerId;
 
 use super::calls::{CALL_LIFETIME, Calls, Open, Subject};
+use super::claims::Rivals;
 use crate::call::{Call, CallId};
 
 /// How long a run holds up all others of its kind. This bounds the runs at once.
@@ -72,15 +74,23 @@ impl Turns {
     }
 
     /// Returns the calls for the next run, in order, if it is time for one.
-    pub(super) fn next(&self, calls: &Calls, is_mine: impl Fn(&Open) -> bool, now: Instant) -> Option<Vec<CallId>> {
+    pub(super) fn next(&self, calls: &Calls, rivals: &Rivals, me: PeerId, now: Instant) -> Option<Vec<CallId>> {
         let running = self.running();
         let mut due = BTreeMap::<_, Vec<_>>::new();
         // The repeats of a refused text would spoil each bundle, and its own retries say the same.
         let topic = |open: &Open| (open.call.id.person, open.topic());
         let refused: BTreeSet<_> = calls.open.values().filter(|open| open.is_aside).map(topic).collect();
         let spoils = |open: &Open| open.call.id.is_derived() && !open.is_aside && refused.contains(&topic(open));
-        for open in calls.open.values().filter(|open| open.due <= now && is_mine(open) && !spoils(open)) {
+        for open in calls.open.values().filter(|open| open.due <= now && !spoils(open)) {
             due.entry(QueueId::of(&open.call)).or_default().push(open);
+        }
+        for (id, queue) in &mut due {
+            let pace = self.pace.filter(|_| id.is_alert);
+            if pace.is_none() || !rivals.leave_bundle_to(me, queue) {
+                queue.retain(|open| {
+                    rivals.leave_to(me, open) && pace.is_none_or(|pace| is_passed_over(open, pace, now))
+                });
+            }
         }
         let defers_alerts = due.values().any(|queue| has_failed(queue) && is_urgent(queue, now));
         let mut queues = Vec::from_iter(due);
@@ -165,7 +175,8 @@ impl Turns {
         let queue = self.queue(id);
         let pace = self.pace.filter(|_| id.is_alert);
         let mut is_single = queue.is_splitting && has_failed(&waiting) || waiting.iter().any(|open| open.is_aside);
-        if !is_single && queue.bundled_at.zip(pace).is_some_and(|(at, pace)| now < at + pace) {
+        let is_early = |(at, pace)| now < at + pace && !waiting.iter().any(|open| is_passed_over(open, pace, now));
+        if !is_single && queue.bundled_at.zip(pace).is_some_and(is_early) {
             return Vec::new();
         }
         if let Some(failed_at) = queue.failed_at.filter(|_| has_failed(&waiting)) {
@@ -212,6 +223,11 @@ impl QueueId {
 
 fn has_failed(queue: &[&Open]) -> bool {
     queue.iter().any(|open| open.failures > 0 && !open.is_aside)
+}
+
+/// Returns true for a call that several bundles have left out, because the pager that sends them does not have it.
+fn is_passed_over(open: &Open, pace: Duration, now: Instant) -> bool {
+    open.failures == 0 && open.due + MAX_PAUSE + 2 * pace < now
 }
 
 fn is_urgent(queue: &[&Open], now: Instant) -> bool {

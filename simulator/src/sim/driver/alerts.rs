@@ -61,11 +61,11 @@ impl Driver<'_> {
             self.process.application.failed_page = self.mutations.has(&Mutation::ReplayedPage).then(|| call.clone());
             return;
         }
-        let listed = paging.repeat.map(|_| self.process.member().open_alerts(self.now()).list());
+        let may_bundle = paging.repeat.is_some();
         let run = self.process.pid.run;
         let replayed = self.process.application.failed_page.take_if(|failed| failed.id != call.id);
         for call in [call].into_iter().chain(&replayed) {
-            let verdict = self.invariants().paging.note_paged(run, call, listed.as_deref());
+            let verdict = self.invariants().paging.note_paged(run, call, may_bundle);
             self.check(verdict);
         }
     }
