@@ -93,7 +93,7 @@ impl Input {
         for alert in firing {
             let mut row = self.row(&alert.identities[0], table);
             let at = row.position_for(&self.stamp);
-            if at == row.posts.len() {
+            if !row.posts[at..].iter().any(|later| later.fires()) {
                 row.has_state = alert.state.is_some() || row.has_state && !row.firings().is_empty();
                 let before = std::mem::replace(&mut row.description, alert.description.clone());
                 // An update without a mention must not silence an outage.

@@ -157,6 +157,9 @@ impl Paging {
             self.report_loss(cx);
         }
         for (message, mut annotation) in missed.messages {
+            if cx.chat.hides(message.id, &annotation) {
+                continue;
+            }
             if self.unfinished.contains(&message.id) || self.seen.as_ref().is_none_or(|seen| !seen.contains(message.id))
             {
                 annotation.replaces = cx.chat.replaced_by(message.id);

@@ -119,8 +119,9 @@ impl<'a> Editor<'a> {
         }
         rows.any(|(row, at)| {
             let is_current = row.is_open(chat) && row.posts[at].episode == row.latest().episode;
-            let is_relieved =
-                row.is_taken(chat) && self.recipients.called_by(&row.calls_when_taken).contains(&self.person);
+            let is_among = |calls| self.recipients.called_by(calls).contains(&self.person);
+            let is_new_callee = || is_among(&row.description.calls) && !is_among(&row.calls_when_taken);
+            let is_relieved = row.is_taken(chat) && !is_new_callee();
             is_current && !is_relieved && !self.was_told(row, at)
         })
     }

@@ -231,8 +231,11 @@ impl Pager {
     fn drop_pointless(&mut self, cx: &mut Context<'_>) {
         // Before a call is due, the facts about its account may still be on their way.
         let is_due = |open: &Open| open.due <= cx.now.instant;
-        // A retracted call is not closed, because a correction may inherit it.
-        for id in self.calls.select(|open| is_due(open) && cx.chat.hides(open.call.id.message, &open.call.annotation()))
+        // A retracted call is not closed, because a correction may inherit it. One whose message has turned out to be a
+        // copy stays, since this member may never have shown the original.
+        for id in self
+            .calls
+            .select(|open| is_due(open) && cx.chat.is_retracted(open.call.id.message, &open.call.annotation()))
         {
             self.calls.forget(id);
         }

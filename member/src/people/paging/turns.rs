@@ -97,11 +97,13 @@ impl Turns {
         queues.sort_by_key(|(id, _)| (id.is_alert, self.queue(*id).served_at));
         queues.into_iter().find_map(|(id, mut waiting)| {
             waiting.retain(|open| !running.contains(&open.call.id));
-            if waiting.iter().any(|open| !open.is_aside) {
-                waiting.retain(|open| !open.is_aside);
-            }
             waiting.sort_by_key(|open| open.order());
-            let chosen = self.choose(id, waiting, defers_alerts, now);
+            let (aside, regular): (Vec<_>, Vec<_>) = waiting.into_iter().partition(|open| open.is_aside);
+            let is_failing = has_failed(&regular);
+            let mut chosen = self.choose(id, regular, defers_alerts, now);
+            if chosen.is_empty() && !is_failing {
+                chosen = self.choose(id, aside, defers_alerts, now);
+            }
             let is_free = !self.is_held_up(chosen.first()?, calls.is_owners, now);
             is_free.then(|| chosen.iter().map(|open| open.call.id).collect())
         })
@@ -133,6 +135,14 @@ impl Turns {
         }
         let is_unexplained = !failed.is_empty() && failed.iter().all(|open| !open.is_aside);
         queue.is_splitting = is_bundled && (run.is_probe || queue.is_splitting) && is_unexplained;
+        // A text that has got through was not to blame, so its alert must repeat again.
+        let sent: BTreeSet<_> = run.closes.iter().filter_map(|id| calls.open.get(id)).map(Open::topic).collect();
+        for open in calls.open.values_mut().filter(|open| is_bundled && QueueId::of(&open.call) == queue_id) {
+            if sent.contains(&open.topic()) {
+                open.is_aside = false;
+                open.own_failures = 0;
+            }
+        }
         run.closes
     }
 
