@@ -72,6 +72,12 @@ impl Secret {
         *derive(&*self.bytes, SALT, &[b"discovery ", group.as_bytes()].concat())
     }
 
+    /// Returns the key with which a page encrypts what it takes to another member. It reveals nothing else.
+    #[doc(hidden)]
+    pub fn page_key(&self, ticket: &str) -> [u8; 32] {
+        *derive(&*self.bytes, SALT, &[b"page key ", ticket.as_bytes()].concat())
+    }
+
     pub(crate) fn bytes(&self) -> &[u8; 32] {
         &self.bytes
     }

@@ -118,6 +118,22 @@ fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
     bob.wait("the private message", |event| event.is("private") && event["text"] == "queued too");
 }
 
+#[test]
+fn a_move_keeps_its_draft_if_another_process_has_issued_the_key() {
+    let crew = Crew::of(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let Some(browser) = sign_in(&page_of(alice), &add(alice, "ana"), DESK) else { return };
+    browser.types("#text", "half a thought");
+    browser.run(&format!(
+        "Promise.all([import('./session.js'), fetch('alive/{}?key').then(answer => answer.json())])
+           .then(([session, seal]) => session.moveTo('{}', undefined, false, seal))",
+        alice.id(),
+        page_of(bob)
+    ));
+    browser.until_anywhere(&format!("location.href === '{}' && {IS_CONNECTED}", page_of(bob)));
+    browser.until("document.querySelector('#text').value === 'half a thought'");
+}
+
 /// Cuts the page off, and writes "in a tunnel" to everyone and "a secret" to the only other person.
 pub(crate) fn write_offline(browser: &Browser) {
     disconnect(browser);

@@ -1,70 +1,83 @@
 //! The keys with which pages encrypt the private text that they bring to this member (pure).
 //!
-//! That text travels in a URL, which the browser's history keeps. The URL names its key by a ticket, and the page deletes
-//! the key on arrival. This member never sees the text.
+//! That text travels in a URL, which the browser's history keeps. The URL names its key by a ticket. The key is derived
+//! from the ticket and the group's secret, so the page also gets it after a restart, or from another member behind the
+//! same address. No member sees the text.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// The most keys that wait for their pages. The oldest gives way, so that a move is never refused.
-const MAX_KEYS: usize = 16_384;
+use folkmoot::Timestamp;
+use secure::Secrets;
 
-/// How long a key waits for its page. A device may fall asleep in the middle of a move.
-const KEY_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+/// The most used tickets that are remembered. The oldest is forgotten.
+const MAX_USED: usize = 16_384;
+
+/// How long a ticket works. A device may fall asleep in the middle of a move, and stay closed for a holiday.
+const TICKET_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The words of a `ChaCha20` key.
-pub(super) type Key = [u32; 8];
+type Key = [u32; 8];
 
-struct Issued {
-    ticket: u128,
-    key: Key,
-    at: Instant,
+/// Returns a new ticket, which names its secret and its time.
+pub(super) fn ticket(secrets: &Secrets, nonce: u128, now: Timestamp) -> String {
+    format!("{}.{}.{nonce:x}", secrets.first().id(), now.as_millis())
 }
 
-/// The keys of the moves under way, the oldest first.
+/// Hands out keys, except those of the pages that have already arrived here.
 #[derive(Default)]
-pub(super) struct MoveKeys(VecDeque<Issued>);
+pub(super) struct MoveKeys {
+    used: VecDeque<Key>,
+}
 
 impl MoveKeys {
-    pub(super) fn insert(&mut self, ticket: u128, key: Key, now: Instant) {
-        if self.0.len() == MAX_KEYS {
-            self.0.pop_front();
+    pub(super) fn get(&self, ticket: &str, secrets: &Secrets, now: Timestamp) -> Option<Key> {
+        let mut parts = ticket.split('.');
+        let id = parts.next()?;
+        let secret = secrets.iter().find(|secret| secret.id().to_string() == id)?;
+        let issued_at = Timestamp::from_millis(parts.next()?.parse().ok()?);
+        let bytes = secret.page_key(ticket);
+        let key = std::array::from_fn(|word| u32::from_le_bytes(bytes.as_chunks().0[word]));
+        (now.saturating_since(issued_at) < TICKET_LIFETIME && !self.used.contains(&key)).then_some(key)
+    }
+
+    pub(super) fn retire(&mut self, key: Key) {
+        if self.used.len() == MAX_USED {
+            self.used.pop_front();
         }
-        self.0.push_back(Issued { ticket, key, at: now });
-    }
-
-    /// Returns a key and keeps it, since the answer may be lost.
-    pub(super) fn get(&self, ticket: u128, now: Instant) -> Option<Key> {
-        let issued = self.0.iter().find(|issued| issued.ticket == ticket)?;
-        (now.duration_since(issued.at) < KEY_LIFETIME).then_some(issued.key)
-    }
-
-    pub(super) fn remove(&mut self, ticket: u128) {
-        self.0.retain(|issued| issued.ticket != ticket);
+        self.used.push_back(key);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use secure::Secret;
+
     use super::*;
 
     #[test]
-    fn a_key_lasts_until_it_is_removed_or_expires() {
-        let (mut keys, now) = (MoveKeys::default(), Instant::now());
-        keys.insert(1, [1; 8], now);
-        keys.insert(2, [2; 8], now);
-        keys.remove(1);
-        assert_eq!(keys.get(1, now), None);
-        assert_eq!(keys.get(2, now), Some([2; 8]));
-        assert_eq!(keys.get(2, now + KEY_LIFETIME), None);
+    fn any_member_has_the_key_also_during_a_rotation() {
+        let now = Timestamp::from_millis(1);
+        let mut secrets = Secrets::new(Secret::random());
+        let ticket = ticket(&secrets, 7, now);
+        let key = MoveKeys::default().get(&ticket, &secrets, now).unwrap();
+        secrets.add(Secret::random()).unwrap();
+        secrets.promote();
+        assert_eq!(MoveKeys::default().get(&ticket, &secrets, now), Some(key));
+        assert_eq!(MoveKeys::default().get(&ticket, &Secrets::new(Secret::random()), now), None);
     }
 
     #[test]
-    fn the_oldest_key_gives_way() {
-        let (mut keys, now) = (MoveKeys::default(), Instant::now());
-        for ticket in 0..=MAX_KEYS as u128 {
-            keys.insert(ticket, [7; 8], now);
-        }
-        assert_eq!((keys.get(0, now), keys.get(1, now)), (None, Some([7; 8])));
+    fn a_ticket_works_until_it_is_used_or_expires() {
+        let now = Timestamp::from_millis(0);
+        let later = Timestamp::from_millis(TICKET_LIFETIME.as_secs() * 1000);
+        let secrets = Secrets::new(Secret::random());
+        let mut keys = MoveKeys::default();
+        let issued = ticket(&secrets, 7, now);
+        let key = keys.get(&issued, &secrets, now).unwrap();
+        assert_eq!(keys.get(&issued, &secrets, later), None);
+        assert_ne!(keys.get(&ticket(&secrets, 7, later), &secrets, later), Some(key));
+        keys.retire(key);
+        assert_eq!(keys.get(&issued, &secrets, now), None);
     }
 }

@@ -22,13 +22,14 @@ use super::health::{Question, facts};
 use super::journal::{Journal, Reader, Receipt, Subject};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
-use super::moves::{Key, MoveKeys};
+use super::moves::{self, MoveKeys};
 use super::news::News;
 use super::opening::Opener;
 use super::refusals::{self, FULL, GONE, NO_NAME};
 use super::tally::Tally;
 use super::{downloads, files, hooks, uploads};
 use crate::command::json;
+use crate::display::clock;
 
 /// The longest command, in bytes: as on stdin.
 const MAX_BODY_BYTES: usize = 1024 * 1024;
@@ -141,19 +142,19 @@ impl Server {
         if head.uri.query() != Some("key") {
             return answer::alive(String::new());
         }
-        let (ticket, key) = (rand::random::<u128>(), rand::random::<Key>());
-        self.move_keys.borrow_mut().insert(ticket, key, Instant::now());
-        answer::alive(serde_json::json!({ "ticket": ticket.to_string(), "key": key }).to_string())
+        let secrets = self.node.access().secrets();
+        let ticket = moves::ticket(&secrets, rand::random(), clock::now());
+        let key = self.move_keys.borrow().get(&ticket, &secrets, clock::now());
+        answer::alive(serde_json::json!({ "ticket": ticket, "key": key }).to_string())
     }
 
-    /// Returns or deletes the key of a move. The ticket is enough, since this member may not know the token yet.
+    /// Returns or retires the key of a move. The ticket is enough, since this member may not know the token yet.
     fn move_key(&self, head: &Parts) -> Response<Content> {
-        let ticket = head.uri.query().and_then(|query| query.parse::<u128>().ok());
         let mut keys = self.move_keys.borrow_mut();
-        if let Some(ticket) = ticket.filter(|_| head.method == Method::DELETE) {
-            keys.remove(ticket);
+        let mut key = keys.get(head.uri.query().unwrap_or_default(), &self.node.access().secrets(), clock::now());
+        if let Some(used) = key.take_if(|_| head.method == Method::DELETE) {
+            keys.retire(used);
         }
-        let key = ticket.and_then(|ticket| keys.get(ticket, Instant::now()));
         answer::json(StatusCode::OK, serde_json::json!(key).to_string(), None)
     }
 
