@@ -1,7 +1,7 @@
 // The list of alerts, and its count in the heading.
 
 /** @import { ListedAlert } from './api.js' */
-import { act, memberTime, newKey, reason } from './api.js';
+import { act, memberTime, reason } from './api.js';
 import { $, ask, button, closeOnBackdrop, find, make, setChildren } from './dom.js';
 import { me } from './group.js';
 import { lookUp } from './message.js';
@@ -25,17 +25,19 @@ let limit = STEP;
  * @param {ListedAlert[]} latest
  * @param {boolean} isCurrent
  * @param {string} failure
+ * @param {boolean} isComplete
  */
-export function showAlerts(latest, isCurrent, failure) {
+export function showAlerts(latest, isCurrent, failure, isComplete) {
   alerts = latest;
   const open = alerts.filter(({ state }) => state === 'open').length, taken = alerts.length - open;
   let [count, summary] = isCurrent ? ['0', 'No alert is open.'] : ['…', 'Loading…'];
   if (alerts.length) [count, summary] = [open ? `${capped(open)} open` : `${capped(taken)} taken`, `${open} open, ${taken} taken`];
+  if (!isComplete) [count, summary] = [`${count}?`, 'This list may be wrong: this member has missed messages or alerts.'];
   if (failure) [count, summary] = ['?', `This list may be out of date: ${failure}. Trying again…`];
   Object.assign($('#open-alerts b'), { textContent: count, className: open ? 'urgent' : '' });
   $('#open-alerts').title = summary;
   const status = $('#board [role=status]');
-  if (status.textContent !== summary) Object.assign(status, { textContent: summary, className: failure && 'caution' });
+  if (status.textContent !== summary) Object.assign(status, { textContent: summary, className: failure || !isComplete ? 'caution' : '' });
   if (dialog.open) display();
 }
 
@@ -60,7 +62,6 @@ function display() {
   setChildren($('#board ul'), [...rows.values()]);
   filter.hidden = alerts.length < 10 && !query;
   $('#unmatched').hidden = !query || found.length > 0;
-  $('#grouped').hidden = new Set(alerts.map(({ message }) => message)).size === alerts.length;
   $('#more-alerts').hidden = found.length <= limit;
   if (!focused?.isConnected) $('#board ul').focus({ preventScroll: true });
 }
@@ -81,7 +82,7 @@ function rowOf(alert) {
   return make('li', { className: state === 'open' ? 'firing' : '' },
     make('p', {}, make('span', { className: 'state' }, stateOf(alert)), ' ', make('bdi', {}, headline), make('small')),
     make('p', { className: 'buttons' },
-      state === 'open' ? action('Take', () => act({ do: 'ack', message, key: newKey() }), '') : '',
+      state === 'open' ? action('Take', () => act({ do: 'alerts', take: id }), '') : '',
       action('Show', show),
       me.isOwner || me.account ? action('Close', close) : ''));
 }

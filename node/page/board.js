@@ -17,9 +17,6 @@ const PAUSE = 1000, PAUSE_EACH = 20;
 /** The time between requests without a cause, the pause before another try, and the longest wait for an answer, in ms. */
 const INTERVAL = 30_000, RETRY = 3000, PATIENCE = 10_000;
 
-/** A list of this length may lack alerts that still fire. */
-const MAX_ALERTS = 4096;
-
 const CAUSES = ['you', 'away', 'retracted', 'unconfirmed', 'missed', 'room'];
 
 /** @type {Map<string, ListedAlert>} */
@@ -28,6 +25,9 @@ let alerts = new Map();
 /** False from a possible change until the list has it. */
 let isCurrent = false;
 
+/** False if the list may lack alerts that still fire. */
+let isComplete = true;
+
 let isDue = false, isAsking = false, isOffline = false, failure = '';
 
 /** @param {{ event: string } & Partial<Message>} event */
@@ -35,7 +35,7 @@ export function reviewAlerts({ event, hook, reply_to, reaction }) {
   if (CAUSES.includes(event) || hook || (reaction ? reaction.with === ACK : reply_to && alerts.size)) invalidate();
 }
 
-const display = () => showAlerts([...alerts.values()], isCurrent, isOffline ? 'no connection' : failure);
+const display = () => showAlerts([...alerts.values()], isCurrent, isOffline ? 'no connection' : failure, isComplete);
 
 function invalidate() {
   if (isCurrent) queueMicrotask(display);
@@ -51,9 +51,10 @@ async function refresh() {
     isDue = false;
     const known = lineIds();
     try {
-      /** @type {{ alerts: ListedAlert[] }} */
+      /** @type {{ alerts: ListedAlert[], complete: boolean }} */
       const reply = await act({ do: 'alerts' }, PATIENCE);
       alerts = new Map(reply.alerts.map(alert => [alert.id, alert]));
+      isComplete = reply.complete;
       failure = '';
       // A message that is newer than the list would seem to have ended.
       (isDue ? known : lineIds()).forEach(describe);
@@ -77,7 +78,7 @@ function describe(id) {
   const listed = firing.flatMap(each => alerts.get(each) ?? [])
     .filter(alert => alert.message === id || Date.parse(message.sent_at) >= Date.parse(alert.since));
   const open = listed.filter(({ state }) => state === 'open');
-  const isUnknown = alerts.size >= MAX_ALERTS && !firing.every(each => alerts.has(each));
+  const isUnknown = !isComplete && !firing.every(each => alerts.has(each));
   const isTaken = !open.length && !isUnknown, hasAck = reactionsTo(message).get(ACK)?.length;
   const takers = list([...new Set(listed.flatMap(({ taken_by }) => taken_by))]);
   let remark = isTaken && takers && !hasAck ? ` Taken earlier by ${takers}` : '';

@@ -51,6 +51,26 @@ fn a_message_with_an_untaken_alert_does_not_look_taken() {
     fire(&hook, alice, &[("Disk", "@alice"), ("Lag", "@bob"), ("Load", "@bob")]);
     until_count(&browser, "2 open");
     assert_eq!(browser.run("return document.querySelector('#log').innerText.includes('Taken')"), false);
+    click(&browser, "#open-alerts");
+    click(&browser, "#board [aria-label='Take Lag']");
+    until_all(&browser, "#board .firing bdi", "textContent", &["Load"]);
+}
+
+#[test]
+fn an_incomplete_list_neither_passes_for_whole_nor_ends_an_alert() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open(alice, DESK) else { return };
+    browser.run(
+        "const direct = fetch;
+         window.fetch = async (path, options) => options?.body?.includes('alerts')
+           ? Response.json({ event: 'reply', alerts: [], complete: false }) : direct(path, options)",
+    );
+    fire(&Hook::create(alice, "prometheus"), alice, &[("Disk", "full")]);
+    until_count(&browser, "0?");
+    until_all(&browser, "#log .state", "textContent", &["▲ Firing"]);
+    click(&browser, "#open-alerts");
+    browser.shows("This list may be wrong");
 }
 
 #[test]

@@ -11,6 +11,9 @@ use history::MessageId;
 use super::row::{Effect, Key, Row, Stamp, Taker};
 use super::table::Table;
 
+/// What a reply begins with that takes one alert.
+const TAKEN: &str = "[TAKEN]";
+
 /// A message that concerns alerts.
 #[derive(Clone, Debug)]
 pub(super) struct Input {
@@ -24,14 +27,31 @@ pub(super) struct Input {
 enum Action {
     Post(Report, Option<RoomName>),
     Take(MessageId),
+    /// Takes one alert of a message, whomever it calls.
+    TakeOne(MessageId, AlertId),
     GiveBack(MessageId),
     /// Closes one alert of a message, or all.
     Close(MessageId, Option<AlertId>),
 }
 
-/// Returns the reply that closes one alert. The headline is code, so that it calls nobody.
+/// Returns the reply that closes one alert.
 pub fn closing_text(id: AlertId, headline: &str) -> String {
-    format!("{} alert {id} `{}`", AlertState::Resolved.mark(), headline.replace('`', "'"))
+    marked_reply(AlertState::Resolved.mark(), id, headline)
+}
+
+/// Returns the reply that takes one alert.
+pub fn taking_text(id: AlertId, headline: &str) -> String {
+    marked_reply(TAKEN, id, headline)
+}
+
+/// The headline is code, so that it calls nobody.
+fn marked_reply(mark: &str, id: AlertId, headline: &str) -> String {
+    format!("{mark} alert {id} `{}`", headline.replace('`', "'"))
+}
+
+/// Reads the id from what follows the mark of such a reply.
+fn id_after_mark(rest: &str) -> Option<AlertId> {
+    rest.strip_prefix(" alert ")?.split(' ').next().filter(|word| word.len() == 16)?.parse().ok()
 }
 
 impl Input {
@@ -48,11 +68,14 @@ impl Input {
             Action::Post(chat.rooms().report(message, annotation)?, room)
         } else if let Some(ack) = Reaction::of(&message.text, annotation).filter(|it| it.with == Reaction::ACK) {
             annotation.reply_to.map(if ack.is_on { Action::Take } else { Action::GiveBack })?
+        } else if let Some(target) = annotation.reply_to
+            && let Some(rest) = strip_label(&message.text).strip_prefix(TAKEN)
+        {
+            Action::TakeOne(target, id_after_mark(rest)?)
         } else {
             let target = annotation.reply_to?;
             let rest = strip_label(&message.text).strip_prefix(AlertState::Resolved.mark())?;
-            let word = rest.strip_prefix(" alert ").and_then(|rest| rest.split(' ').next());
-            let id = word.filter(|word| word.len() == 16).and_then(|word| word.parse().ok());
+            let id = id_after_mark(rest);
             (chat.guests().has_had_account(author) || !is_by_user()).then_some(Action::Close(target, id))?
         };
         let is_skewed = author == Person::HOOK && annotation.reply_to.is_some();
@@ -64,10 +87,10 @@ impl Input {
         match &self.action {
             Action::Post(report, room) => self.post(report, room.as_ref(), table, chat),
             &Action::Take(target) => {
-                let taker = Taker { person: self.author, name: self.name.clone(), ack: self.stamp, target };
-                for key in covered(table, target, &names_of(self.author, &self.name, chat)) {
-                    table.change(key, |row| row.take(taker.clone()));
-                }
+                self.take(covered(table, target, &names_of(self.author, &self.name, chat)), target, table);
+            }
+            &Action::TakeOne(target, id) => {
+                self.take(still_firing(table.iter().filter(|row| row.identity.id == id), target), target, table);
             }
             &Action::GiveBack(target) => {
                 let identities = chat.guests().identities(self.author);
@@ -81,6 +104,13 @@ impl Input {
                     table.change(key, |row| self.close(row, target));
                 }
             }
+        }
+    }
+
+    fn take(&self, alerts: Vec<Key>, target: MessageId, table: &mut Table) {
+        let taker = Taker { person: self.author, name: self.name.clone(), ack: self.stamp, target };
+        for key in alerts {
+            table.change(key, |row| row.take(taker.clone()));
         }
     }
 

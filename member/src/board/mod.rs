@@ -19,7 +19,7 @@ use overlay::decode;
 use tracing::{info, warn};
 
 use self::fold::Input;
-pub use self::fold::closing_text;
+pub use self::fold::{closing_text, taking_text};
 pub use self::follower::StoredLog;
 use self::follower::{Bookmark, Follower, Scanned, Scanner, Step, Wanted};
 pub(crate) use self::row::{Key, Row};

@@ -8,7 +8,7 @@ use group::{Name, Timestamp};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
-/// The most messages that a row remembers. An acknowledgement of an older one takes nothing.
+/// The most messages that a row remembers. The command `ack` takes the alerts of an older one by their ids.
 const MAX_POSTS: usize = 64;
 
 /// The most people who have one alert. The earliest gives way.

@@ -70,6 +70,22 @@ impl<'a> View<'a> {
         alerts
     }
 
+    /// Returns the untaken alerts that somebody means by acknowledging a message, but that this does not take: they have
+    /// forgotten the message, or have ended and fired again.
+    pub fn missed_with(self, message: &Message, annotation: &Annotation, taker: PeerId) -> Vec<OpenAlert> {
+        let names = self.names_of(taker);
+        let reported = self.chat.rooms().report(message, annotation).map(|report| report.alerts).unwrap_or_default();
+        let firing = reported.iter().filter(|alert| alert.is_open());
+        let (calling, others): (Vec<_>, Vec<_>) =
+            firing.partition(|alert| !alert.description.calls.among(&names).is_empty());
+        let meant = if calling.is_empty() { others } else { calling };
+        let rows = meant.into_iter().filter_map(|alert| self.table.find(&alert.identities[0]));
+        rows.filter(|row| row.is_listed(self.chat, self.now) && !row.is_taken(self.chat))
+            .filter(|row| row.firings().iter().all(|post| post.stamp.id != message.id))
+            .map(|row| self.describe(row, &names))
+            .collect()
+    }
+
     /// Returns the message that somebody means by a plain `ack`, among the rooms that `is_wanted` picks.
     pub fn to_take(self, taker: PeerId, is_wanted: impl Fn(Option<&RoomName>) -> bool) -> Option<MessageId> {
         let names = self.names_of(taker);

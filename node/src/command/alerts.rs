@@ -1,8 +1,8 @@
 //! The command `alerts`.
 
 use folkmoot::text::quote;
-use folkmoot::{Node, Person, RoomName, User};
-use member::board::{OpenAlert, closing_text};
+use folkmoot::{Node, Person, PostError, Reaction, RoomName, Speaker, User};
+use member::board::{OpenAlert, closing_text, taking_text};
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
@@ -22,19 +22,45 @@ pub(super) async fn close(node: &Node, user: Option<&User>, given: &str) -> Outc
     if user.is_some_and(|user| node.lobby().guests().account(Person::of(user.id())).is_none()) {
         return Err(CommandError::Invalid("only members and people with accounts can close an alert".into()));
     }
+    let alert = find(node, given).await?;
+    speaker(node, user).answer_alert(&alert, &closing_text(alert.id, &alert.headline)).await?;
+    Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), headline: alert.headline }))
+}
+
+pub(super) async fn take(node: &Node, user: Option<&User>, given: &str) -> Outcome {
+    let alert = find(node, given).await?;
+    take_one(node, speaker(node, user), &alert).await?;
+    Ok(Reply::Alerts(AlertReply::Taken { taken: alert.id.to_string(), headline: alert.headline }))
+}
+
+/// Takes this alert and no other. A reaction is enough if it would cover just that.
+pub(super) async fn take_one(node: &Node, speaker: Speaker<'_>, alert: &OpenAlert) -> Result<(), CommandError> {
+    let message = alert.message;
+    let taker = speaker.id();
+    let text = match node.hooks().alerts(move |alerts| alerts.taken_with(message, taker)).await?.as_slice() {
+        [only] if only.id == alert.id => Reaction::new(Reaction::ACK, true).map_err(PostError::from)?.text(),
+        _ => taking_text(alert.id, &alert.headline),
+    };
+    speaker.answer_alert(alert, &text).await?;
+    Ok(())
+}
+
+fn speaker<'a>(node: &'a Node, user: Option<&'a User>) -> Speaker<'a> {
+    user.map_or(node.speaker(), |user| node.speaker().for_user(user))
+}
+
+/// Returns the open alert whose id begins with some digits.
+async fn find(node: &Node, given: &str) -> Result<OpenAlert, CommandError> {
     if given.len() < MIN_DIGITS {
         return Err(CommandError::NoAlert(format!("give at least {MIN_DIGITS} digits of an alert's id")));
     }
     let (mut alerts, _) = all(node).await?;
     alerts.retain(|alert| alert.id.to_string().starts_with(&given.to_lowercase()));
-    let alert = match alerts.as_slice() {
-        [only] => only,
-        [] => return Err(CommandError::NoAlert(format!("no open alert has the id `{}`", quote(given)))),
-        _ => return Err(CommandError::NoAlert(format!("the ids of several alerts begin with `{given}`"))),
-    };
-    let speaker = user.map_or(node.speaker(), |user| node.speaker().for_user(user));
-    speaker.answer_alert(alert, &closing_text(alert.id, &alert.headline)).await?;
-    Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), headline: alert.headline.clone() }))
+    match alerts.as_slice() {
+        [only] => Ok(only.clone()),
+        [] => Err(CommandError::NoAlert(format!("no open alert has the id `{}`", quote(given)))),
+        _ => Err(CommandError::NoAlert(format!("the ids of several alerts begin with `{given}`"))),
+    }
 }
 
 /// Returns a function that picks a room, or without one all rooms.

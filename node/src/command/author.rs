@@ -3,8 +3,9 @@
 use folkmoot::{
     Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, PostError, Query, Reaction, Speaker, User, text,
 };
+use member::board::OpenAlert;
 
-use super::alerts::room_filter;
+use super::alerts::{room_filter, take_one};
 use super::arguments::Target;
 use super::durability::has_disk_failed;
 use super::error::CommandError;
@@ -91,24 +92,46 @@ impl<'a> Author<'a> {
         let id = self.resolve_alert(target).await?;
         let post = speaker.find_subject(id).await;
         let target = post.as_ref().map_or(id, |post| post.line.message.id);
+        let taker = speaker.id();
+        // A member that is still reading its history can acknowledge a message all the same.
+        let covered = self.node.hooks().alerts(move |alerts| alerts.taken_with(target, taker)).await;
+        let is_known = covered.is_ok();
+        let mut taken = covered.unwrap_or_default();
+        let (forgotten, refired) = match &post {
+            Ok(post) if is_known => self.missed_alerts(post.clone()).await?,
+            _ => Default::default(),
+        };
         let own_headline = post.map(|post| {
             let parts = post.parts();
             parts.alert.map_or_else(|| text::quote(parts.body).into(), |alert| alert.text)
         });
-        let taker = speaker.id();
-        // A member that is still reading its history can acknowledge a message all the same.
-        let taken = self.node.hooks().alerts(move |alerts| alerts.taken_with(target, taker)).await.unwrap_or_default();
-        let Some((first, others)) = taken.split_first() else {
-            let headline = own_headline?;
-            let message = speaker.react(target, Reaction::ACK).await?;
-            return Ok(Reply::Room(RoomReply::Acked { message, target, headline, is_whole: true }));
-        };
         let ack = Reaction::new(Reaction::ACK, true).map_err(PostError::from)?;
-        let message = speaker.replying_to(target).answer_alert(first, &ack.text()).await?;
-        let more = if others.is_empty() { String::new() } else { format!(", and {} more", others.len()) };
-        let headline = format!("{}{more}", first.headline);
-        let is_whole = own_headline.is_ok_and(|own| own == headline);
-        Ok(Reply::Room(RoomReply::Acked { message, target, headline, is_whole }))
+        let message = match taken.first() {
+            Some(first) => speaker.replying_to(target).answer_alert(first, &ack.text()).await?,
+            None => speaker.react(target, Reaction::ACK).await?,
+        };
+        for alert in forgotten {
+            take_one(self.node, self.speaker, &alert).await?;
+            taken.push(alert);
+        }
+        let own_headline = own_headline.unwrap_or_default();
+        let headline = match taken.as_slice() {
+            [] => own_headline.clone(),
+            [only] => only.headline.clone(),
+            [first, others @ ..] => format!("{}, and {} more", first.headline, others.len()),
+        };
+        let is_whole = headline == own_headline && refired.is_empty();
+        let [taken, refired] = [taken, refired].map(|alerts| alerts.iter().map(|alert| alert.id.to_string()).collect());
+        Ok(Reply::Room(RoomReply::Acked { message, target, headline, taken, refired, is_whole }))
+    }
+
+    /// Returns the alerts of an old message that a reaction to it would miss: those whose outage has gone on since, and
+    /// those that have fired again.
+    async fn missed_alerts(self, post: Post) -> Result<(Vec<OpenAlert>, Vec<OpenAlert>), CommandError> {
+        let taker = self.speaker.id();
+        let sent_at = post.line.message.sent_at;
+        let missed = self.node.hooks().alerts(move |all| all.missed_with(&post.line.message, &post.annotation, taker));
+        Ok(missed.await?.into_iter().partition(|alert| alert.since <= sent_at))
     }
 
     /// Returns a public message, or without a target the alert to take.

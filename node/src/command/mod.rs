@@ -100,6 +100,7 @@ pub(crate) enum Command {
     Alerts,
     /// Closes the alert whose id begins with these digits.
     CloseAlert(String),
+    TakeAlert(String),
     Room(RoomCommand),
     /// A command that [takes a room](Self::takes_room), with that room's name.
     InRoom(String, Box<Command>),
@@ -231,7 +232,7 @@ impl Command {
         match self {
             Self::InRoom(_, command) => command.rules(),
             // These keep their order, because the next command may depend on them.
-            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) => (Personal, false),
+            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) | Self::TakeAlert(_) => (Personal, false),
             // A message that overtook one of these would become the last, and be lost.
             Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
                 (Personal, false)
@@ -405,6 +406,7 @@ impl Command {
             Self::Ack { message, key } => author.ack(message, key).await?,
             Self::Alerts => alerts::list(node, room).await?,
             Self::CloseAlert(id) => alerts::close(node, user, &id).await?,
+            Self::TakeAlert(id) => alerts::take(node, user, &id).await?,
             Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,

@@ -134,10 +134,17 @@ pub(crate) static COMMANDS: &[Definition] = &[
         })
     })
     .in_shell(&[], "Take an alert, by default the latest that calls you or is untaken"),
-    define("alerts", "[close ID]", "lists the open alerts and who has them, or closes one", |given| {
-        Ok(given.keyword("close")?.map_or(Command::Alerts, Command::CloseAlert))
-    })
-    .in_shell(&[], "List the open alerts and who has them, or close one"),
+    define(
+        "alerts",
+        "[take ID]",
+        "lists the open alerts and who has them, or takes one; also close ID",
+        |given| match (given.keyword("take")?, given.keyword("close")?) {
+            (Some(_), Some(_)) => Err("`take` and `close` exclude each other".into()),
+            (Some(id), None) => Ok(Command::TakeAlert(id)),
+            (None, close) => Ok(close.map_or(Command::Alerts, Command::CloseAlert)),
+        },
+    )
+    .in_shell(&[], "List the open alerts and who has them, or take or close one"),
     define("room", "[NAME]", "lists the rooms, or writes to one; also new, archive or reopen NAME", room)
         .in_shell(&[], "List the rooms, or create, archive or reopen one"),
     define("send", "PATH", "sends a file of up to 100 MiB to everyone", |given| {

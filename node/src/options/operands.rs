@@ -122,7 +122,7 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
             room("Take the latest alert of this room").conflicts_with("alert"),
         ],
         "alerts" => vec![
-            action(&["close"]).requires("name"),
+            action(&["take", "close"]).requires("name"),
             Arg::with_name("name").value_name("ID").help("The id of the alert, or its first digits"),
             filter.conflicts_with("action"),
         ],

@@ -23,6 +23,10 @@ pub(crate) enum AlertReply {
         closed: String,
         headline: String,
     },
+    Taken {
+        taken: String,
+        headline: String,
+    },
     Paged {
         paged: Name,
     },
@@ -36,6 +40,7 @@ impl AlertReply {
                 list(alerts, now) + "\nthis may be wrong: the member lacks part of the history, or its list was full"
             }
             Self::Closed { headline, .. } => format!("you have closed: {}", escape(headline)),
+            Self::Taken { headline, .. } => format!("you have taken: {}", escape(headline)),
             Self::Paged { paged } => format!("a test page was sent: ask {paged} whether it has arrived"),
         }
     }

@@ -45,7 +45,8 @@ fn every_member_lists_open_alerts_before_taken_ones_and_the_newest_first() {
 fn the_alerts_of_a_group_are_taken_and_ended_singly() {
     let (crew, hook) = alone(&[]);
     let alice = crew.mesh.peer("alice");
-    let (disk, mail) = (("Disk", "@alice look"), ("Mail", "@ana look"));
+    let disk = ("Disk", "@alice look");
+    let mail = ("Mail", "@ana look");
     react(alice, &post_group(alice, &hook, &[disk, mail]), "ack");
     until_listed(alice, &["open Mail", "taken Disk"]);
     let id = id_of(alice, "Disk");
@@ -57,6 +58,57 @@ fn the_alerts_of_a_group_are_taken_and_ended_singly() {
     post_group(alice, &hook, &[disk, mail]);
     until_listed(alice, &["open Disk", "taken Mail"]);
     assert_eq!(id_of(alice, "Disk"), id);
+}
+
+#[test]
+fn a_colleagues_alert_in_a_shared_message_is_taken_by_its_id() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    let message = post_group(alice, &hook, &[("Disk", "@alice look"), ("Mail", "@ana look")]);
+    assert!(crew.output("alice", &["alerts", "take", &id_of(alice, "Mail")]).contains("you have taken: Mail"));
+    until_listed(alice, &["open Disk", "taken Mail"]);
+    done(alice, json!({"do": "unreact", "message": message, "with": "ack"}));
+    eventually("it is given back", || column(&alerts(alice), "state") == ["open", "open"]);
+}
+
+#[test]
+fn an_ack_of_an_earlier_outage_says_what_is_still_open() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    let first = post_group(alice, &hook, &[("Disk", "full")]);
+    post_group(alice, &hook, &[("Mail", "slow")]);
+    post_group(alice, &hook, &[("Disk", "full again")]);
+    let said = crew.output("alice", &["ack", &first]);
+    assert!(said.contains("taken nothing") && said.contains(&id_of(alice, "Disk")), "{said}");
+    until_listed(alice, &["open Disk"]);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn an_ack_of_any_message_of_a_long_outage_takes_its_alert() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    let posts = Vec::from_iter((0..70).map(|used| post_group(alice, &hook, &[("Disk", &format!("{used} GB"))])));
+    assert_eq!(done(alice, json!({"do": "ack", "message": posts[2]}))["taken"], json!([id_of(alice, "Disk")]));
+    until_listed(alice, &["taken Disk"]);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_member_that_missed_deleted_messages_says_that_its_list_may_be_wrong() {
+    let (mut crew, hook) = alone(&[("--voters", "1"), ("--keep", "1s")]);
+    let alice = crew.mesh.peer("alice");
+    let place = place_of(alice, &post(alice, &hook, "[FIRING] Disk"));
+    alice.say("filler");
+    eventually_within(3 * PATIENCE, "the message is deleted", || {
+        alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(place)
+    });
+    assert_eq!(done(alice, json!({"do": "alerts"}))["complete"], true);
+    let launch = crew.host("bob").with("--voters", "1");
+    let bob = crew.mesh.start(launch);
+    bob.ready();
+    eventually("bob knows of the gap", || bob.ask(json!({"do": "alerts"}))["complete"] == false);
+    assert!(crew.output("bob", &["alerts"]).contains("this may be wrong"));
 }
 
 #[test]
@@ -75,7 +127,8 @@ fn a_plain_ack_takes_ones_own_alerts_before_a_colleagues() {
 fn members_and_accounts_close_an_alert_but_guests_do_not() {
     let (crew, hook) = alone(&[]);
     let alice = crew.mesh.peer("alice");
-    let (ana, gus) = (account(alice, "ana"), crew.guest("alice", "gus"));
+    let ana = account(alice, "ana");
+    let gus = crew.guest("alice", "gus");
     let message = post_group(alice, &hook, &[("Disk", ""), ("Mail", ""), ("Power", "")]);
     let [disk, mail] = ["Disk", "Mail"].map(|headline| id_of(alice, headline));
     let close = |id: &str| json!({"do": "alerts", "close": id});
