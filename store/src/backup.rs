@@ -79,6 +79,18 @@ pub fn accepted(directory: &Path) -> Result<u64, BackupError> {
 ///
 /// See [`BackupError`].
 pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> Result<u64, BackupError> {
+    write_vouched(directory, path, None, progress)
+}
+
+/// Like [`write()`], and labels the backup as current if it reaches `vouched`: a read index that a quorum has given since
+/// the backup was requested.
+#[doc(hidden)]
+pub fn write_vouched(
+    directory: &Path,
+    path: &Path,
+    vouched: Option<u64>,
+    progress: impl FnMut(u64, u64),
+) -> Result<u64, BackupError> {
     create(path, |_, partial| {
         // The state comes first, so that the entries reach at least as far.
         let state =
@@ -95,7 +107,7 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
                 pool::copy(source, target)?;
                 let has_all_facts = facts::copy(directory, source, target)?;
                 verify::beside_entries(target)?;
-                label::write(target, !has_all_facts)?;
+                label::write(target, !has_all_facts, vouched.is_some_and(|index| index <= last))?;
                 Ok(last)
             })
         })

@@ -40,6 +40,18 @@ fn either_version_restores_a_backup_of_the_other() {
 }
 
 #[test]
+fn a_released_member_cannot_show_that_its_backup_is_current() {
+    let solo = Solo::found(&V0_1_3.node());
+    place_of(solo.alice(), &solo.alice().say("precious"));
+    let backup = solo.run_with(program::node(), "backup copy.db --require-current");
+    assert!(backup.code == 1 && backup.stderr.concat().contains("cannot be shown to be current"), "{backup:?}");
+    for words in ["restore copy.db --check", "export"] {
+        let outcome = solo.run_with(program::node(), words);
+        assert!(outcome.code == 0 && outcome.stderr.is_empty(), "{outcome:?}");
+    }
+}
+
+#[test]
 fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
     let released = V0_1_3.node();
     let trio = Trio::found([&*released; 3]);

@@ -50,15 +50,20 @@ pub(crate) fn wait_for_mark(directory: &Path, confirmed: u64) -> Result<(), Back
 }
 
 /// Makes a backup on another thread, and reports its progress. Gives up on a disk that hangs.
+///
+/// The backup waits a while for the disk to reach `confirmed`, and is current if it reaches the read index `vouched`.
 pub(crate) async fn make(
     node: &Node,
     directory: PathBuf,
     confirmed: u64,
+    vouched: Option<u64>,
     report: impl Fn(Progress),
 ) -> Result<Unnamed, CommandError> {
+    // A failed disk may lack retractions and hooks, whichever index it has reached.
+    let vouched = if has_disk_failed(node).await { None } else { vouched };
     let (sender, latest) = async_channel::bounded(1);
     let note = move |done, total| _ = sender.force_send(Progress { done, total });
-    let mut work = pin!(runtime::spawn_blocking(move || beside(&directory, confirmed, note)));
+    let mut work = pin!(runtime::spawn_blocking(move || beside(&directory, confirmed, vouched, note)));
     let mut checked_at = Instant::now();
     loop {
         if let Some(made) = runtime::timeout(REPORT_INTERVAL, &mut work).await {
@@ -78,7 +83,12 @@ pub(crate) async fn make(
 }
 
 /// Makes a backup on the disk of a member's own data directory, unless that would fill the disk.
-fn beside(directory: &Path, confirmed: u64, progress: impl FnMut(u64, u64)) -> Result<Unnamed, BackupError> {
+fn beside(
+    directory: &Path,
+    confirmed: u64,
+    vouched: Option<u64>,
+    progress: impl FnMut(u64, u64),
+) -> Result<Unnamed, BackupError> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let scratch = directory.join(SCRATCH);
@@ -87,18 +97,19 @@ fn beside(directory: &Path, confirmed: u64, progress: impl FnMut(u64, u64)) -> R
     if free_space(directory).is_some_and(|free| free < size(directory).saturating_add(RESERVE)) {
         return Err(BackupError::Write(scratch, std::io::ErrorKind::StorageFull.into()));
     }
-    by_way_of(&scratch, directory, progress)
+    by_way_of(&scratch, directory, vouched, progress)
 }
 
 /// Makes a backup in the new directory `scratch`, and removes that again.
 pub(crate) fn by_way_of(
     scratch: &Path,
     directory: &Path,
+    vouched: Option<u64>,
     progress: impl FnMut(u64, u64),
 ) -> Result<Unnamed, BackupError> {
     let (path, unwritable) = (scratch.join("history.db"), |error| BackupError::Write(scratch.into(), error));
     store::platform::create_private_directory(scratch).map_err(unwritable)?;
-    let made = backup::write(directory, &path, progress)
+    let made = backup::write_vouched(directory, &path, vouched, progress)
         .and_then(|_| Ok(Unnamed { contents: backup::contents(&path)?, file: File::open(&path).map_err(unwritable)? }));
     let _ = fs::remove_dir_all(scratch);
     made

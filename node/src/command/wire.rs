@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use folkmoot::{FindingKind, KeptState};
-use serde::de::IgnoredAny;
+use folkmoot::KeptState;
 use serde::{Deserialize, Serialize};
 
 /// The `event` of a line that belongs to a command.
@@ -133,22 +132,6 @@ pub(crate) struct Invited<T = String> {
     pub(crate) seconds: Option<u64>,
 }
 
-/// The reply to `doctor`. The member writes each finding as a whole [`folkmoot::Finding`].
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Diagnosis<F = Finding> {
-    pub(crate) findings: Vec<F>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) certificate_expires: Option<String>,
-}
-
-/// What the shell reads of a finding.
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-pub(crate) enum Finding {
-    Known { kind: FindingKind },
-    Other(IgnoredAny),
-}
-
 /// What the shell reads of the reply to `status`, which has [`folkmoot::Status`] and [`folkmoot::Details`] whole.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -159,6 +142,10 @@ pub(crate) struct Status {
     pub(crate) confirmed: u64,
     pub(crate) quorum: Option<bool>,
     pub(crate) disk: Option<Disk>,
+    /// Whether the member has caught up with a quorum since the request. It says so only if asked, from 0.1.4 on.
+    pub(crate) current: Option<bool>,
+    /// The members that have older messages which this one lacks. It comes with `current`.
+    pub(crate) lacks_older: Vec<String>,
 }
 
 /// A member's data directory.
@@ -228,6 +215,9 @@ pub(crate) struct BackedUp {
     /// True if the backup may lack the latest changes.
     #[serde(default)]
     pub(crate) behind: bool,
+    /// Whether a quorum vouched that it has everything confirmed before the request. Members before 0.1.4 do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) current: Option<bool>,
     /// True if damage has cost it retractions, hooks or the topic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_facts: bool,

@@ -86,20 +86,22 @@ async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>
 
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
+    let vouched = node.catch_up().await?;
     let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
     node.archive().flush().await?;
     let wanted = node.status().await?.confirmed;
     let report = |progress| _ = pieces.try_send(Piece::Progress(progress));
-    let mut made = backup::make(node, directory, wanted, report).await?;
+    let mut made = backup::make(node, directory, wanted, vouched, report).await?;
     let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
         let size = made.file.metadata()?.len();
         loop {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
-                let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, .. } = made.contents;
+                let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, current, .. } = made.contents;
                 let behind = is_unready || confirmed < wanted;
                 return Ok(BackedUp {
                     behind,
+                    current,
                     lacks_facts,
                     omitted: Some(omitted),
                     confirmed,

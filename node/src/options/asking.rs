@@ -106,17 +106,23 @@ pub(crate) enum Own {
     /// Write the history to stdout
     Export(Export),
     /// Copy the confirmed history to a new file, for `folkmoot restore`
-    Backup {
-        /// The new file, or - for stdout
-        #[structopt(value_name = "PATH", parse(try_from_str = path))]
-        path: PathBuf,
-        /// The data directory, whose member need not be running [default: that of the running member]
-        #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
-        from: Option<PathBuf>,
-        /// Also save the shared files in this directory, which later backups can reuse. The program creates it
-        #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
-        files: Option<PathBuf>,
-    },
+    Backup(Backup),
+}
+
+#[derive(StructOpt, Debug)]
+pub(crate) struct Backup {
+    /// The new file, or - for stdout
+    #[structopt(value_name = "PATH", parse(try_from_str = path))]
+    pub(crate) path: PathBuf,
+    /// The data directory, whose member need not be running [default: that of the running member]
+    #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+    pub(crate) from: Option<PathBuf>,
+    /// Also save the shared files in this directory, which later backups can reuse. The program creates it
+    #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+    pub(crate) files: Option<PathBuf>,
+    /// Exit with 1 unless a quorum vouches that the copy is current. It is written either way
+    #[structopt(long)]
+    pub(crate) require_current: bool,
 }
 
 #[derive(StructOpt, Debug)]

@@ -36,7 +36,7 @@ use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
 use self::arguments::Arguments;
-pub(crate) use self::asking::{Asking, Export, Format, Own, Question};
+pub(crate) use self::asking::{Asking, Backup, Export, Format, Own, Question};
 use self::completions::Completions;
 use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;

@@ -44,7 +44,7 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
     if given.is_present("is-lost") {
         fields["lost"] = json!(true);
     }
-    let flags = ["keep", "moderator"].into_iter().filter(|flag| given.is_present(flag));
+    let flags = ["keep", "moderator", "cluster"].into_iter().filter(|flag| given.is_present(flag));
     for switch in flags.chain(given.value_of("switch")) {
         fields[switch] = json!(true);
     }
@@ -95,6 +95,7 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
     let name = Arg::with_name("name").value_name("NAME").help(meaning("NAME"));
     match command {
         "leader" => vec![option("--check 'Print nothing, and end with 0 if this member leads'")],
+        "doctor" => vec![option("--cluster 'Also fail if another host has a fault, or does not answer'")],
         "say" => vec![
             stdin,
             option("--reply-to [MESSAGE] 'Reply to the message with this id, number or handle'"),

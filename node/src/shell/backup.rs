@@ -19,6 +19,7 @@ use super::progress::Meter;
 use super::streams;
 use crate::command::backup::{Unnamed, by_way_of, wait_for_mark};
 use crate::command::wire::{BackedUp, Status};
+use crate::options::Backup;
 use crate::platform::process::requests_to_end;
 use crate::process::exit::{AskError, Failure};
 use crate::settings::place::Target;
@@ -43,22 +44,20 @@ struct Written {
     lacks_facts: bool,
     /// True if its member is known to have later changes.
     is_stale: bool,
+    /// True if it reaches an index that a quorum has vouched for since the command began.
+    is_current: bool,
 }
 
 impl From<Contents> for Written {
-    fn from(Contents { omitted, confirmed, lacks_facts, .. }: Contents) -> Self {
-        Self { omitted: Some(omitted), confirmed, lacks_facts, is_stale: false }
+    fn from(Contents { omitted, confirmed, lacks_facts, current, .. }: Contents) -> Self {
+        Self { omitted: Some(omitted), confirmed, lacks_facts, is_stale: false, is_current: current == Some(true) }
     }
 }
 
 /// Backs up the directory `from`, or else that of a running member.
-pub(super) fn run(
-    target: &Target,
-    from: Option<&Path>,
-    path: &Path,
-    files: Option<&Path>,
-    json: bool,
-) -> Result<(), Failure> {
+pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), Failure> {
+    let path = options.path.as_path();
+    let files = options.files.as_deref();
     let file = (!streams::means_stdout(path, json)?).then_some(path);
     if files.is_some() && file.is_none() {
         return Err(Failure::Arguments("--files reads the finished backup: name a file instead of stdout".into()));
@@ -66,11 +65,11 @@ pub(super) fn run(
     let scratch =
         file.map_or_else(|| env::temp_dir().join(format!("folkmoot-{}", uuid::Uuid::new_v4())), backup::partial);
     remove_at_signal(scratch.clone())?;
-    let mut origin = match from {
+    let mut origin = match &options.from {
         Some(directory) => Origin::Directory(directory),
         None => Origin::Member(find(target)?.for_transfer()?),
     };
-    let Written { omitted, confirmed, lacks_facts, is_stale } = match &mut origin {
+    let Written { omitted, confirmed, lacks_facts, is_stale, is_current } = match &mut origin {
         Origin::Directory(directory) => of_directory(directory, file, &scratch)?,
         Origin::Member(member) => of_member(member, file, &scratch)?,
     };
@@ -93,6 +92,7 @@ pub(super) fn run(
             "confirmed": confirmed,
             "lacks_facts": lacks_facts,
             "stale": is_stale,
+            "current": is_current,
             "files": tally,
         });
         stdout::print(&reply.to_string())?;
@@ -111,6 +111,9 @@ pub(super) fn run(
                       ID.expired in the directory of --files";
         return Err(Failure::UnsavedFiles(remedy.into()));
     }
+    if options.require_current && !is_current {
+        return Err(Failure::UnprovenBackup);
+    }
     Ok(())
 }
 
@@ -122,7 +125,8 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     let directory = &disk.path;
     let wanted = status.confirmed;
     let lacks_quorum = status.quorum == Some(false);
-    let mut may_be_behind = lacks_quorum;
+    let mut is_unready = false;
+    let mut is_too_old = false;
     let mut has_begun = false;
     let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
         let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
@@ -130,12 +134,14 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
             write(bytes)
         });
         let reply: BackedUp = answer?.reply()?;
-        may_be_behind |= reply.behind;
+        is_unready = reply.behind;
+        is_too_old = reply.current.is_none();
         Ok(Written {
             omitted: reply.omitted,
             confirmed: reply.confirmed,
             lacks_facts: reply.lacks_facts,
             is_stale: false,
+            is_current: reply.current == Some(true),
         })
     };
     let streamed = match file {
@@ -147,18 +153,31 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     let written = match streamed {
         // The member is too old to stream, or its disk has no room for a copy. Its directory may be in reach from here.
         Err(Failure::Ask(refused)) if allows_reading(&refused) && !has_begun && is_of(directory, &status.id) => {
-            wait_for_mark(directory, wanted)?;
-            copy(directory, file, scratch)?
+            let later: Status = member.ask(&json!({ "do": "status", "current": true }))?.reply()?;
+            is_too_old = later.current.is_none();
+            let is_vouched = later.current == Some(true) && later.disk.is_some_and(|disk| disk.fit);
+            let vouched = is_vouched.then_some(later.confirmed);
+            wait_for_mark(directory, vouched.unwrap_or(wanted))?;
+            copy(directory, vouched, file, scratch)?
         }
         other => other?,
     };
     if written.confirmed < wanted || !disk.fit {
-        return Ok(Written { is_stale: true, ..written });
+        return Ok(Written { is_stale: true, is_current: false, ..written });
     }
-    if lacks_quorum && io::stderr().is_terminal() {
-        stderr::write("members who are away may have changes that this backup lacks: `folkmoot doctor` names them");
-    } else if may_be_behind {
-        stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");
+    let warning = if written.is_current {
+        is_unready.then_some("the backup is current, but its member is not ready: see `folkmoot doctor`")
+    } else if lacks_quorum && io::stderr().is_terminal() {
+        Some("members who are away may have changes that this backup lacks: `folkmoot doctor` names them")
+    } else if lacks_quorum || is_unready {
+        Some("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`")
+    } else if is_too_old {
+        Some("a member before version 0.1.4 cannot show that its backup is current: upgrade it")
+    } else {
+        Some("the member has not caught up with a quorum, so the backup may lack the latest changes: try again")
+    };
+    if let Some(warning) = warning {
+        stderr::write(warning);
     }
     Ok(written)
 }
@@ -170,13 +189,15 @@ fn of_directory(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result
         return Err(BackupError::Copy(directory.into(), why.into()).into());
     }
     let accepted = backup::accepted(directory)?;
-    let written = copy(directory, file, scratch)?;
+    let written = copy(directory, None, file, scratch)?;
     let index = written.confirmed;
     if index < accepted {
         stderr::write(&format!(
             "the backup may lack the latest changes, because the directory has not marked its entries after #{index} \
              as confirmed: keep the directory, start its member, and back up without --from"
         ));
+    } else {
+        stderr::write("a backup with --from cannot be shown to be current: only a running member can ask a quorum");
     }
     Ok(written)
 }
@@ -192,15 +213,15 @@ fn is_of(directory: &Path, member: &str) -> bool {
     identity.is_ok_and(|text| text.trim().parse::<secure::Identity>().is_ok_and(|own| member == own.id().to_string()))
 }
 
-/// Backs up a directory without its member.
-fn copy(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
+/// Backs up a directory without its member. The backup is current if it reaches the index `vouched`.
+fn copy(directory: &Path, vouched: Option<u64>, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
     let mut meter = Meter::new();
     let progress = |done, total| meter.show_entries(done, total);
     if let Some(path) = file {
-        backup::write(directory, path, progress)?;
+        backup::write_vouched(directory, path, vouched, progress)?;
         return Ok(backup::contents(path)?.into());
     }
-    let Unnamed { file, contents } = by_way_of(scratch, directory, progress)?;
+    let Unnamed { file, contents } = by_way_of(scratch, directory, vouched, progress)?;
     let (mut file, unreadable) = (BufReader::new(file), |error: io::Error| Failure::History(error.to_string()));
     while let bytes @ [_, ..] = file.fill_buf().map_err(unreadable)? {
         streams::to_stdout(bytes)?;

@@ -6,6 +6,7 @@ mod entry;
 mod markdown_tests;
 mod render;
 
+use folkmoot::text::escape;
 use serde_json::json;
 
 use self::attachments::Attachments;
@@ -79,7 +80,20 @@ fn begin(member: &mut Member, room: Option<&str>) -> Result<String, Failure> {
     if room.is_some() {
         rooms::require(member, false)?;
     }
-    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let status: Status = member.ask_patiently(&json!({ "do": "status", "current": true }))?.reply()?;
+    // A member before 0.1.4 can only say whether it has a quorum.
+    if status.current.or(status.quorum) == Some(false) {
+        stderr::write(
+            "the export may lack the latest messages, because this member has no quorum or is still catching up: see \
+             `folkmoot doctor`, or export at another member",
+        );
+    }
+    if !status.lacks_older.is_empty() {
+        stderr::write(&format!(
+            "this member lacks older messages, so the export omits them: export at {} instead",
+            escape(&status.lacks_older.join(" or "))
+        ));
+    }
     if let Some(stranded @ 1..) = status.disk.map(|disk| disk.stranded) {
         stderr::write(&format!(
             "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \

@@ -36,6 +36,8 @@ pub struct Contents {
     pub files: Vec<Attachment>,
     /// True if damage at the member has cost it retractions, hooks or the topic.
     pub lacks_facts: bool,
+    /// Whether a quorum vouched that it has everything confirmed before it was requested. Versions before 0.1.4 do not say.
+    pub current: Option<bool>,
 }
 
 impl Contents {
@@ -61,6 +63,7 @@ impl Contents {
             hooks: chat.hooks().into_iter().map(|hook| hook.name).collect(),
             files: files(backup, bounds.last, &pool, &chat)?,
             lacks_facts: label::lacks_facts(backup)?,
+            current: label::is_current(backup)?,
         })
     }
 }

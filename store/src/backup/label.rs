@@ -20,8 +20,12 @@ const COVERED: [&str; 8] = [
 ];
 
 /// Labels a backup that is otherwise complete.
-pub(super) fn write(backup: &Connection, lacks_facts: bool) -> Result<()> {
-    backup.execute_batch("CREATE TABLE backup (taken_at TEXT, lacks_facts INTEGER, checksum INTEGER) STRICT")?;
+pub(super) fn write(backup: &Connection, lacks_facts: bool, is_current: bool) -> Result<()> {
+    // Version 0.1.3 must arrive at the same checksum. It covers the schema, and with it a generated column's value.
+    backup.execute_batch(&format!(
+        "CREATE TABLE backup (taken_at TEXT, lacks_facts INTEGER, checksum INTEGER, is_current INTEGER AS ({})) STRICT",
+        u8::from(is_current)
+    ))?;
     backup.execute("INSERT INTO backup VALUES (datetime(), ?, 0)", [lacks_facts])?;
     backup.execute("UPDATE backup SET checksum = ?", [sum(backup)?.finish()]).map(drop)
 }
@@ -40,6 +44,13 @@ pub(super) fn taken_at(backup: &Connection) -> Result<Timestamp> {
 
 pub(super) fn lacks_facts(backup: &Connection) -> Result<bool> {
     Ok(!is_only_a_time(backup)? && backup.query_row("SELECT lacks_facts FROM backup", [], |row| row.get(0))?)
+}
+
+/// Returns `None` for a backup from before version 0.1.4.
+pub(super) fn is_current(backup: &Connection) -> Result<Option<bool>> {
+    let mut label = backup.prepare("SELECT * FROM backup")?;
+    let Ok(column) = label.column_index("is_current") else { return Ok(None) };
+    label.query_row([], |row| row.get(column))
 }
 
 fn is_only_a_time(backup: &Connection) -> Result<bool> {

@@ -28,6 +28,9 @@ Give a drill a secret of its own, because two restores of this backup would form
 const SAME_GROUP: &str =
     "If this is a drill, keep it from ever reaching the live group, whose history it would replace.";
 
+const NOT_CURRENT: &str = "the backup could not be shown to be current when it was taken, so it may lack changes \
+                           that the group had confirmed by then";
+
 pub(super) struct Report<'a> {
     /// The name of the backup.
     pub(super) name: String,
@@ -77,6 +80,7 @@ impl Report<'_> {
         json!({
             "taken_at": contents.taken_at.to_string(),
             "confirmed": contents.confirmed,
+            "current": contents.current,
             "messages": contents.messages,
             "voters": contents.voters,
             "fixed_voters": contents.has_fixed_voters,
@@ -100,6 +104,9 @@ impl Report<'_> {
                  start a member, or fencing tokens may go down",
                 self.now
             ));
+        }
+        if self.contents.current == Some(false) {
+            warnings.push(NOT_CURRENT.into());
         }
         if self.contents.lacks_facts {
             warnings.push(LACKS_FACTS.into());

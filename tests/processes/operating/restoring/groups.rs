@@ -85,7 +85,8 @@ fn the_directory_of_a_killed_sole_voter_yields_all_that_it_acknowledged() {
     let site = Site::of(&["alice"]);
     (0..5).for_each(|number| site.confirm("alice", &format!("message {number}")));
     site.kill_all();
-    assert_eq!(site.run("backup backup.db --from alice").stderr, [""; 0]);
+    let backup = site.run("backup backup.db --from alice");
+    assert!(backup.code == 0 && !backup.stderr.concat().contains("lack"), "{backup:?}");
     assert_eq!(site.json("restore backup.db --check")["messages"], 5);
 }
 
