@@ -7,7 +7,7 @@ use group::Name;
 use group::service::{Charter, Level, WitnessRecord};
 use history::{Op, Regime, Snapshot};
 use overlay::{Incarnation, PeerId};
-use rusqlite::{Connection, Result, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
 
 use super::batch::Batch;
 use super::columns::{self, Log};
@@ -64,18 +64,40 @@ pub(super) struct Database {
     pub(super) policy: Policy,
     /// True if commits on this connection currently wait for the disk.
     synchronous: bool,
+    /// True if they currently overwrite the pages that they free.
+    overwrites: bool,
 }
 
 impl Database {
     /// Takes over a connection whose commits wait for the disk.
     pub(super) fn new(connection: Connection, log: Log) -> Self {
         let (displaced, names, records, chores, policy) = Default::default();
-        Self { connection, log, displaced, names, records, chores, policy, synchronous: true }
+        Self { connection, log, displaced, names, records, chores, policy, synchronous: true, overwrites: false }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
     /// there.
     pub(super) fn commit(&mut self, batches: &[Batch]) -> Result<bool> {
+        // Under a limit, a message's copies in the pool and among the displaced entries must not outlast it either.
+        let has_limit = !matches!(self.policy.replaced, Replaced::Displaced);
+        let overwrites = has_limit || self.needs_scrub();
+        let is_private = self.records.iter().any(Record::erases_private_text);
+        match self.transact(batches, overwrites) {
+            // Overwriting takes as much room in the write-ahead log as it frees, and must not keep a full disk full.
+            Err(error) if overwrites && !is_private && error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
+                let is_synced = self.transact(batches, false)?;
+                tracing::warn!("the disk is too full to overwrite deleted messages, so history.db may keep their text");
+                Ok(is_synced)
+            }
+            outcome => outcome,
+        }
+    }
+
+    fn transact(&mut self, batches: &[Batch], overwrites: bool) -> Result<bool> {
+        if self.overwrites != overwrites {
+            schema::set_secure_delete(&self.connection, overwrites)?;
+            self.overwrites = overwrites;
+        }
         let is_awaited = self.records.iter().any(Record::is_durable)
             || self.chores.iter().any(|chore| !matches!(chore, Chore::Witness(_)));
         let synchronous = is_awaited || batches.iter().any(Batch::promises);
@@ -144,7 +166,7 @@ impl Database {
     /// Commits that did not wait may then be missing below the next ones. This function therefore reads them all from
     /// memory and writes them elsewhere.
     pub(super) fn rewrite(&self) -> Result<bool> {
-        self.connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| Ok(row.get::<_, i64>(0)? == 0))
+        schema::empty_write_ahead_log(&self.connection)
     }
 
     /// Does the same without waiting for readers, so that no file keeps an old version of a page.
@@ -152,6 +174,13 @@ impl Database {
         self.connection.busy_timeout(Duration::ZERO)?;
         let is_done = self.rewrite();
         self.connection.busy_timeout(schema::BUSY).and(is_done)
+    }
+
+    /// Returns true if a [scrub](Self::scrub) must follow the next commit. One also follows the start of a run with a
+    /// limit, because the run before may have been killed while one was due.
+    pub(super) fn needs_scrub(&self) -> bool {
+        self.records.iter().any(Record::erases_private_text)
+            || self.chores.iter().any(|chore| matches!(chore, Chore::Delete(_) | Chore::Replaced(_)))
     }
 }
 

@@ -10,15 +10,6 @@ use super::columns::{self, Sum, Unread};
 use super::schema;
 
 pub(super) fn write(connection: &Connection, records: &[Record]) -> Result<()> {
-    if !records.iter().any(Record::erases_private_text) {
-        return apply(connection, records);
-    }
-    connection.pragma_update(None, "secure_delete", true)?;
-    let applied = apply(connection, records);
-    connection.pragma_update(None, "secure_delete", false).and(applied)
-}
-
-fn apply(connection: &Connection, records: &[Record]) -> Result<()> {
     for Record { kind, key, value } in records {
         match value {
             Some(value) => {

@@ -65,6 +65,7 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
     connection.pragma_update(None, "cell_size_check", true)?;
     // On macOS a plain fsync leaves the data in the drive's cache. This covers checkpoints too, and other systems ignore it.
     connection.pragma_update(None, "fullfsync", true)?;
+    set_secure_delete(&connection, false)?;
     Ok(connection)
 }
 
@@ -80,6 +81,17 @@ pub(super) fn use_write_ahead_log(connection: &Connection) -> Result<bool> {
 /// Sets whether each commit waits for the disk. The caller must not be in a transaction.
 pub(super) fn set_synchronous(connection: &Connection, full: bool) -> Result<()> {
     connection.pragma_update(None, "synchronous", if full { "FULL" } else { "NORMAL" })
+}
+
+/// Sets whether freed pages are overwritten, which costs a write for each. Pages that are written anyway are always
+/// cleared of deleted and moved rows.
+pub(super) fn set_secure_delete(connection: &Connection, full: bool) -> Result<()> {
+    connection.pragma_update(None, "secure_delete", if full { "ON" } else { "FAST" })
+}
+
+/// Copies all committed pages, and empties the write-ahead log. Returns false if a reader still uses the log.
+pub(super) fn empty_write_ahead_log(connection: &Connection) -> Result<bool> {
+    connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| Ok(row.get::<_, i64>(0)? == 0))
 }
 
 /// Returns the version of the tables; 0 for an empty database.

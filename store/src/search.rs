@@ -34,6 +34,9 @@ const VERSION: i64 = 2;
 /// The most lines that one transaction indexes: enough for speed, and few enough not to delay the closing of the store.
 const CHUNK: usize = 5_000;
 
+/// The most entries whose words are erased one by one, which takes seconds. If more expire at once, the index is emptied.
+const MAX_ERASED: u64 = 20_000;
+
 const TABLES: &str = "
     -- Which lines have which words; no text, and nothing about where in a line.
     CREATE VIRTUAL TABLE words USING fts5 (said, content = '', detail = none, columnsize = 0, tokenize = 'ascii');
@@ -160,6 +163,7 @@ fn open(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
     schema::use_write_ahead_log(&connection)?;
     // After a loss of power, the next search indexes the lost lines again.
     schema::set_synchronous(&connection, false)?;
+    schema::set_secure_delete(&connection, true)?;
     Ok(connection)
 }
 
@@ -167,6 +171,7 @@ fn create(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
     let mut connection = schema::connect(path)?;
     schema::use_write_ahead_log(&connection)?;
     schema::set_synchronous(&connection, false)?;
+    schema::set_secure_delete(&connection, true)?;
     let transaction = connection.transaction()?;
     transaction.execute_batch(TABLES)?;
     transaction.pragma_update(None, "user_version", VERSION)?;
@@ -252,13 +257,19 @@ fn update_chunk(
 /// Removes the words of the lines up to an index. The table keeps no text, so it must be told each line's words.
 fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u64) -> columns::Result<()> {
     let cuts = columns::log(history)?.bounds.cuts;
-    let upto = covered(index, peer, cuts)?;
+    let mut upto = covered(index, peer, cuts)?;
     let transaction = index.transaction()?;
+    // By default, a deletion only adds a marker, which repeats the word.
+    transaction.execute("INSERT INTO words (words, rank) VALUES ('secure-delete', 1)", [])?;
     // A line must not be removed twice, which could happen if the history's deletion was interrupted.
     transaction
         .execute_batch("CREATE TABLE IF NOT EXISTS forgotten (cuts INTEGER PRIMARY KEY, upto INTEGER) STRICT")?;
     let before = "SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?";
     let before = transaction.query_row(before, [Unsigned(cuts)], unsigned::first)?;
+    if through.min(upto).saturating_sub(before) > MAX_ERASED {
+        transaction.execute("INSERT INTO words (words) VALUES ('delete-all')", [])?;
+        upto = 0;
+    }
     let mut lines =
         history.prepare("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
     for line in lines.query_map([before, through.min(upto)].map(Unsigned), |row| {
@@ -271,7 +282,9 @@ fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u
     }
     transaction.execute("INSERT OR REPLACE INTO forgotten VALUES (?, ?)", [cuts, through.max(before)].map(Unsigned))?;
     cover(&transaction, peer, cuts, upto.max(through))?;
-    Ok(transaction.commit()?)
+    transaction.commit()?;
+    schema::empty_write_ahead_log(index)?;
+    Ok(())
 }
 
 fn tokens(text: &str) -> String {

@@ -2,6 +2,7 @@
 
 mod auditing;
 mod damage;
+mod expiry;
 mod facts;
 mod losing;
 mod model;

@@ -32,7 +32,7 @@ const CHECKPOINT_BYTES: usize = 4 << 20;
 /// The extra bytes that a commit adds to the write-ahead log, which always gets whole pages.
 const COMMIT_OVERHEAD: usize = 4 * 4096;
 
-/// How long deleted private text may stay in the files. One checkpoint serves all deletions within that time.
+/// How long deleted text may stay in the files. One checkpoint serves all deletions within that time.
 const SCRUB_DELAY: Duration = Duration::from_secs(5);
 
 /// The state of the thread.
@@ -94,7 +94,7 @@ impl Writer {
             self.database.names = self.queue.take_names();
             let waiting;
             (self.database.records, self.database.chores, waiting) = self.queue.take_extras();
-            if self.database.records.iter().any(chat::Record::erases_private_text) {
+            if self.database.needs_scrub() {
                 scrub_at.get_or_insert(began + SCRUB_DELAY);
             }
             if !self.write(&batches) {
@@ -130,7 +130,7 @@ impl Writer {
         drop(self.lock);
     }
 
-    /// Waits for batches, and meanwhile removes deleted private text from the files when that is due.
+    /// Waits for batches, and meanwhile removes deleted text from the files when that is due.
     fn next_batches(&self, scrub_at: &mut Option<Instant>) -> Option<Vec<Batch>> {
         while scrub_at.is_some_and(|at| self.queue.wait_until(at)) {
             self.queue.note_checkpoint();
