@@ -14,8 +14,9 @@ use group::HistoryError;
 
 use super::error::closed;
 
-/// The most requests that may wait: far more than peers and people send at once.
-const MAX_WAITING: usize = 64;
+/// The most requests that may wait. One program may have 1,024 commands under way, and several such bursts must fit
+/// beside the member's own reads. Further callers are told to ask again, which says nothing about the disk.
+const MAX_WAITING: usize = 8192;
 
 type Job<T> = Box<dyn FnOnce(&mut T) + Send>;
 
@@ -55,7 +56,7 @@ impl<T: Send + 'static> Worker<T> {
             }
         });
         let taken = self.jobs.try_send(job).map_err(|error| match error {
-            TrySendError::Full(_) => HistoryError::Disk("too many questions wait for the disk: ask again later".into()),
+            TrySendError::Full(_) => HistoryError::Short("too many reads are waiting: ask again later".into()),
             TrySendError::Disconnected(_) => closed(),
         });
         async move {
@@ -82,5 +83,16 @@ mod tests {
         let worker = Worker::start("test", 7, Arc::default(), async_channel::bounded(1).0).unwrap();
         assert!(block_on(worker.ask::<(), _>(|_| panic!("a bug"))).is_err());
         assert_eq!(block_on(worker.ask(|state| Ok(*state))), Ok(7));
+    }
+
+    #[test]
+    fn a_burst_waits_its_turn_and_a_flood_is_no_failed_disk() {
+        let (release, gate) = sync_channel::<()>(0);
+        let worker = Worker::start("test", gate, Arc::default(), async_channel::bounded(1).0).unwrap();
+        let requests: Vec<_> = (0..MAX_WAITING + 2).map(|_| worker.ask(|gate| Ok(gate.recv()))).collect();
+        drop(release);
+        let answers: Vec<_> = requests.into_iter().map(block_on).collect();
+        assert!(answers[..1024].iter().all(Result::is_ok));
+        assert!(matches!(answers.into_iter().find_map(Result::err), Some(HistoryError::Short(_))));
     }
 }
