@@ -8,7 +8,7 @@ use chat::file::{MAX_FILE_BYTES, charge};
 use member::FileDescription;
 
 use super::incoming::Incoming;
-use super::{BlobStore, FileError, State, fits_on_disk, open_private};
+use super::{BlobStore, FileError, State, open_private};
 
 /// The part of the quota beyond which a member takes no extra copy. The rest lets most files in without a deletion.
 const EXTRA_SHARE: f64 = 0.75;
@@ -42,9 +42,9 @@ impl BlobStore {
         let state = self.state();
         let old: u64 =
             state.extra_copies().filter(|(_, mark)| mark.sent_at < new.sent_at).map(|(_, mark)| mark.bytes).sum();
-        let leaves_room =
-            |path: &std::path::PathBuf| fits_on_disk(&path.with_file_name("."), file.size + MAX_FILE_BYTES);
-        state.used - old + new.bytes <= self.extra_limit() && self.directory.as_ref().is_some_and(leaves_room)
+        self.has_disk()
+            && state.used - old + new.bytes <= self.extra_limit()
+            && self.check_reserve(state.unwritten + file.size + MAX_FILE_BYTES).is_ok()
     }
 
     /// Like [`begin`](Self::begin), for an extra copy.

@@ -19,6 +19,8 @@ pub(crate) struct Incoming<'a> {
     name: FileId,
     is_copy: bool,
     reserved: u64,
+    /// The part of that which is not on the disk yet.
+    unwritten: u64,
     part: Option<File>,
     chunks: Vec<Bytes>,
 }
@@ -26,7 +28,7 @@ pub(crate) struct Incoming<'a> {
 impl<'a> Incoming<'a> {
     /// Takes over the room that is reserved under a name.
     pub(super) fn open(blobs: &'a BlobStore, name: FileId, is_copy: bool, reserved: u64) -> Result<Self, FileError> {
-        let mut incoming = Self { blobs, name, is_copy, reserved, part: None, chunks: Vec::new() };
+        let mut incoming = Self { blobs, name, is_copy, reserved, unwritten: reserved, part: None, chunks: Vec::new() };
         if let Some(path) = blobs.path(name, ".part") {
             incoming.part = Some(open_private(&path).map_err(|error| FileError::Path(path, error))?);
         }
@@ -35,22 +37,25 @@ impl<'a> Incoming<'a> {
 
     /// Returns the number of chunks that an earlier attempt has left. The next one goes after them.
     pub(crate) fn resume(&mut self, manifest: &Manifest) -> Result<usize, FileError> {
-        self.part.as_mut().map_or(Ok(0), |part| resume(part, manifest)).map_err(|error| self.failed(error))
+        let Some(part) = &mut self.part else { return Ok(0) };
+        let chunks = resume(part, manifest).map_err(|error| self.failed(error))?;
+        self.note_written(manifest.offset(chunks));
+        Ok(chunks)
     }
 
     pub(crate) fn push(&mut self, chunk: &[u8]) -> Result<(), FileError> {
-        match &mut self.part {
-            Some(part) => {
-                // A part that has filled the disk must not stay there to be resumed.
-                let written = part.write_all(chunk).inspect_err(|_| _ = part.set_len(0));
-                written.map_err(|error| self.failed(error))
-            }
-            None => {
-                // A chunk from a peer is a slice of a larger buffer.
-                self.chunks.push(Bytes::copy_from_slice(chunk));
-                Ok(())
-            }
-        }
+        let Some(mut part) = self.part.as_ref() else {
+            // A chunk from a peer is a slice of a larger buffer.
+            self.chunks.push(Bytes::copy_from_slice(chunk));
+            return Ok(());
+        };
+        // The history, or another program, may have taken the room since the transfer began.
+        let room = self.blobs.check_reserve(chunk.len() as u64);
+        let written = room.and_then(|()| part.write_all(chunk).map_err(|error| self.failed(error)));
+        // A part that has filled the disk must not stay there to be resumed.
+        written.inspect_err(|_| _ = part.set_len(0))?;
+        self.note_written(chunk.len() as u64);
+        Ok(())
     }
 
     /// Puts the file in the blob store. On a disk it then survives a loss of power.
@@ -74,6 +79,12 @@ impl<'a> Incoming<'a> {
         let former = state.held.insert(id, Held { content, since: SystemTime::now() });
         state.used -= former.map_or(0, |former| charge(former.size()));
         Ok(())
+    }
+
+    fn note_written(&mut self, bytes: u64) {
+        let bytes = bytes.min(self.unwritten);
+        self.unwritten -= bytes;
+        self.blobs.state().unwritten -= bytes;
     }
 
     fn publish(&self, part: &File, manifest: &Manifest) -> io::Result<()> {
@@ -101,6 +112,7 @@ impl Drop for Incoming<'_> {
         }
         let mut state = self.blobs.state();
         state.used -= self.reserved;
+        state.unwritten -= self.unwritten;
         if state.incoming.remove(&self.name) == Some(false) && !state.held.contains_key(&self.name) {
             state.doomed.insert(self.name);
             drop(state);

@@ -7,6 +7,7 @@
 mod damage;
 mod extra;
 mod incoming;
+mod reserve;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -39,6 +40,8 @@ const MAX_AUDITS: usize = 64;
 pub(crate) struct BlobStore {
     directory: Option<PathBuf>,
     quota: u64,
+    /// Measures the disk. Tests put a small one here.
+    free_space: fn(&Path) -> Option<u64>,
     state: Mutex<State>,
     /// Keeps the deletion of a file apart from the arrival of the same file.
     deleting: RwLock<()>,
@@ -50,6 +53,8 @@ struct State {
     held: BTreeMap<FileId, Held>,
     /// The bytes of those, and of the files on their way in.
     used: u64,
+    /// The bytes that files on their way in have yet to write, and that the disk therefore still reports as free.
+    unwritten: u64,
     /// Those on their way in, each with false if it has been withdrawn meanwhile.
     incoming: BTreeMap<FileId, bool>,
     /// The copies that may have been left unfinished.
@@ -99,7 +104,8 @@ impl BlobStore {
         state.used = state.held.values().map(|held| charge(held.size())).sum();
         let quota = quota.unwrap_or(if directory.is_some() { DISK_QUOTA } else { MEMORY_QUOTA });
         let audits = async_channel::bounded(MAX_AUDITS);
-        Self { directory, quota, state: Mutex::new(state), deleting: RwLock::default(), audits }
+        let free_space = crate::platform::free_space;
+        Self { directory, quota, free_space, state: Mutex::new(state), deleting: RwLock::default(), audits }
     }
 
     /// Returns the bytes that count against the quota, and the quota.
@@ -246,14 +252,7 @@ impl BlobStore {
         match wanted {
             _ if wanted > MAX_FILE_BYTES => Err(FileError::TooLarge(wanted)),
             _ if charge(wanted) > free => Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() }),
-            _ => match &self.directory {
-                Some(directory) if !fits_on_disk(&directory.with_file_name("."), wanted) => {
-                    let why =
-                        format!("no storage space beyond the {} kept for the history", chat::file::size(DISK_RESERVE));
-                    Err(FileError::Path(directory.clone(), io::Error::new(io::ErrorKind::StorageFull, why)))
-                }
-                _ => Ok(state),
-            },
+            _ => self.check_reserve(state.unwritten + charge(wanted)).map(|()| state),
         }
     }
 
@@ -285,6 +284,7 @@ impl State {
             return false;
         }
         self.used += bytes;
+        self.unwritten += bytes;
         self.incoming.insert(name, true);
         true
     }
@@ -304,11 +304,6 @@ impl Held {
             Content::InMemory(file) => file.0.size(),
         }
     }
-}
-
-/// Returns false if so many more bytes would leave the history too little room. True if the disk does not say.
-fn fits_on_disk(directory: &Path, bytes: u64) -> bool {
-    crate::platform::free_space(directory).is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE))
 }
 
 pub(super) fn open_private(path: &Path) -> io::Result<File> {
@@ -341,14 +336,6 @@ pub(super) fn resume(part: &mut File, manifest: &Manifest) -> io::Result<usize> 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_file_never_takes_the_last_room_on_a_disk() {
-        let directory = tempfile::tempdir().unwrap();
-        let disk = rustix::fs::statvfs(directory.path()).unwrap();
-        assert!(fits_on_disk(directory.path(), 1));
-        assert!(!fits_on_disk(directory.path(), disk.f_blocks * disk.f_frsize - DISK_RESERVE / 2));
-    }
 
     fn manifest(chunks: &[&[u8]]) -> Manifest {
         let mut manifest = Manifest::default();
