@@ -218,6 +218,7 @@ fn opening(mut stream: EventStream) -> Vec<Value> {
 fn deliver(sender: &Peer, text: &str, device: &mut EventStream) -> Option<Value> {
     let reply = sender.ask(json!({"do": "msg", "to": "ana", "text": text}));
     assert!(reply.is("reply"), "{reply:?}");
+    assert!(reply["delivered"] == true || reply["full"] == true, "a full record passes for a timeout: {reply:?}");
     let is_it = |event: &Value| event["event"] == "private" && event["id"] == reply["message"];
     (reply["delivered"] == true).then(|| device.until("the delivered message", is_it).1["id"].clone())
 }

@@ -147,6 +147,12 @@ impl Member {
             && self.record_keepers().iter().any(|keeper| *keeper != self.group.me().id)
     }
 
+    /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.
+    #[doc(hidden)]
+    pub fn has_met_full_record(&self, id: MessageId) -> bool {
+        self.people.devices.refusals.contains(id)
+    }
+
     /// Routes an output of the group. A guest's private message goes to their record. The chat takes the member's own,
     /// and passes those of other users on to the driver.
     pub(super) fn route_output(&mut self, output: group::Output, now: Now) {

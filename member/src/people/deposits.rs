@@ -92,6 +92,7 @@ impl Deposits {
                 devices.deposit(Entry::new(entry.private(), entry.to_id, false, kept_at), from, cx);
             }
             Message::Deposit(_) => {}
+            Message::Full(id) => devices.refusals.insert(id),
             Message::Query(messages) => {
                 let asked = messages.into_iter().take(MAX_QUERIED);
                 let held: Vec<_> = asked.filter_map(|(reader, id)| Some((id, devices.custody(reader, id)?))).collect();

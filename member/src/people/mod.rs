@@ -137,6 +137,7 @@ impl People {
 
     /// Notes an attempt to deliver a message that does not wait.
     pub(crate) fn handle_attempt(&mut self, attempt: MessageId, private: Private, to_id: PeerId, chat: &Chat) {
+        self.devices.refusals.remove(attempt);
         if self.has_record(private.from_id, chat) || self.has_record(to_id, chat) {
             self.attempts.insert(attempt, (private, to_id));
         }

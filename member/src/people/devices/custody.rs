@@ -1,5 +1,7 @@
 //! The messages between a sender's member and those that hold its private messages. Their layout is part of the protocol.
 
+use std::collections::BTreeSet;
+
 use chat::Person;
 use history::MessageId;
 use overlay::PeerId;
@@ -9,6 +11,9 @@ use crate::envelope::{self, TAG_DEPOSITS};
 use crate::people::context::Context;
 use crate::personal::Entry;
 
+/// The most refusals that a sender remembers: as many as it can have messages under way. The oldest goes first.
+const MAX_REFUSALS: usize = 4096;
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::people) enum Message {
     /// Put this into its recipient's record, and answer once it is on the disk. Repeating it does no harm.
@@ -16,6 +21,8 @@ pub(in crate::people) enum Message {
     /// Say which of these messages, each with its recipient, you hold. A member that holds none stays silent.
     Query(Vec<(Person, MessageId)>),
     Answer(Vec<(MessageId, Custody)>),
+    /// From the recipient's home, in place of a receipt: their record has no room for this message.
+    Full(MessageId),
 }
 
 /// What has become of a deposit. A sender never learns whether it was read.
@@ -33,6 +40,27 @@ impl Message {
     }
 }
 
+/// The messages from this member whose latest attempt has met a full record.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Refusals(BTreeSet<MessageId>);
+
+impl Refusals {
+    pub(in crate::people) fn insert(&mut self, id: MessageId) {
+        self.0.insert(id);
+        if self.0.len() > MAX_REFUSALS {
+            self.0.pop_first();
+        }
+    }
+
+    pub(in crate::people) fn remove(&mut self, id: MessageId) {
+        self.0.remove(&id);
+    }
+
+    pub(crate) fn contains(&self, id: MessageId) -> bool {
+        self.0.contains(&id)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use history::Session;
@@ -47,5 +75,6 @@ mod tests {
         let messages = [Message::Query(vec![(Person([3; 6]), id)]), Message::Answer(states.into())];
         let layout = ((1_u32, vec![([3_u8; 6], id)]), (2_u32, vec![(id, 0_u32), (id, 1), (id, 2)]));
         assert_eq!(encode(&messages).unwrap(), encode(&layout).unwrap());
+        assert_eq!(encode(&Message::Full(id)).unwrap(), encode(&(3_u32, id)).unwrap());
     }
 }

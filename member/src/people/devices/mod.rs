@@ -22,7 +22,7 @@ use history::MessageId;
 use overlay::{PeerId, decode};
 use tracing::warn;
 
-use self::custody::Custody;
+use self::custody::{Custody, Refusals};
 use self::link::{Ack, Message, Standing};
 use self::record::{ChangeLog, PersonalRecord};
 use self::replica::Replica;
@@ -41,6 +41,7 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Devices {
+    pub(crate) refusals: Refusals,
     has_disk: bool,
     replicas: BTreeMap<Person, Replica>,
     log: ChangeLog,
@@ -72,6 +73,7 @@ enum Answer {
 impl Devices {
     pub(super) fn new(rows: &[Record], has_disk: bool, seed: u64, now: Instant) -> Self {
         let mut devices = Self {
+            refusals: Refusals::default(),
             has_disk,
             replicas: BTreeMap::new(),
             log: ChangeLog::default(),
@@ -154,9 +156,11 @@ impl Devices {
         let wire_id = private.id;
         let entry = Entry::new(private, user, false, cx.now.wall);
         match self.accept(person, entry, cx.now.wall) {
-            Some(id) => self.unsynced.push((person, sender, Answer::Receipt { wire_id, id })),
-            None => cx.group.handle_handed(sender, wire_id, false),
+            Some(id) => return self.unsynced.push((person, sender, Answer::Receipt { wire_id, id })),
+            None if sender == cx.me() => self.refusals.insert(wire_id),
+            None => custody::Message::Full(wire_id).send(vec![sender], cx),
         }
+        cx.group.handle_handed(sender, wire_id, false);
     }
 
     /// Puts a message into its recipient's record, so that it no longer depends on its sender's member. If that is
