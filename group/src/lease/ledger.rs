@@ -28,7 +28,8 @@ impl Ledger for Log<PeerId> {
     }
 
     fn promised(&self) -> Option<Ballot<PeerId>> {
-        self.promised()
+        // A halted log may have forgotten a greater promise, so it renews no lease.
+        self.promised().filter(|_| self.breach().is_none())
     }
 
     fn decided(&self) -> u64 {

@@ -55,6 +55,7 @@ impl<P: Peer> Log<P> {
             preference: Preference::new(),
             voters: Voters::new(),
             effects,
+            breach: None,
         }
     }
 
@@ -281,7 +282,7 @@ impl<P: Peer> Log<P> {
     /// if the log takes it. Returns false if the state is longer than [`MAX_STATE_BYTES`](crate::MAX_STATE_BYTES), or
     /// if the log no longer waits for that index.
     pub fn keep_state(&mut self, index: Index, state: Bytes) -> bool {
-        self.replica.keep_state(index, state, &mut self.effects)
+        self.breach.is_none() && self.replica.keep_state(index, state, &mut self.effects)
     }
 
     /// Begins a takeover: a person has said that the [missing voters](Self::missing_voters), exactly `lost`, are dead.
@@ -294,7 +295,7 @@ impl<P: Peer> Log<P> {
         lost.sort_unstable();
         // This peer is about to hand over to that voter. A rival takeover would leave each side without its quorum.
         let is_superseded = self.peers.successor(self.replica.history(), &self.replica).is_some();
-        let leads = self.peers.is_elected() && !is_superseded;
+        let leads = self.peers.is_elected() && !is_superseded && self.breach.is_none();
         let may = leads && !missing.is_empty() && missing == lost && self.disks_lacking() == 0;
         if may {
             self.step(now, |log| log.proposer().prepare(Attempt::Takeover));
@@ -304,6 +305,9 @@ impl<P: Peer> Log<P> {
 
     /// Begins to leave the group. [`LogEvent::Left`] says when this peer may go, after 2 s at the latest.
     pub fn leave(&mut self, now: Instant) {
+        if self.breach.is_some() {
+            return self.effects.emit(LogEvent::Left);
+        }
         self.step(now, |log| {
             log.voters.leave(now, log.clock);
             log.effects.review(Review::Voters);

@@ -149,4 +149,6 @@ pub struct Log<P> {
     preference: Preference<P>,
     voters: Voters<P>,
     effects: Effects<P>,
+    /// The breach of invariant 2 that has halted this log.
+    breach: Option<&'static str>,
 }

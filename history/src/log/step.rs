@@ -2,9 +2,11 @@
 
 use std::time::Instant;
 
+use tracing::error;
+
 use super::catch_up::learner::{LearnOutcome, Learner};
 use super::catch_up::server::Server;
-use super::effects::{AfterSync, Review};
+use super::effects::{AfterSync, Effects, Review};
 use super::limits::TAKEOVER_TIMEOUT;
 use super::merge::policy;
 use super::message::dropped;
@@ -12,21 +14,42 @@ use super::paxos::follower::{Follower, SyncOutcome};
 use super::paxos::leader::Reported;
 use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
-use super::{Beat, Entry, Lesson, Log, LogMessage, Peer, SyncPiece};
+use super::{Beat, DiskState, Entry, Lesson, Log, LogEvent, LogMessage, Peer, SyncPiece};
 use crate::{Ballot, Regime};
 
 impl<P: Peer> Log<P> {
     pub(super) fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
         self.clock.now = self.clock.now.max(now);
-        let before = cfg!(debug_assertions).then(|| self.replica.watermarks());
+        if self.breach.is_some() {
+            return;
+        }
+        let before = self.replica.watermarks();
         input(self);
         // Invariant 5: output that waits for the disk has no other way out.
         while let Some(output) = self.effects.disk.pop_written() {
             self.release(output);
         }
         self.advance();
-        if let Some(before) = before {
+        let after = self.replica.watermarks();
+        if let Some(breach) = after.regression(&before) {
+            error!(breach, ?before, ?after, "this member has stopped voting: restart it, and report this bug");
+            self.halt(breach);
+        }
+        if cfg!(debug_assertions) {
             self.replica.validate(&before, self.established());
+        }
+    }
+
+    /// Stops this log for good. Nothing of the faulty step reaches a peer or the disk, so a restart is as safe as after
+    /// a crash. The others see a failed disk.
+    #[cold]
+    fn halt(&mut self, breach: &'static str) {
+        self.breach = Some(breach);
+        self.effects = Effects::new();
+        self.lead.elect(false, self.clock.now);
+        self.peers.note_disk(self.peers.me(), DiskState { has_failed: true, ..DiskState::default() });
+        if self.voters.leaves_at().is_some() {
+            self.effects.emit(LogEvent::Left);
         }
     }
 
@@ -250,5 +273,40 @@ impl<P: Peer> Log<P> {
     pub(super) fn server(&mut self) -> Server<'_, P> {
         let Self { config, clock, peers, replica, effects, .. } = self;
         Server { has_store: config.has_store, clock: *clock, peers, replica, effects }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+
+    use super::*;
+    use crate::LogConfig;
+
+    #[test]
+    fn a_log_whose_promise_goes_back_neither_writes_nor_votes_again_but_can_leave() {
+        let now = testkit::start();
+        let vote = |log: &mut Log<u8>, round| {
+            let ballot = Ballot { regime: Regime::founded(1), round, peer: 2 };
+            log.step(now, |log| {
+                log.replica.promise(ballot, &mut log.effects);
+                log.effects.acknowledge(2, ballot, 1);
+            });
+        };
+        let mut log = Log::found(1, LogConfig::default(), now);
+        vote(&mut log, 5);
+        assert!(log.poll_write().is_some() && log.poll_transmit().is_some());
+
+        let outcome = catch_unwind(AssertUnwindSafe(|| vote(&mut log, 4)));
+        assert_eq!(outcome.is_err(), cfg!(debug_assertions));
+        assert_eq!(log.breach(), Some("its promise has gone back"));
+
+        log.handle_disk(1, DiskState::default(), now);
+        log.handle_leader(Some(1), now);
+        vote(&mut log, 6);
+        assert!(log.poll_write().is_none() && log.poll_transmit().is_none() && log.poll_timeout().is_none());
+        assert!(log.disk_state().has_failed);
+        log.leave(now);
+        assert_eq!(log.poll_event(), Some(LogEvent::Left));
     }
 }

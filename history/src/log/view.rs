@@ -22,7 +22,13 @@ impl<P: Peer> Log<P> {
         let review = self.voters.review_at().filter(|_| self.lead.leading().is_some());
         let deadlines =
             [self.lead.deadline(), review, self.voters.leaves_at(), self.preference.review_at(), self.begins_at()];
-        deadlines.into_iter().flatten().min().map(|at| at.max(self.clock.now))
+        deadlines.into_iter().flatten().min().filter(|_| self.breach.is_none()).map(|at| at.max(self.clock.now))
+    }
+
+    /// Returns what has gone wrong if this log has broken an invariant. It then ignores all input.
+    #[doc(hidden)]
+    pub fn breach(&self) -> Option<&'static str> {
+        self.breach
     }
 
     /// Returns the state of this log, as it reports it to other peers.

@@ -136,7 +136,8 @@ impl<P: Peer> Acceptor<P> {
     /// Does the same for the entries up to an index.
     pub(crate) fn begins_by(&self, index: u64) -> Option<Regime<P>> {
         let taken_over = self.configs.range(..=index).rev().find_map(|(_, config)| config.fork).map(|fork| fork.regime);
-        let founded = || self.tail.get(0).filter(|_| self.tail_start == 0)?.begins(1);
+        // Every step asks this, and fetching an entry may allocate.
+        let founded = || if self.tail_start == 0 { self.tail.get(0)?.begins(1) } else { None };
         taken_over.or_else(founded)
     }
 

@@ -1,4 +1,4 @@
-//! The invariants of one replica, which debug builds check after every step.
+//! The invariants of one replica. After each step, every build compares the watermarks, and debug builds check the rest.
 
 use super::Replica;
 use super::acceptor::LogState;
@@ -14,6 +14,24 @@ pub(crate) struct Watermarks<P> {
     decided: u64,
     /// The histories of the prefix and of the accepted log.
     histories: [Option<Regime<P>>; 2],
+}
+
+impl<P: Peer> Watermarks<P> {
+    /// Returns what has gone back since `before`, against invariant 2.
+    pub(crate) fn regression(&self, before: &Self) -> Option<&'static str> {
+        let is_same_log = || self.histories == before.histories && self.abandoned == before.abandoned;
+        if self.promised < before.promised {
+            Some("its promise has gone back")
+        } else if self.abandoned < before.abandoned {
+            Some("its abandoned ballot has gone back")
+        } else if self.accepted < before.accepted && is_same_log() {
+            Some("its accepted log has gone back")
+        } else if self.decided < before.decided && is_same_log() {
+            Some("its decided prefix has shrunk")
+        } else {
+            None
+        }
+    }
 }
 
 impl<P: Peer> Replica<P> {
@@ -33,14 +51,9 @@ impl<P: Peer> Replica<P> {
         let after = self.watermarks();
         let require = |holds: bool, invariant: &str| assert!(holds, "{invariant}: from {before:?} to {after:?}");
 
-        // Invariant 2.
-        require(before.promised <= after.promised, "a promise never goes back");
-        require(before.abandoned <= after.abandoned, "the abandoned ballot never goes back");
-        if (before.histories, before.abandoned) == (after.histories, after.abandoned) {
-            require(before.accepted <= after.accepted, "the accepted log never goes back");
-            require(before.decided <= after.decided, "the prefix only grows");
+        if let Some(regression) = after.regression(before) {
+            require(false, regression);
         }
-
         require(acceptor.accepted() <= acceptor.promised(), "accepting a ballot promises it");
         require(acceptor.promised() <= acceptor.seen(), "a promised ballot has been seen");
         if acceptor.state() == LogState::Aligned {
@@ -57,5 +70,29 @@ impl<P: Peer> Replica<P> {
         if let Some(ballot) = leads {
             require(acceptor.is_synced(ballot) && acceptor.is_aligned(), "a leader has accepted its own log");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_watermark_may_go_back_but_another_history_may_be_shorter() {
+        let regime = Regime::founded(1_u8);
+        let ballot = Some(Ballot { regime, round: 1, peer: 1 });
+        let histories = [Some(regime); 2];
+        let before = Watermarks { promised: ballot, accepted: (ballot, 5), abandoned: ballot, decided: 3, histories };
+        for after in [
+            Watermarks { promised: None, ..before },
+            Watermarks { abandoned: None, ..before },
+            Watermarks { accepted: (ballot, 4), ..before },
+            Watermarks { decided: 2, ..before },
+        ] {
+            assert!(after.regression(&before).is_some(), "{after:?}");
+            assert_eq!(before.regression(&after), None);
+        }
+        let histories = [Some(Regime::founded(2)); 2];
+        assert_eq!(Watermarks { accepted: (None, 1), decided: 1, histories, ..before }.regression(&before), None);
     }
 }
