@@ -99,6 +99,7 @@ impl Chat {
             restored.unwrap_or_else(|error| warn!(kind, %error, "a stored record of the chat is damaged"));
             chat.facts.forget_changes();
         }
+        chat.facts.end_replay();
         chat.unseen().iter().for_each(|private| chat.handle_private(private, me));
         interrupted.into_iter().for_each(|(number, file)| chat.close_upload(number, file, false, now));
         if is_restored {

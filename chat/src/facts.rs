@@ -2,6 +2,8 @@
 //!
 //! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *later* set takes everything else.
 
+mod diagnostics;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
@@ -72,6 +74,8 @@ pub(crate) struct Facts {
     edits: Edits,
     topic: Option<Topic>,
     changes: Vec<Change>,
+    /// True while the facts come from the disk, and so are not worth a diagnostic.
+    is_replaying: bool,
 }
 
 impl Facts {
@@ -91,6 +95,7 @@ impl Facts {
             edits: Edits::default(),
             topic: None,
             changes: Vec::new(),
+            is_replaying: true,
         }
     }
 
@@ -262,6 +267,10 @@ impl Facts {
         std::mem::take(&mut self.changes)
     }
 
+    pub(crate) fn end_replay(&mut self) {
+        self.is_replaying = false;
+    }
+
     pub(crate) fn forget_changes(&mut self) {
         self.changes.clear();
     }
@@ -347,6 +356,9 @@ impl Facts {
                 self.note_file(file, key.map(|(author, _)| author));
             }
             Fact::Access(generation, access) => {
+                if !self.is_replaying {
+                    diagnostics::log_access(generation, &access, &self.guests);
+                }
                 self.changes.push(Change::Guests);
                 if let Access::Guest(seat) = &access {
                     self.alignment.review(seat.person());
@@ -359,6 +371,9 @@ impl Facts {
 
     /// Applies a later fact. Returns the one that it makes obsolete.
     fn index_later(&mut self, later: Later) -> Option<Later> {
+        if !self.is_replaying {
+            diagnostics::log_later(&later, &self.guests, &self.hooks);
+        }
         match later {
             Later::Topic(topic) => {
                 self.changes.push(Change::Topic);

@@ -1,6 +1,7 @@
 //! The whole state, and the effect of each command on it.
 
 use std::io::{self, Read, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 use history::Regime;
@@ -140,6 +141,18 @@ impl Keyspace {
     /// Returns a session of either kind, unless it has ended or is revoked.
     pub fn session(&self, id: SessionId) -> Option<&Session> {
         self.sessions.live(id).filter(|_| !self.sessions.is_revoked(id)).map(AsRef::as_ref)
+    }
+
+    /// Returns a session that takes room, even if it is revoked or its delay is running.
+    #[doc(hidden)]
+    pub fn any_session(&self, id: SessionId) -> Option<Arc<Session>> {
+        self.sessions.get(id).cloned()
+    }
+
+    /// Returns the session that holds a key.
+    #[doc(hidden)]
+    pub fn holder_of(&self, key: &str) -> Option<SessionId> {
+        self.keys.get(key)?.holder
     }
 
     /// Returns all sessions that take room, even those whose delay is running.

@@ -3,6 +3,7 @@
 use group::{Group, Lease, Now};
 use history::Ballot;
 use overlay::PeerId;
+use tracing::info;
 
 use crate::output::{Outbox, Output};
 
@@ -51,6 +52,7 @@ impl Guards {
         let new = group.lease(now.instant).map(|lease| lease.ballot);
         let old = std::mem::replace(&mut self.reported, new);
         if reports && old != new {
+            log_change(old, new, group);
             outbox.extend(old.map(|ballot| Output::Lease(ballot, false)));
             outbox.extend(new.map(|ballot| Output::Lease(ballot, true)));
         }
@@ -85,5 +87,29 @@ impl Guards {
 
     fn count(&self, ballot: Ballot<PeerId>) -> usize {
         self.issued.filter(|(of, _)| *of == ballot).map_or(0, |(_, count)| count)
+    }
+}
+
+/// Returns a fencing token as a job sees it in `FOLKMOOT_FENCE`.
+pub(crate) fn fence_text(Ballot { regime, round, peer }: Ballot<PeerId>) -> String {
+    format!("{:016x}{:032x}{round:016x}{:032x}", regime.number, !regime.by.0.uuid().as_u128(), peer.uuid().as_u128())
+}
+
+fn log_change(old: Option<Ballot<PeerId>>, new: Option<Ballot<PeerId>>, group: &Group) {
+    let holder = group.name().as_str();
+    if let Some(ballot) = old {
+        let reason = if group.is_releasing() || group.is_leaving() {
+            "this member hands over"
+        } else if !group.has_quorum() {
+            "the quorum is lost"
+        } else if group.history().log().established() != Some(ballot) {
+            "its term is over"
+        } else {
+            "it was not renewed in time"
+        };
+        info!(holder, fence = fence_text(ballot), reason, "the lease has ended");
+    }
+    if let Some(ballot) = new {
+        info!(holder, fence = fence_text(ballot), "the lease is granted");
     }
 }

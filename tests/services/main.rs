@@ -2,7 +2,9 @@
 
 #![cfg(test)]
 
+mod decision_log;
 mod disks;
+mod doctor;
 mod faults;
 mod fencing;
 mod founding;
@@ -15,6 +17,7 @@ mod one_at_a_time;
 mod power;
 mod preload;
 mod restores;
+mod stale_copies;
 mod state;
 mod trio;
 mod voters;

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use history::{Ballot, Regime};
 use overlay::PeerId;
+use tracing::info;
 
 use super::ledger::Ledger;
 use super::rounds::Rounds;
@@ -186,6 +187,9 @@ impl Leasing {
         now: Instant,
     ) -> Option<Action> {
         let expired = self.guarded.take_if(|(_, expires)| *expires <= now);
+        if expired.is_some() {
+            info!(stopping = ?self.stopping, "the work has outlasted its lease and its stopping time");
+        }
         self.overdue = self.overdue.or(expired.map(|(ballot, _)| ballot));
         self.changes_at = self.guarded.map(|(_, expires)| expires);
         self.follow(record, log, now);
@@ -325,6 +329,9 @@ impl Leasing {
             self.term.as_ref().is_some_and(|term| term.earlier.is_none() && term.noted.1 <= log.decided());
         if let (Some((earlier, wait)), Some(term)) = (has_inherited.then(|| self.earlier(record, log)), &mut self.term)
         {
+            if !earlier.length.is_zero() && !wait.is_zero() {
+                info!(?wait, "waiting for an earlier lease to run out");
+            }
             term.earlier = Some((earlier, term.established + wait));
             // Only a founder that has never had a second voter knows that no earlier note can still be decided.
             let is_foundation = record == Record::Never && log.has_first_voters();

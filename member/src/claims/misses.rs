@@ -76,6 +76,11 @@ impl Misses {
         self.open.insert(request, run);
     }
 
+    /// Returns the key of an open request, as people know it.
+    pub(super) fn title(&self, request: u64) -> Option<String> {
+        self.open.get(&request).map(MissedRun::title)
+    }
+
     /// Forgets a request, as when some host has run its key.
     pub(super) fn close(&mut self, request: u64) -> Option<MissedRun> {
         self.open.remove(&request).inspect(|_| self.records.push(Record::delete(Record::CLAIM, &request)))

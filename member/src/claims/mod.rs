@@ -20,6 +20,7 @@ use group::extension::{Extension, TAG_MISS};
 use group::service::{ClaimTime, Level, MAX_CLAIM_WAIT, Run, RunKey, RunName, RunState};
 use group::{BacklogFull, Ended, Group, Name, Now};
 use history::MessageId;
+use tracing::info;
 
 use self::clocks::{Message, Survey};
 use self::listing::Listing;
@@ -151,6 +152,7 @@ impl Claims {
         if is_resumed {
             self.won.insert(request, claim);
             self.misses.open(request, claim.0, Some(name.clone()), group, now);
+            info!(key = name.as_str(), claim = %id, "a run is resumed");
             // The earlier process may not have lived to say so.
             self.begin(request, group);
         }
@@ -172,7 +174,9 @@ impl Claims {
     }
 
     pub(crate) fn begin(&mut self, claim: u64, group: &Group) {
-        self.starting.remove(&claim);
+        if self.starting.remove(&claim) {
+            info!(key = self.misses.title(claim), "a run has begun");
+        }
         let claim = self.won.get(&claim).filter(|_| group.level() >= Level::TWO);
         self.unsent.extend(claim.map(|claim| (*claim, News::Begun)));
     }
@@ -190,11 +194,17 @@ impl Claims {
     }
 
     pub(crate) fn report_end(&mut self, claim: Claim, state: Option<RunState>, request: Option<u64>) {
+        let mut key = None;
         // A connection that closes after another has reported the end must not turn that into a loss.
         if let Some((&winner, _)) = self.won.iter().find(|(_, won)| **won == claim) {
             self.won.remove(&winner);
             self.starting.remove(&winner);
-            self.misses.close(winner);
+            key = self.misses.close(winner).map(|run| run.title());
+        }
+        match state {
+            Some(RunState::Finished(code)) => info!(key, code, claim = %claim.1, "a run has finished"),
+            Some(_) => info!(key, claim = %claim.1, "a run is lost"),
+            None => info!(key, claim = %claim.1, "a claim is withdrawn"),
         }
         if state.is_none() {
             self.withdrawals.add(claim);
@@ -249,10 +259,14 @@ impl Claims {
             let Some(verdict) = self.advance(pending, work, group, outbox, now).transpose() else { return true };
             match &verdict {
                 Ok(Verdict::Won(id)) => {
+                    info!(key = self.misses.title(*request), claim = %id, "a once-key is won");
                     self.won.insert(*request, (pending.key, *id));
                     self.starting.insert(*request);
                 }
-                Ok(Verdict::Taken(_)) => _ = self.misses.close(*request),
+                Ok(Verdict::Taken(run)) => {
+                    info!(key = self.misses.title(*request), runner = run.runner.as_str(), "a once-key is taken");
+                    self.misses.close(*request);
+                }
                 Err(error) => self.misses.fail(*request, &reason_for(error)),
             }
             outbox.push_back(Output::Claimed(*request, verdict));

@@ -7,11 +7,13 @@ use group::service::Level;
 use group::{Ended, Group, Now};
 use keyspace::reserve::Crowd;
 use keyspace::{Command, MAX_SESSIONS, MAX_TTL, Outcome, Refusal, Session, SessionId, Terms};
+use tracing::info;
 
 use super::context::{Context, REQUEST_TIMEOUT};
 use super::handle;
 use super::renewals::{Attempt, Renewals};
 use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
+use crate::guards::fence_text;
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, LockEvent};
 
@@ -168,7 +170,9 @@ impl Holds {
     pub(super) fn handle_queued(&mut self, id: SessionId, outcome: Outcome, outbox: &mut Outbox) {
         match (self.find(id).filter(|(_, ticket, _)| ticket.phase == Phase::Sent), outcome) {
             (Some((request, ..)), Outcome::Refused(refusal)) => {
-                self.holds.remove(&request);
+                if let Some(hold) = self.holds.remove(&request) {
+                    info!(lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
+                }
                 outbox.push_back(Output::Lock(request, LockEvent::Failed(refusal.into())));
             }
             (Some((_, ticket, _)), _) => ticket.phase = Phase::Queued,
@@ -193,6 +197,9 @@ impl Holds {
                 Some(_) => ticket.handle_renewed(sent, ttl, cx.now.instant),
                 None => ticket.handle_ended(),
             };
+            if event == Some(LockEvent::Lost) {
+                self.holds[&request].log_loss("the leader says that its session has ended");
+            }
             return cx.outbox.extend(event.map(|event| Output::Lock(request, event)));
         }
         let Some(&Resumption { request, asked_at, .. }) = self.resuming.get(&id) else { return };
@@ -205,6 +212,7 @@ impl Holds {
                 LockEvent::Failed(LockError::StaleHandle)
             }
             Some((token, terms)) => {
+                info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
                 let until = sent + terms.ttl;
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
                 self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
@@ -233,11 +241,18 @@ impl Holds {
         unwanted.retain(|id| cx.submit(|| Command::Unlock(*id)).is_none());
         holds.retain(|request, hold| {
             let failure = hold.failure(cx);
+            if let Some(failure) = &failure {
+                info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
+            }
             if let Some(ticket) = hold.ticket.take_if(|ticket| failure.is_some() || ticket.is_void(cx)) {
                 unwanted.push(ticket.id);
                 cx.note_work();
             } else if let Some(ticket) = &mut hold.ticket {
                 let event = ticket.advance(hold.terms.ttl, renewals, cx);
+                if event == Some(LockEvent::Lost) {
+                    let has_ended = cx.keyspace.session(ticket.id).is_none();
+                    hold.log_loss(if has_ended { "it has expired or is revoked" } else { "it could not be renewed" });
+                }
                 cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
             } else if failure.is_none() {
                 last_id.1 += 1;
@@ -294,6 +309,10 @@ impl Holds {
 }
 
 impl Hold {
+    fn log_loss(&self, reason: &str) {
+        info!(lock = self.terms.name, holder = self.terms.member, reason, "a lock is lost");
+    }
+
     /// Returns why the caller should wait no longer. One that waits for the lock also waits for a quorum.
     fn failure(&self, cx: &mut Context<'_>) -> Option<LockError> {
         match self.ticket {

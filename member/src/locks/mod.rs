@@ -20,6 +20,7 @@ mod renewals;
 mod revocations;
 mod ticket;
 mod timers;
+mod transition;
 mod writes;
 
 use std::time::{Duration, Instant};
@@ -39,6 +40,7 @@ use self::reads::Reads;
 use self::renewals::{Message, Renewals};
 use self::revocations::Revocations;
 use self::timers::Timers;
+use self::transition::Transition;
 use self::writes::Writes;
 use crate::envelope::{self, TAG_RENEWAL};
 use crate::machine;
@@ -92,6 +94,8 @@ pub(crate) struct Locks {
     timers: Timers,
     /// True if the keyspace has been up to date since the member last fell behind or lost its quorum.
     has_caught_up: bool,
+    /// True while the entries date from before this run, and so are not worth a diagnostic.
+    is_replaying: bool,
     wake_at: Option<Instant>,
 }
 
@@ -115,6 +119,7 @@ impl Locks {
             holds: Holds::new(seed),
             timers,
             has_caught_up,
+            is_replaying: true,
             wake_at,
         }
     }
@@ -190,6 +195,7 @@ impl Locks {
         let mut tasks = Outbox::new();
         let has_worked = replica.poll(group, &mut tasks, now);
         self.run_tasks(tasks, replica, group, outbox, now);
+        self.is_replaying = self.is_replaying && !self.is_current(group, now.instant);
         has_worked || self.serve(work, group, outbox, now)
     }
 
@@ -218,11 +224,15 @@ impl Locks {
 
     /// Returns true until the member has caught up with its group, and its keyspace with the log.
     pub(crate) fn is_loading(&mut self, group: &Group, now: Instant) -> bool {
+        self.has_caught_up &= group.has_quorum() && !group.is_behind(now);
+        self.has_caught_up = self.has_caught_up || self.is_current(group, now);
+        !self.has_caught_up
+    }
+
+    fn is_current(&self, group: &Group, now: Instant) -> bool {
         let has_applied =
             group.keyspace_origin().is_none() || group.confirmed() <= self.image.progress.position().index();
-        self.has_caught_up &= group.has_quorum() && !group.is_behind(now);
-        self.has_caught_up = self.has_caught_up || has_applied && group.readiness(now).is_ok();
-        !self.has_caught_up
+        has_applied && group.readiness(now).is_ok()
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
@@ -234,7 +244,7 @@ impl Locks {
     }
 
     fn apply(&mut self, excerpt: &Excerpt, group: &Group, outbox: &mut Outbox, now: Instant) {
-        let Self { image: Image { progress, keyspace }, writes, reads, holds, timers, .. } = self;
+        let Self { image: Image { progress, keyspace }, writes, reads, holds, timers, is_replaying, .. } = self;
         // A takeover may have lost the note, and kept a command that followed it.
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
         progress.advance_keyspace(excerpt, |index, id, bytes| {
@@ -242,7 +252,12 @@ impl Locks {
             if group.level_3_origin().is_some_and(|raised| raised < index) {
                 keyspace.enter_level_3();
             }
+            *is_replaying = *is_replaying && id.session != group.history().pool().session();
+            let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
             let outcome = keyspace.apply(index, id.session, &command);
+            if let Some(transition) = transition.filter(|_| outcome == keyspace::Outcome::Done(true)) {
+                transition.log(&command, keyspace);
+            }
             reads.handle_applied(&command);
             match command {
                 Command::Write { waited_ms, .. } => writes.handle_applied(id, waited_ms, outcome, outbox, now),

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use history::MessageId;
 use keyspace::{Command, Fence, Outcome, Query, SessionId, Timer};
 use overlay::PeerId;
-use tracing::info;
 
 use super::context::{Barrier, Context, REQUEST_TIMEOUT};
 use super::renewals::{Message, Renewal, Renewals};
@@ -160,7 +159,6 @@ impl Timers {
         }
         for (timer, deadline) in self.deadlines.iter_mut().filter(|(_, deadline)| !deadline.has_fired) {
             if cx.is_due(deadline.at) && cx.submit(|| Command::Timeout(fence, *timer)).is_some() {
-                info!(?timer, "the time of a session is over");
                 deadline.has_fired = true;
             }
         }

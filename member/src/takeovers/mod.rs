@@ -26,6 +26,7 @@ use std::time::Instant;
 use group::extension::Extension;
 use group::{Group, Now};
 use overlay::PeerId;
+use tracing::info;
 
 use self::attempt::{Attempt, Step};
 pub use self::message::fuzz;
@@ -106,6 +107,10 @@ impl Takeovers {
                 }
                 Step::Pause => {}
                 Step::Finish(verdict) => {
+                    match &verdict {
+                        Ok(()) => info!("the group goes on without its lost voters"),
+                        Err(error) => info!(reason = error.to_string(), "giving up lost voters has failed"),
+                    }
                     self.attempts.remove(&number);
                     outbox.push_back(Output::GivenUp(number, verdict));
                 }

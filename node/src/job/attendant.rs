@@ -116,6 +116,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
                     timeout(SEND_TIMEOUT, line.send(&Order::Extend(self.until))).await;
                 }
                 Happening::Renewed(false) => {
+                    info!(target: LOG_TARGET, id = self.head, "stopping the command, whose right to run has ended");
                     self.stop(line).await;
                     self.tenure.explain_loss().await;
                 }
@@ -161,6 +162,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
             }
             Report::Failed(number) => return Some(End::Unstartable(io::Error::from_raw_os_error(number))),
             Report::Ended { code, cause } => {
+                info!(target: LOG_TARGET, id = self.head, code, ?cause, "the command has ended");
                 if self.stage == Stage::Unstoppable {
                     self.tenure.set_stuck(false).await;
                 }
@@ -181,6 +183,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
     async fn escalate(&mut self) {
         if let Stage::Terminating(_) = self.stage {
             self.head.into_iter().for_each(platform::job::kill_group);
+            info!(target: LOG_TARGET, id = self.head, "killed the command, whose stopping time is over");
             self.stage = Stage::Killing(uptime() + DYING);
             return;
         }

@@ -55,8 +55,13 @@ impl PageCommand {
     }
 
     /// Runs the command once. Returns how it has failed, if it has.
-    pub(super) fn run(&self, line: String) -> Option<Failed> {
-        self.try_run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}").into()))
+    pub(super) fn run(&self, line: String, has_private_text: bool) -> Option<Failed> {
+        let failed = self.try_run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}").into()))?;
+        // A command that fails may repeat its input.
+        if !failed.said.is_empty() && !has_private_text {
+            tracing::warn!(target: LOG_TARGET, "the {} command said: {}", self.option, failed.said);
+        }
+        Some(failed)
     }
 
     fn try_run(&self, line: String) -> io::Result<Option<Failed>> {
@@ -78,9 +83,6 @@ impl PageCommand {
         let failure = wait(&mut child)?;
         let said = failure.as_ref().and_then(|_| output.recv_timeout(OUTPUT_TIMEOUT).ok()).unwrap_or_default();
         let said = escape(&String::from_utf8_lossy(said.trim_ascii())).into_owned();
-        if !said.is_empty() {
-            tracing::warn!(target: LOG_TARGET, "the {} command said: {said}", self.option);
-        }
         talking.map(|_| failure.map(|how| Failed { how, said }))
     }
 }

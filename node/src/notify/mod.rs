@@ -68,7 +68,7 @@ impl Pager {
         });
         let tested = commands.clone();
         test_page::set_runner(move |account, line| {
-            let Failed { how, said } = tested.run(account, line)?;
+            let Failed { how, said } = tested.run(account, line, false)?;
             Some(if said.is_empty() { how } else { format!("{how}: {said}") })
         });
         runtime::spawn_on_event_loop(serve(self.tasks, commands, record, node.clone()));
@@ -101,7 +101,8 @@ fn begin(call: &Call, commands: Arc<Commands>, node: &Node) {
         let node = node.clone();
         move || {
             let account = (!call.details.is_for_owner).then_some(&call.to);
-            end(&call, commands.run(account, input::of(&call, &node)).map(|failed| failed.how), &node);
+            let failed = commands.run(account, input::of(&call, &node), call.details.private.is_some());
+            end(&call, failed.map(|failed| failed.how), &node);
         }
     };
     if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
@@ -117,12 +118,15 @@ fn end(call: &Call, failure: Option<String>, node: &Node) {
 
 impl Commands {
     /// Pages an account, or else the owner. Returns how that has failed, if it has.
-    fn run(&self, account: Option<&Name>, line: String) -> Option<Failed> {
+    fn run(&self, account: Option<&Name>, line: String, has_private_text: bool) -> Option<Failed> {
         let command = match account {
             Some(name) => self.accounts.clone().map(|command| command.for_person(name)),
             None => self.owner.clone(),
         };
-        command.map_or_else(|| Some(test_page::NOT_SET.to_owned().into()), |command| command.run(line + "\n"))
+        command.map_or_else(
+            || Some(test_page::NOT_SET.to_owned().into()),
+            |command| command.run(line + "\n", has_private_text),
+        )
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use overlay::PeerId;
+use tracing::info;
 
 use crate::envelope::Envelope;
 use crate::group::context::Context;
@@ -26,6 +27,7 @@ pub(crate) enum Cause {
 impl Cause {
     /// Gives up the lead. The lease must have been released.
     pub(crate) fn hand_over(self, membership: &mut Membership, members: &mut Members, cx: &mut Context) {
+        self.log(members);
         match self {
             Self::Outranked(from, request) => members.election_mut().handle_message(from, request, cx.now.instant),
             Self::StepDown(heir, is_chosen) => {
@@ -37,6 +39,16 @@ impl Cause {
             Self::Deferred(heir) => members.election_mut().hand_over(heir, cx.now.instant),
             Self::Leave => _ = membership.leave(members, cx),
         }
+    }
+
+    fn log(&self, members: &Members) {
+        let (heir, reason) = match self {
+            Self::Outranked(heir, _) => (heir, "a member of higher rank has asked for it"),
+            Self::StepDown(heir, _) => (heir, "this member steps down"),
+            Self::Deferred(heir) => (heir, "another member is better able to lead"),
+            Self::Leave => return,
+        };
+        info!(heir = members.peers().name_of(*heir).as_str(), reason, "handing over the lead");
     }
 }
 

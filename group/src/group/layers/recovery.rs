@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use history::{DiskState, DisplacedRead, Holes, Limits, Regime, Salvage, Say, Session};
 use overlay::{Address, PeerId};
+use tracing::info;
 
 use super::versions::Versions;
 use crate::envelope::{DiskReport, Envelope, RECOVERY};
@@ -189,7 +190,9 @@ impl Recovery {
         cx.timeline.excuse(back, members.peers(), &mut cx.outbox);
         if is_due && cx.timeline.missing_voters().is_empty() {
             let former = cx.timeline.history().log().missing_voters();
-            cx.timeline.history_mut().takeover(&former, now);
+            if cx.timeline.history_mut().takeover(&former, now) {
+                info!(?former, "taking over from voters that are back under other ids");
+            }
             self.next_succession = Some(now + SUCCESSION_RETRY);
         }
     }

@@ -144,6 +144,7 @@ impl<P: Peer> Replica<P> {
             Anchor::Common(_) => {}
         }
         self.learn(entries, leader_ballot, effects);
+        info!(history = ?self.decided_history(), decided = self.decided(), "switched to another history");
         effects.disk.write_decided(self.prefix.decided(), true);
         effects.review(Review::Preference);
     }
@@ -160,6 +161,7 @@ impl<P: Peer> Replica<P> {
         if !(is_set_aside && is_in_memory && changes_history) {
             return false;
         }
+        info!(common = fork, decided = self.decided(), "returning to the history of the accepted log");
         self.mark_decided(effects);
         emit_undecided(fork, &self.prefix.cut(fork), effects);
         self.acceptor.bring_back(effects);

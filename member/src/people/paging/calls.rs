@@ -10,7 +10,7 @@ use chat::{Person, Record};
 use group::{Now, Private, Timestamp};
 use history::MessageId;
 use overlay::{PeerId, decode};
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::board::Key;
 use crate::call::{Call, CallId, OwnCall};
@@ -192,6 +192,14 @@ impl Calls {
         }
     }
 
+    /// Closes a call that needs no page from this member.
+    pub(super) fn skip(&mut self, id: CallId, reason: &str, now: Timestamp) {
+        if let Some(open) = self.open.get(&id) {
+            open.log("a page is skipped", Some(reason));
+        }
+        self.close(id, now);
+    }
+
     /// Drops an open call, without a record that would count as a page.
     pub(super) fn forget(&mut self, id: CallId) {
         self.remove(id);
@@ -204,7 +212,10 @@ impl Calls {
     /// Gives up the calls that are too old, and returns their number.
     pub(super) fn expire(&mut self, now: Timestamp) -> usize {
         let old = self.select(|open| age(open.since, now) > CALL_LIFETIME);
-        old.iter().for_each(|id| self.close(*id, now));
+        for id in &old {
+            self.open[id].log("a page is given up", Some("its call is too old"));
+            self.close(*id, now);
+        }
         old.len()
     }
 
@@ -261,6 +272,21 @@ impl Calls {
 }
 
 impl Open {
+    /// Logs what has become of this call, without its text.
+    pub(super) fn log(&self, what: &str, reason: Option<&str>) {
+        let Call { id, to, from, .. } = &self.call;
+        let alert = if let Topic::Alert(alert) = self.topic() { Some(alert) } else { None };
+        info!(
+            to = to.as_str(),
+            from = from.as_str(),
+            call = %id.message,
+            alert = alert.map(tracing::field::display),
+            failures = (self.failures > 0).then_some(self.failures),
+            reason,
+            "{what}"
+        );
+    }
+
     pub(super) fn topic(&self) -> Topic {
         match &self.subject {
             Subject::Repeat((_, alert), _) => Topic::Alert(*alert),

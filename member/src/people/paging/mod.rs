@@ -189,7 +189,7 @@ impl Paging {
     }
 
     pub(super) fn close(&mut self, ids: Vec<CallId>, cx: &mut Context<'_>) {
-        ids.iter().for_each(|id| self.accounts.calls.close(*id, cx.now.wall));
+        ids.iter().for_each(|id| self.accounts.calls.skip(*id, "it was read, answered or withdrawn", cx.now.wall));
         if !ids.is_empty() && (self.accounts.since.is_some() || !self.pagers.is_empty()) {
             envelope::send(cx.peers.iter().copied().collect(), TAG_PAGING, &Message::Closed(ids), cx.outbox);
         }

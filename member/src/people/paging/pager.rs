@@ -137,12 +137,11 @@ impl Pager {
         if let Some(receipt) = ids.iter().find(|id| id.is_receipt()).filter(|_| !ids[0].is_receipt()) {
             self.turns.handle_bundled(receipt.person, cx.now.instant);
         }
-        ids.iter().for_each(|id| self.calls.close(*id, cx.now.wall));
+        ids.iter().for_each(|id| self.calls.skip(*id, "it was paged or read at another member", cx.now.wall));
     }
 
     /// Ends a run, and returns the calls that it has closed.
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &Context<'_>) -> Vec<CallId> {
-        info!(call = %id.message, person = %id.person, has_succeeded, "a page has ended");
         self.may_proceed = true;
         if !has_succeeded {
             self.turns.handle_failure(id, &mut self.calls, cx.now.instant);
@@ -187,7 +186,10 @@ impl Pager {
     }
 
     fn add(&mut self, call: Call, subject: Subject, cx: &mut Context<'_>) {
+        let id = call.id.message;
+        let to = call.to.clone();
         if !self.calls.add(call, subject, cx.now) {
+            info!(to = to.as_str(), call = %id, reason = "too many calls are open", "a page is given up");
             self.report_loss(cx.outbox);
         }
         self.may_proceed |= self.calls.is_owners;
@@ -237,6 +239,7 @@ impl Pager {
             .calls
             .select(|open| is_due(open) && cx.chat.is_retracted(open.call.id.message, &open.call.annotation()))
         {
+            self.calls.open[&id].log("a page is skipped", Some("its message was retracted or edited"));
             self.calls.forget(id);
         }
         let is_void = |CallId { message, person }| {
@@ -246,7 +249,9 @@ impl Pager {
                 || versions.any(|version| self.calls.is_closed_for(version, &identities))
         };
         for id in self.calls.select(|open| is_due(open) && is_void(open.call.id)) {
-            self.calls.close(id, cx.now.wall);
+            let is_gone = !self.calls.is_owners && cx.chat.guests().is_gone(id.person);
+            let reason = if is_gone { "the account is gone" } else { "another version of it was paged or read" };
+            self.calls.skip(id, reason, cx.now.wall);
         }
         if self.calls.expire(cx.now.wall) > 0 {
             self.report_loss(cx.outbox);
@@ -275,7 +280,6 @@ impl Pager {
             if !self.calls.is_owners && guests.get(guests.current(call.id.person)).is_none() {
                 call.redact();
             }
-            info!(call = %call.id.message, person = %call.id.person, to = %call.to, "a page begins");
             pages.push(Output::Page(call.into()));
         }
         drop(recipients);
@@ -299,7 +303,7 @@ impl Pager {
         let states: Vec<_> = items.iter().map(|item| ((editor.person, item.id), item.source)).collect();
         let page = first.map(|first| (editor.page(first, is_bundle, items), told));
         self.sent.note(states);
-        void.into_iter().for_each(|id| self.calls.close(id, view.now));
+        void.into_iter().for_each(|id| self.calls.skip(id, "its alerts are taken, over or already paged", view.now));
         page
     }
 

@@ -114,6 +114,9 @@ impl Turns {
         self.queues.retain(|_, queue| queue.served_at.max(queue.bundled_at).is_some_and(|at| now < at + CALL_LIFETIME));
         let queue = self.queues.entry(QueueId::of(&first.call)).or_default();
         queue.served_at = Some(now);
+        if first.failures == 0 {
+            first.log("a page begins", None);
+        }
         let is_probe = std::mem::take(&mut queue.wants_probe);
         self.running.insert(first.call.id, Run { began: now, first: first.clone(), closes, is_probe });
         Some(first.order()) < queue.latest
@@ -122,6 +125,10 @@ impl Turns {
     /// Ends a run that has succeeded, and returns what it closes.
     pub(super) fn handle_success(&mut self, id: CallId, calls: &mut Calls) -> Vec<CallId> {
         let Some(run) = self.running.remove(&id) else { return vec![id] };
+        run.first.log("a page is delivered", None);
+        for bundled in run.closes.iter().filter(|other| **other != id).filter_map(|other| calls.open.get(other)) {
+            bundled.log("a page is delivered in a bundle", None);
+        }
         let queue_id = QueueId::of(&run.first.call);
         let queue = self.queues.entry(queue_id).or_default();
         queue.latest = queue.latest.max(Some(run.first.order()));
@@ -157,6 +164,9 @@ impl Turns {
             run.closes.iter().filter_map(|id| calls.open.get(id)).all(|open| open.topic() == run.first.topic());
         for id in &run.closes {
             let Some(open) = calls.open.get_mut(id) else { continue };
+            if open.failures == 0 {
+                open.log("a page has failed, and will be tried again", None);
+            }
             open.failures += 1;
             open.own_failures += u32::from(is_alone);
             if is_refused && is_alone {

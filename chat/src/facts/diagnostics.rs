@@ -1,0 +1,57 @@
+//! The diagnostics about who may come in: accounts, guests, their URL, and hooks.
+//!
+//! Each fact is logged before it is applied, while the name of what it removes is still known.
+
+use tracing::info;
+
+use crate::fact::{Access, Later};
+use crate::guests::Guests;
+use crate::hooks::Hooks;
+use crate::id::{HookId, Person};
+
+pub(super) fn log_access(generation: u64, access: &Access, guests: &Guests) {
+    if generation > guests.generation() {
+        info!(generation, "all earlier guest URLs and sign-in links are void");
+    }
+    match access {
+        Access::Link(..) => info!(generation, "a guest URL is issued"),
+        Access::LinkRevoked(token) if guests.knows_link(*token) => info!(generation, "a guest URL is revoked"),
+        Access::Guest(seat) if guests.seat(seat.person()).is_none() => {
+            info!(name = seat.name.as_str(), person = %seat.person(), "a person may sign in");
+        }
+        Access::GuestRevoked(person) => info!(name = name_of(*person, guests), %person, "a sign-in link is revoked"),
+        Access::LinkRevoked(_) | Access::Guest(_) => {}
+    }
+}
+
+pub(super) fn log_later(later: &Later, guests: &Guests, hooks: &Hooks) {
+    let name = |person: &Person| name_of(*person, guests);
+    let hook = |id: &HookId| hooks.get(*id).map(|hook| hook.name.as_str());
+    match later {
+        // Facts arrive in any order, and one that follows its own revocation adds nothing.
+        Later::Account(account) if !guests.accounts.is_removed(account.person()) => {
+            let person = account.person();
+            info!(name = account.name.as_str(), %person, moderator = account.is_moderator, "an account is added");
+        }
+        Later::AccountRemoved(person) => info!(name = name(person), %person, "an account is removed"),
+        Later::AccountRenewed(person, successor) => {
+            info!(name = name(person), %person, %successor, "an account is renewed");
+        }
+        Later::AccountRestored(person) => info!(name = name(person), %person, "an account is restored from a backup"),
+        Later::GuestRemoved(person, by) => info!(name = name(person), %person, by = by.as_str(), "a person is removed"),
+        Later::Closed(_) => info!("the guest URL is closed"),
+        Later::Reopened(_) => info!("a closing of the guest URL is undone"),
+        Later::Hook(id, added) if !hooks.is_revoked(*id) => {
+            info!(hook = added.name.as_str(), by = added.by.as_str(), "a hook is created");
+        }
+        Later::HookRevoked(id) => info!(hook = hook(id), "a hook is revoked"),
+        Later::HookRestored(id, _) => info!(hook = hook(id), "a hook is restored from a backup"),
+        Later::HookConfirmed(id, _) => info!(hook = hook(id), "a restored hook is confirmed"),
+        _ => {}
+    }
+}
+
+fn name_of(person: Person, guests: &Guests) -> Option<&str> {
+    let reserved = guests.accounts.get(person).map(|account| account.name.as_str());
+    reserved.or_else(|| guests.seat(person).map(|seat| seat.name.as_str()))
+}
