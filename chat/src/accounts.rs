@@ -10,6 +10,7 @@ use group::{Ended, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::disk::DiskError;
 use crate::id::Person;
 use crate::limits::Full;
 
@@ -29,7 +30,7 @@ pub struct Account {
     pub is_moderator: bool,
 }
 
-/// The reasons why a command about people was refused. Nothing has changed.
+/// The reasons why a command about people has failed. Only after [`Disk`](Self::Disk) may anything have changed.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum AccountError {
@@ -75,6 +76,9 @@ pub enum AccountError {
          secret or is a guest can learn it"
     )]
     StillOpen,
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 /// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.

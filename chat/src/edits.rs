@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::annotation::{Key, Keyed};
+use crate::disk::DiskError;
 use crate::id::{MessageKey, Person};
 use crate::limits::Full;
 use crate::record::encode;
@@ -19,7 +20,8 @@ use crate::rooms::RoomError;
 /// The most edits of one message. Readers get the ids of all earlier versions with each.
 const MAX_EDITS: u32 = 50;
 
-/// The reasons why an edit has failed. Only after [`Unfinished`](Self::Unfinished) has anything changed.
+/// The reasons why an edit has failed. Only after [`Unfinished`](Self::Unfinished) or [`Disk`](Self::Disk) has
+/// anything changed.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum EditError {
@@ -59,6 +61,9 @@ pub enum EditError {
     /// The correction cannot be sent, or the member has left.
     #[error(transparent)]
     Say(#[from] SayError),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 /// A correction of a message. The order of the fields decides which of two is the later.

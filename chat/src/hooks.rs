@@ -6,6 +6,7 @@ use group::{Name, Timestamp, text};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::disk::DiskError;
 use crate::id::HookId;
 use crate::rooms::RoomError;
 use crate::syntax::RoomName;
@@ -60,6 +61,9 @@ pub enum HookError {
     /// Its room is unknown or archived.
     #[error(transparent)]
     Room(#[from] RoomError),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 #[derive(Clone, Debug, Default)]

@@ -21,6 +21,7 @@ mod alignment;
 mod annotation;
 mod authors;
 mod chat;
+mod disk;
 mod edits;
 mod fact;
 mod facts;
@@ -60,6 +61,7 @@ pub use crate::annotation::Annotation;
 pub use crate::chat::Chat;
 #[doc(hidden)]
 pub use crate::chat::links::Confirmation;
+pub use crate::disk::DiskError;
 pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;

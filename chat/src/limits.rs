@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use secure::TokenBucket;
 use thiserror::Error;
 
 use crate::file::size;
@@ -72,27 +73,22 @@ pub(crate) fn ratio(used: usize, most: usize) -> f64 {
 pub(crate) struct Shares<K> {
     burst: u32,
     interval: Duration,
-    /// For each key that has taken something lately, the time at which its share is whole again.
-    whole_at: BTreeMap<K, Instant>,
+    /// A key that has taken nothing lately needs none.
+    buckets: BTreeMap<K, TokenBucket>,
 }
 
 impl<K: Ord> Shares<K> {
     /// Each key may take `burst` at once, and then one in each `interval`.
     pub(crate) fn new((burst, interval): (u32, Duration)) -> Self {
-        Self { burst, interval, whole_at: BTreeMap::new() }
+        Self { burst, interval, buckets: BTreeMap::new() }
     }
 
     /// Takes one out of a share. Returns false if that is used up.
     pub(crate) fn take(&mut self, key: K, now: Instant) -> bool {
         // Tidying up only at these sizes keeps the cost of a call constant on average.
-        if self.whole_at.len().is_power_of_two() {
-            self.whole_at.retain(|_, whole_at| *whole_at > now);
+        if self.buckets.len().is_power_of_two() {
+            self.buckets.retain(|_, bucket| !bucket.is_full(now));
         }
-        let whole_at = self.whole_at.get(&key).map_or(now, |at| now.max(*at)) + self.interval;
-        let has_room = whole_at <= now + self.interval * self.burst;
-        if has_room {
-            self.whole_at.insert(key, whole_at);
-        }
-        has_room
+        self.buckets.entry(key).or_insert(TokenBucket::with_interval(self.interval, self.burst, now)).try_take(now)
     }
 }

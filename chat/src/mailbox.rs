@@ -10,6 +10,7 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::disk::DiskError;
 use crate::id::Person;
 use crate::people::{Known, People};
 use crate::record::Record;
@@ -89,6 +90,9 @@ pub enum KeepError {
     /// The recipient is a member that the group has removed.
     #[error("{0} was removed from the group: nothing was sent")]
     Removed(Name),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

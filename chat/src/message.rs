@@ -1,31 +1,13 @@
 //! The chat's envelopes between members. The order of the variants is part of the protocol.
 
+#[doc(inline)]
+pub use group::tags::{
+    TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS, TAG_STATE_REQUEST,
+};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
 use crate::alerts::Alert;
-
-/// The tag of the envelopes for [`Chat::handle_message`](crate::Chat::handle_message).
-pub const TAG_CHAT: u16 = group::extension::FIRST_TAG;
-
-/// The tag of an answer to either kind of request: the request's number as a `u64`, then bytes.
-pub const TAG_ANSWER: u16 = TAG_CHAT + 1;
-
-/// The tag of a request about files: a `u64` that numbers it, then a [`Request`](crate::file::Request).
-pub const TAG_FILE_REQUEST: u16 = TAG_CHAT + 2;
-
-/// The tag of a guest's command for the member that serves the guest: a `u64` that numbers it, the
-/// [`Person`](crate::Person), then the command. The answer is a line of JSON.
-pub const TAG_GUEST_COMMAND: u16 = TAG_CHAT + 3;
-
-/// A request for a snapshot of replicated state, or for a piece of one.
-pub const TAG_STATE_REQUEST: u16 = TAG_CHAT + 4;
-
-/// The tag of the envelopes for [`Chat::handle_later_message`](crate::Chat::handle_later_message).
-pub const TAG_LATER_FACTS: u16 = TAG_CHAT + 7;
-
-/// The tag of a request about a hook's alert: a `u64` that numbers it, then an [`AlertRequest`].
-pub const TAG_ALERT: u16 = TAG_CHAT + 8;
 
 /// What one member asks of another about an alert. The answer is a `Result<(), AlertError>`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

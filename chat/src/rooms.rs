@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::annotation::Annotation;
+use crate::disk::DiskError;
 use crate::label;
 use crate::syntax::{Parts, Report, RoomName, RoomNameError};
 use crate::topic::Topic;
@@ -76,6 +77,9 @@ pub enum RoomError {
     /// The room's messages cannot be read, or the member has left.
     #[error(transparent)]
     History(#[from] HistoryError),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 /// The rooms that a member knows. Wherever a room is optional, `None` is the main room.

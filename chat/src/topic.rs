@@ -4,6 +4,8 @@ use group::{Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::disk::DiskError;
+
 /// The longest topic in bytes, which keeps it within the limit of a fact.
 const MAX_TOPIC_BYTES: usize = 300;
 
@@ -29,6 +31,9 @@ pub enum TopicError {
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] group::Ended),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 impl Topic {

@@ -75,7 +75,9 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.step(now, |this| {
             let newcomer = this.view.admit(rank);
             let epoch = epoch.filter(Epoch::is_plausible);
-            epoch.into_iter().for_each(|epoch| this.leadership.hear(epoch));
+            if let Some(epoch) = epoch {
+                this.leadership.hear(epoch);
+            }
             match epoch.filter(|epoch| epoch.leader != this.view.me()) {
                 Some(epoch) if this.leadership.lags(epoch) => this.follow(epoch, now, Reason::Admitted, now),
                 None if newcomer => this.take(Turn::Rest(Reason::Leaderless), now),

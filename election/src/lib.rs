@@ -83,6 +83,7 @@
 //! }
 //! ```
 
+mod backoff;
 mod bully;
 mod config;
 mod deprecated;
@@ -98,6 +99,8 @@ mod view;
 mod willingness;
 
 pub use crate::deprecated::*;
+#[doc(hidden)]
+pub use backoff::Backoff;
 pub use bully::Bully;
 pub use config::Config;
 pub use epoch::Epoch;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::Config;
+use crate::backoff::Backoff;
 use crate::config::FLAP_WINDOW;
 
 /// The wait of a peer that outranks its leader. Recent falls lengthen it.
@@ -72,6 +73,11 @@ impl Preemption {
         Some(running.ask_again_at.map_or(held, |again| held.max(again)))
     }
 
+    /// Returns true once the wait is over, and the answer is up to the leader.
+    pub(crate) fn has_asked(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| running.ask_again_at.is_some())
+    }
+
     fn length(&self, config: &Config, now: Instant) -> Duration {
         Self::doubled(config, if self.fell_lately(config, now) { self.doublings } else { 0 })
     }
@@ -83,7 +89,7 @@ impl Preemption {
     }
 
     fn doubled(config: &Config, doublings: u32) -> Duration {
-        config.hold.saturating_mul(2u32.saturating_pow(doublings)).min(config.hold_max)
+        Backoff { first: config.hold, factor: 2, most: config.hold_max }.after(doublings.saturating_add(1))
     }
 }
 

@@ -17,7 +17,7 @@ pub use crate::services::checks::{Check, Checks};
 pub use crate::services::term::Term;
 pub use crate::settings::error::outcomes;
 pub use crate::settings::extras::{Extras, Listener, PagerTask};
-pub use crate::status::capacity;
+pub use crate::status::{capacity, cluster};
 pub use crate::time::clock::now;
 pub use crate::time::timer::Timer;
 pub use crate::transfer::exchange::{Asked, Exchange};

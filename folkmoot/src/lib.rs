@@ -71,7 +71,8 @@ pub use crate::messaging::query::{Original, Post, Posts, Query};
 pub use crate::messaging::user::User;
 pub use crate::node::people::{ConfirmedAccounts, People, Spread};
 pub use crate::node::{
-    Archive, Builder, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker, Turn,
+    Archive, Builder, ChangeError, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker,
+    Turn,
 };
 pub use crate::services::handlers::{Fence, Job, Request, Requests};
 pub use crate::services::leading::Leading;
@@ -79,7 +80,7 @@ pub use crate::services::lock::{HeldLock, Lock, RevokedLock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
 pub use crate::settings::config::{Config, ConfigError};
 pub use crate::settings::error::{BuildError, StartError};
-pub use crate::status::diagnosis::{Finding, FindingKind};
+pub use crate::status::finding::{Finding, FindingKind};
 pub use crate::status::reports::{Details, Disk, Report};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::transfer::files::{Download, FileError};
@@ -98,9 +99,10 @@ pub use ::group::{
 pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
-    Account, AccountError, Alert, AlertError, AlertState, Annotation, Bearer, Capacity, EditError, FileId, Full, Guest,
-    Guests, Headline, Hook, HookError, HookId, KeepError, Kept, KeptState, MessageKey, Parts, Person, Reaction,
-    ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Token, Topic, TopicError, mention,
+    Account, AccountError, Alert, AlertError, AlertState, Annotation, Bearer, Capacity, DiskError, EditError, FileId,
+    Full, Guest, Guests, Headline, Hook, HookError, HookId, KeepError, Kept, KeptState, MessageKey, Parts, Person,
+    Reaction, ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Token, Topic, TopicError,
+    mention,
 };
 pub use history::{Index, MessageId};
 pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
@@ -119,7 +121,7 @@ pub mod fuzz {
     pub use crate::gateway::fuzz::gateway;
 
     /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, as a
-    /// request for a takeover, and as a tag.
+    /// request for a takeover, as a host's report, and as a tag.
     ///
     /// # Panics
     ///
@@ -128,6 +130,7 @@ pub mod fuzz {
         store::state::fuzz(bytes);
         keyspace::fuzz(bytes);
         member::work::fuzz(bytes);
+        member::reports::fuzz(bytes);
         member::fuzz_miss(bytes);
         member::takeovers::fuzz(bytes);
         let mut tags = crate::Tags::default();

@@ -21,6 +21,8 @@ pub(crate) enum Notice {
     Gone { id: PeerId, why: Unreachable, caller: Option<oneshot::Sender<()>> },
     /// The outcome of a private message from this peer. `taken` is true if the program accepted it.
     Handed { sender: PeerId, id: MessageId, taken: bool },
+    /// The copy of a file of this size is deleted.
+    Discarded(chat::FileId, u64),
     /// The member's reader has seen a private message.
     Seen(MessageId),
     /// The member's owner has read one.

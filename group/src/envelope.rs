@@ -66,6 +66,9 @@ pub(crate) const PLACEHOLDERS: u64 = 16_384;
 /// The bit of a member that keeps accounts' private messages beyond a week, and takes deposits of them.
 pub(crate) const LASTING_RECORDS: u64 = 32_768;
 
+/// The bit of a member whose layers answer tags 270 and 271.
+pub(crate) const INQUIRIES: u64 = 65_536;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

@@ -97,6 +97,8 @@ mod calc;
 #[cfg(test)]
 mod clock;
 mod condition;
+#[doc(hidden)]
+pub mod delay;
 mod deprecated;
 mod envelope;
 mod error;
@@ -125,6 +127,8 @@ mod register;
 mod reply;
 mod roster;
 pub mod service;
+#[doc(hidden)]
+pub mod tags;
 pub mod text;
 mod timestamp;
 mod words;

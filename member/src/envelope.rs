@@ -1,36 +1,14 @@
 //! The envelopes between members that this crate defines. The content of a released tag never changes, but its enum may
 //! gain variants, which older members drop.
 
-use chat::TAG_STATE_REQUEST;
 use group::extension::Extension;
+#[doc(inline)]
+pub use group::tags::{TAG_CLOCK, TAG_DEPOSITS, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK};
 use overlay::{Class, PeerId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::output::{Outbox, Output};
-
-/// The tag of the messages about [work](crate::work).
-pub const TAG_WORK: u16 = TAG_STATE_REQUEST + 1;
-
-/// The tag of the questions and answers about the voters' clocks.
-pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
-
-/// The tag of the renewals of sessions, and their answers.
-pub const TAG_RENEWAL: u16 = group::extension::FIRST_TAG + 9;
-
-/// The tag of the changes of a guest's [record](crate::personal).
-pub const TAG_DEVICES: u16 = group::extension::FIRST_TAG + 10;
-
-/// The tag of the messages about [calls](crate::Call).
-pub const TAG_PAGING: u16 = group::extension::FIRST_TAG + 11;
-
-/// The tag of the requests for a [takeover](crate::takeovers).
-#[doc(hidden)]
-pub const TAG_TAKEOVER: u16 = group::extension::FIRST_TAG + 12;
-
-/// The tag of the private messages that a sender leaves with other members, and of the questions about them.
-#[doc(hidden)]
-pub const TAG_DEPOSITS: u16 = group::extension::FIRST_TAG + 13;
 
 /// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
 /// and an old candidacy would misreport where the work runs.

@@ -10,9 +10,11 @@ mod authors;
 #[doc(hidden)]
 pub mod board;
 mod call;
+mod catch_up;
 mod chat_layer;
 mod check;
 mod claims;
+mod durability;
 mod edits;
 mod embargo;
 mod envelope;
@@ -23,6 +25,7 @@ mod guards;
 mod holdback;
 mod identity;
 mod incidents;
+mod inquiries;
 pub mod locks;
 mod lost;
 mod machine;
@@ -32,6 +35,8 @@ mod output;
 mod people;
 pub mod personal;
 mod removals;
+#[doc(hidden)]
+pub mod reports;
 mod response;
 mod retention;
 mod rpc;

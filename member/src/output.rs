@@ -1,13 +1,13 @@
 //! What a member asks of its driver.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 
 use chat::{Alert, AlertError, Annotation, EditError, FileId, Guests, Notice, Person, Receipt, Record, RoomList};
 use group::extension::Extension;
-use group::service::{Duty, Level, Machine, StepDownError, UpgradeError, VotersError};
-use group::{Event, Leader, Lease, Message};
+use group::service::{Duty, Level, Machine, StepDownError, Unready, UpgradeError, VotersError};
+use group::{Event, Leader, Lease, Message, Name};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
@@ -15,6 +15,7 @@ use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
 use crate::lost::GiveUpError;
+use crate::reports::{HostAnswer, PassedOver, Settlement};
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
@@ -157,4 +158,31 @@ pub enum Output {
     /// News of a call for the person who runs the member.
     #[doc(hidden)]
     OwnCall(OwnCall),
+    /// Once the records so far are written, call [`Member::handle_flushed`](crate::Member::handle_flushed) with this ticket.
+    #[doc(hidden)]
+    FlushRecords(u64),
+    /// The verdict on a [change](crate::Member::settle).
+    #[doc(hidden)]
+    Settled(u64, Settlement),
+    /// The verdict of [`Member::catch_up`](crate::Member::catch_up).
+    #[doc(hidden)]
+    CaughtUp(u64, Option<u64>),
+    /// The question which of these files the driver lacks: see [`Member::handle_lacking`](crate::Member::handle_lacking).
+    #[doc(hidden)]
+    FindLacking(u64, Vec<FileId>),
+    /// The number of [missing files](crate::Member::count_missing_files), unless the member has not learnt of them yet.
+    #[doc(hidden)]
+    FilesCounted(u64, Option<usize>),
+    /// The verdict on its [readiness](crate::Member::check_readiness).
+    #[doc(hidden)]
+    Readiness(u64, Result<(), Unready>),
+    /// Another member asks about this host: see [`Member::handle_host_report`](crate::Member::handle_host_report).
+    #[doc(hidden)]
+    ExamineHost,
+    /// The answers of the [other hosts](crate::Member::ask_hosts).
+    #[doc(hidden)]
+    HostsAnswered(u64, BTreeMap<Name, HostAnswer>),
+    /// The answer to [`Member::explain_lead`](crate::Member::explain_lead).
+    #[doc(hidden)]
+    LeadExplained(u64, Option<PassedOver>),
 }

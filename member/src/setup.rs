@@ -40,6 +40,9 @@ pub struct Setup {
     /// True if the member should also copy every recent small file, unless its group has fixed voters.
     #[doc(hidden)]
     pub takes_extra_copies: bool,
+    /// True if the driver is meant to hold no files, so that it lacks none.
+    #[doc(hidden)]
+    pub refuses_files: bool,
     /// True if the driver checks its files and saved state for rot when the member asks.
     pub audits: bool,
     /// How private messages reach the member's reader.

@@ -34,7 +34,9 @@ impl HandshakeBudget {
 /// A rate limit that allows a burst after a pause.
 #[derive(Clone, Copy, Debug)]
 pub struct TokenBucket {
+    /// The tokens that it gains in each period.
     rate: u32,
+    period: Duration,
     burst: Duration,
     /// The moment at which everything spent is paid for.
     paid_at: Instant,
@@ -43,12 +45,36 @@ pub struct TokenBucket {
 impl TokenBucket {
     /// Creates a full bucket that holds `burst` tokens and gains `rate` of them a second, which must not be zero.
     pub fn new(rate: u32, burst: u32, now: Instant) -> Self {
-        Self { rate, burst: Duration::from_secs(burst.into()) / rate, paid_at: now }
+        Self { rate, period: Duration::from_secs(1), burst: Duration::from_secs(burst.into()) / rate, paid_at: now }
+    }
+
+    /// Creates one that gains a token in each interval.
+    #[doc(hidden)]
+    pub fn with_interval(interval: Duration, burst: u32, now: Instant) -> Self {
+        Self { rate: 1, period: interval, burst: interval * burst, paid_at: now }
+    }
+
+    /// Takes a token if there is one.
+    #[doc(hidden)]
+    pub fn try_take(&mut self, now: Instant) -> bool {
+        let mut after = *self;
+        after.spend(1, now);
+        let has_token = after.ready_at(now) == now;
+        if has_token {
+            *self = after;
+        }
+        has_token
+    }
+
+    /// Returns true if it is as good as new.
+    #[doc(hidden)]
+    pub fn is_full(&self, now: Instant) -> bool {
+        self.paid_at <= now
     }
 
     /// Takes tokens, going into debt if there are too few.
     pub fn spend(&mut self, tokens: usize, now: Instant) {
-        self.paid_at = self.paid_at.max(now) + Duration::from_secs(tokens as u64) / self.rate;
+        self.paid_at = self.paid_at.max(now) + self.period * u32::try_from(tokens).unwrap_or(u32::MAX) / self.rate;
     }
 
     /// Returns the time at which the debt is paid, or `now` if there is none.

@@ -9,7 +9,7 @@ use futures::{FutureExt as _, StreamExt as _};
 use mesh_tests::PATIENCE;
 use mesh_tests::places::eventually;
 use node::runtime::{block_on, timeout};
-use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unavailable};
+use node::{Builder, Bytes, ChangeError, Config, DiskError, Entry, Node, StateMachine, SubmitError, Unavailable};
 
 use crate::load::on_own_event_loop;
 use crate::trio::{NAMES, Trio};
@@ -53,6 +53,30 @@ fn a_handover_waits_for_the_guard() {
             let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
             assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
         });
+    });
+}
+
+#[test]
+fn the_library_reports_a_failed_disk_as_the_program_does() {
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        let mut config = Config::new("alice".parse().unwrap());
+        config.port = 0;
+        config.data_dir = Some(trio.path("alice"));
+        block_on(soon(async {
+            let (alice, _) = Node::start(config).await.unwrap();
+            let name = |name: &str| name.parse().unwrap();
+            alice.hooks().create(name("prom")).await.unwrap();
+            alice.people().add(name("eli"), false).await.unwrap();
+            alice.durably(alice.people().set_closed(true)).await.unwrap();
+
+            std::fs::remove_file(trio.path("alice").join("lock")).unwrap();
+            assert_eq!(alice.hooks().revoke("prom").await, Err(DiskError::Unstored.into()));
+            assert_eq!(alice.speaker().keep("eli", "hi").await.unwrap_err(), DiskError::UnstoredMessage.into());
+            assert_eq!(alice.people().remove("eli").await, Err(DiskError::Unstored.into()));
+            assert_eq!(alice.hooks().create(name("cron")).await, Err(DiskError::NoWorkingDisk.into()));
+            assert_eq!(alice.durably(alice.lobby().replace_link()).await, Err(ChangeError::Disk(DiskError::Unstored)));
+        }));
     });
 }
 

@@ -50,7 +50,14 @@ fn a_certificate_that_expires_soon_is_reported_and_serves_until_both_files_are_r
     let installed = Certificate(tempfile::tempdir().unwrap());
     fs::copy(old.chain(), installed.chain()).unwrap();
     fs::copy(old.key(), installed.key()).unwrap();
-    let alice = mesh.start(installed.serve(mesh.launch("alice")));
+    mesh.start(installed.serve(mesh.launch("alice"))).ready();
+    let bob = mesh.start(mesh.launch("bob"));
+    bob.ready();
+    eventually("another host's doctor names it", || {
+        let found = bob.ask(json!({"do": "doctor"}))["elsewhere"][0].clone();
+        found["host"] == "alice" && found["kind"] == "certificate"
+    });
+    let alice = mesh.peer("alice");
     let served = || [&old, &renewed].map(|certificate| certificate.curl(alice, "/", &[]).is_ok());
     let problem = || problem(alice);
     assert!(problem().unwrap().contains("expires at"));

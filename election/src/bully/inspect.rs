@@ -45,6 +45,18 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.view.own_rank()
     }
 
+    /// Returns the time at which this peer will first ask a leader of lower rank to yield.
+    #[doc(hidden)]
+    pub fn hold_ends(&self) -> Option<Instant> {
+        self.take_over_at().filter(|_| !self.hold.has_asked())
+    }
+
+    /// Returns true from a [step down](Self::step_down) until this peer leads again.
+    #[doc(hidden)]
+    pub fn abstains(&self) -> bool {
+        self.hold.abstains
+    }
+
     /// Returns true if this peer may follow the leader of `epoch`, which is alive but does not claim at this moment.
     pub(super) fn may_follow(&self, epoch: Epoch<P>, now: Instant) -> bool {
         match self.leadership.state() {

@@ -9,7 +9,7 @@ use tracing::warn;
 use transport::runtime::spawn_blocking;
 
 use super::outputs::Outputs;
-use crate::status::diagnosis::{Finding, FindingKind};
+use crate::status::finding::{Finding, FindingKind};
 
 const LOG_TARGET: &str = "node::node::inspect";
 

@@ -26,7 +26,7 @@ use super::unconfirmed;
 use crate::messaging::commands::UserCommand;
 use crate::messaging::query::Query;
 use crate::services::handlers::{Fence, Handlers};
-use crate::status::diagnosis::Finding;
+use crate::status::finding::Finding;
 use crate::status::reports::Details;
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 use crate::storage::{Storage, rooms};

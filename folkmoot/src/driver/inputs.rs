@@ -12,6 +12,7 @@ use overlay::PeerId;
 
 use super::audit::StateAudit;
 use super::calls::Call;
+use super::examination::Examination;
 use crate::messaging::commands::{Submit, UserCommand};
 use crate::messaging::user::UserInputs;
 use crate::notice::Notice;
@@ -50,6 +51,8 @@ pub(super) enum Input {
     FileDescription(Option<member::FileDescription>),
     ExtraCopy(member::ExtraCopy),
     Audited(StateAudit),
+    /// What another member has asked about this host.
+    Examined(Examination),
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The end of the application's handle.

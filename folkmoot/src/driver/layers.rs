@@ -12,7 +12,7 @@ use crate::services::checks::Checks;
 use crate::services::leading::Guards;
 use crate::services::lock::Locks;
 use crate::services::machine;
-use crate::settings::extras::PagerTask;
+use crate::settings::extras::{Concerns, PagerTask};
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
 
@@ -45,6 +45,7 @@ pub(crate) struct Layers {
     pub(crate) locks: Locks,
     pub(crate) checks: Checks,
     pub(crate) pager: Option<async_channel::Sender<PagerTask>>,
+    pub(crate) concerns: Option<Concerns>,
     pub(crate) machine: Option<machine::Link>,
 }
 

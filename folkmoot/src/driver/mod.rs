@@ -6,6 +6,8 @@ mod audit;
 mod backpressure;
 mod bulk;
 mod calls;
+mod errands;
+mod examination;
 mod inputs;
 mod layers;
 mod monitor;
@@ -22,7 +24,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
 use group::service::{Duty, Machine, Obstacle};
-use group::{ByeReason, Event, Line, Now};
+use group::{ByeReason, Event, Now};
 use member::{Member, Output};
 use store::Continuation;
 use transport::runtime;
@@ -30,6 +32,7 @@ use transport::runtime;
 pub(crate) use self::audit::StateAudit;
 use self::backpressure::Room;
 pub(crate) use self::calls::{Call, Context, Handle};
+pub(crate) use self::examination::Examination;
 pub(crate) use self::inputs::Inputs;
 use self::inputs::{Input, Open, Source};
 pub(crate) use self::layers::{Layers, Shared};
@@ -208,6 +211,8 @@ impl Driver {
             Input::FileDescription(description) => member.handle_file_description(description),
             Input::ExtraCopy(outcome) => member.handle_extra_copy(outcome),
             Input::Audited(audit) => _ = audit.finish(member),
+            Input::Examined(examination) => member.handle_host_report(examination.report(member, outputs, now)),
+            Input::Notice(Notice::Discarded(file, size)) => member.handle_discarded(file, size, now),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}
         }
@@ -307,6 +312,7 @@ impl Driver {
             Done::Kept(sender, id, is_stored) => member.handle_kept(sender, id, is_stored),
             Done::RecordsSynced(is_on_disk) => member.handle_records_synced(is_on_disk, now),
             Done::MessagesSynced(ticket) => member.handle_synced(ticket),
+            Done::Flushed(ticket, is_written) => member.handle_flushed(ticket, is_written),
             Done::Nothing => {}
         }
     }
@@ -358,40 +364,6 @@ impl Driver {
             Output::ExtendGuards(until) if !self.outputs.layers.guards.extend(until) => group.forfeit_lease(now),
             // A member without a disk has nowhere to put it.
             Output::Duty(Duty::Store(_)) => group.handle_stored(now),
-            Output::Check(run) => {
-                if let Some(result) = self.outputs.layers.checks.run(run) {
-                    self.inputs.add(result.map(move |result| Input::Checked(run, result)));
-                }
-            }
-            Output::AuditState => {
-                if let Some(audit) = StateAudit::begin(&self.member, &self.outputs) {
-                    self.inputs.add(audit.map(Input::Audited));
-                }
-            }
-            Output::ListFiles => self.member.handle_files(self.outputs.layers.shared.files.list()),
-            Output::CheckFile(file) => self.member.handle_file_check(self.outputs.layers.shared.files.has(file), now),
-            Output::DescribeFile(message) => {
-                let lookup = self.context(now).describe_file(message);
-                self.inputs.add(lookup.map(Input::FileDescription));
-            }
-            Output::CopyFile(file, description) => {
-                let copy = self.outputs.layers.shared.files.clone().copy_extra(file, description);
-                self.inputs.add(copy.map(Input::ExtraCopy));
-            }
-            Output::FindAuthor(request, message) => {
-                let lookup = self.context(now).find(message);
-                let author = lookup.map(|found| found.ok().flatten().map(|(line, _)| line.message.from_id));
-                self.inputs.add(author.map(move |author| Input::Author(request, author)));
-            }
-            Output::FindMessage(id) => {
-                let found = self.context(now).find(id);
-                // Without an answer, the pager reports that it may have missed a call.
-                let answer = move |found: Option<(Line, _)>| Input::Found(id, found.map(|(line, _)| line.message));
-                self.inputs.add(found.map(move |found| found.map_or(Input::Wake, answer)));
-            }
-            Output::Group(group::Output::Execute(task)) => {
-                self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));
-            }
             Output::Group(group::Output::Refused(reason)) => {
                 let failure = StartError::NameRefused { name: self.config.name.clone(), reason };
                 self.exit(ByeReason::Left, Some(failure.into()));
@@ -415,13 +387,11 @@ impl Driver {
             }
             Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed.into())),
             Output::Group(group::Output::Depart) => self.exit(ByeReason::Left, None),
-            _ => {}
+            errand => {
+                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
+                errands::run(errand, Context { member, outputs, handlers, monitor, now }, inputs);
+            }
         }
-    }
-
-    fn context(&mut self, now: Now) -> Context<'_> {
-        let Self { member, outputs, handlers, monitor, .. } = self;
-        Context { member, outputs, handlers, monitor, now }
     }
 
     /// Ends the loop after this turn. The first reason stands.

@@ -13,7 +13,8 @@ use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::settings::config::Config;
-use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
+use crate::status::diagnosis::{Host, black_hole_to_group, blame_secrets, diagnose};
+use crate::status::finding::Finding;
 use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
@@ -196,20 +197,31 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));
-    if let Some(storage) = &outputs.storage {
-        findings.extend(defects::diagnose_own(group, storage.audit_report()));
-    }
+    findings.extend(host_findings(member, outputs, now));
     bottlenecks::diagnose(group, &mut findings);
     defects::diagnose(group, &mut findings);
     // A member that is catching up may not have come to the beginning of the locks.
     let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
     findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
-    findings.extend(capacity::diagnose(member, usage(member, outputs, now)));
+    let shared = usage(member, outputs, now).into_iter().filter(|(limit, _)| !capacity::is_per_host(*limit));
+    findings.extend(capacity::diagnose(member, shared));
     findings.extend(member.keyspace().into_iter().flat_map(|image| locks::diagnose_queues(&image.keyspace)));
     findings.extend(accounts::diagnose(member.chat().guests()));
     findings.extend(hooks::diagnose(member, now));
-    findings.extend(files::diagnose(group.name(), &outputs.layers.shared.files.damaged()));
     findings.sort_by_key(|finding| finding.kind.urgency());
+    findings
+}
+
+/// Diagnoses what only this member sees of its own host.
+pub(super) fn host_findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
+    let group = member.group();
+    let audited = outputs.storage.as_ref().map(|storage| defects::diagnose_own(group, storage.audit_report()));
+    let mut findings = audited.unwrap_or_default();
+    let own = usage(member, outputs, now).into_iter().filter(|(limit, _)| capacity::is_per_host(*limit));
+    findings.extend(capacity::diagnose(member, own));
+    findings.extend(defects::diagnose_withheld(group));
+    findings.extend(hooks::diagnose_fallback(member));
+    findings.extend(files::diagnose(group.name(), &outputs.layers.shared.files.damaged()));
     findings
 }
 

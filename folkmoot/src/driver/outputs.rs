@@ -118,6 +118,12 @@ impl Outputs {
             Output::AlertAnswered(id, answer) => self.answer(id, answer),
             Output::VotersChanged(id, verdict) => self.answer(id, verdict),
             Output::GivenUp(id, verdict) => self.answer(id, verdict),
+            Output::Settled(id, settlement) => self.answer(id, settlement),
+            Output::CaughtUp(id, index) => self.answer(id, index),
+            Output::FilesCounted(id, count) => self.answer(id, count),
+            Output::Readiness(id, verdict) => self.answer(id, verdict),
+            Output::HostsAnswered(id, answers) => self.answer(id, answers),
+            Output::LeadExplained(id, why) => self.answer(id, why),
             Output::TakeoverBegun => {}
             Output::Runs(id, list) => self.answer(id, list),
             Output::Upgraded(id, verdict) => self.answer(id, verdict),

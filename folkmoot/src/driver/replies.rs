@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
-use chat::{Kept, Receipt};
+use chat::Kept;
 use futures::channel::oneshot;
 use group::{AppendError, BacklogFull, Delivery, Ended, Event, Member, SayError};
 use history::{Fate, Index, MessageId};
@@ -39,9 +39,7 @@ pub(crate) struct Replies {
     entries: BTreeMap<MessageId, oneshot::Sender<Result<Index, AppendError>>>,
     /// The callers that wait until this member has confirmed the history up to an index.
     indexes: BTreeMap<Index, Vec<oneshot::Sender<()>>>,
-    /// The callers that wait until all reachable members have a change of the chat.
-    spreading: Vec<(Receipt, oneshot::Sender<()>)>,
-    /// The callers that wait until this member has its peers' facts.
+    /// The callers that wait until the member is in some state.
     informed: Vec<(Condition, oneshot::Sender<()>)>,
     /// The callers that wait until other members have copied a file, by the number of its upload.
     uploads: BTreeMap<u64, Upload>,
@@ -62,14 +60,11 @@ impl Replies {
         self.sent.push((submit, outcome));
     }
 
-    /// Answers the callers whose messages were sent, whose change has spread, or whose facts are here.
+    /// Answers the callers whose messages were sent, or whose condition holds.
     pub(super) fn flush(&mut self, member: &member::Member) {
-        let chat = member.chat();
         let informed = self.informed.extract_if(.., |(holds, caller)| caller.is_canceled() || holds(member));
         informed.for_each(|(_, caller)| _ = caller.send(()));
         self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
-        let over = self.spreading.extract_if(.., |(receipt, caller)| caller.is_canceled() || chat.has_spread(*receipt));
-        over.for_each(|(_, caller)| _ = caller.send(()));
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
@@ -77,6 +72,13 @@ impl Replies {
         let id = self.next_number();
         self.requests.insert(id, Box::new(caller));
         id
+    }
+
+    /// Starts a request of the driver's own, and returns its answer.
+    pub(super) fn ask<T: Send + 'static>(&mut self, start: impl FnOnce(u64)) -> oneshot::Receiver<T> {
+        let (caller, answer) = oneshot::channel();
+        start(self.add(caller));
+        answer
     }
 
     /// Returns a number that no other request has.
@@ -98,10 +100,6 @@ impl Replies {
 
     pub(crate) fn await_index(&mut self, index: Index, caller: oneshot::Sender<()>) {
         self.indexes.entry(index).or_default().push(caller);
-    }
-
-    pub(crate) fn await_spread(&mut self, receipt: Receipt, caller: oneshot::Sender<()>) {
-        self.spreading.push((receipt, caller));
     }
 
     pub(crate) fn await_state(&mut self, condition: Condition, caller: oneshot::Sender<()>) {

@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::pin::pin;
 
 use chat::file::Attachment;
 use chat::{Annotation, FileId};
-use futures::future::OptionFuture;
+use futures::future::{OptionFuture, select};
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
 use member::{FACTS_TIMEOUT, Member};
@@ -17,6 +18,7 @@ use super::Node;
 use super::progress::Progress;
 use crate::events::update::Stage;
 use crate::messaging::query::{Original, Post, Posts, Query};
+use crate::notice::Notice;
 use crate::storage::{Job, Storage};
 use crate::transfer::files::{Download, FileError};
 
@@ -267,7 +269,9 @@ impl Archive<'_> {
     /// Deletes this member's copy of a file as if it had expired, and leaves its messages alone. Returns false if the member
     /// has no copy.
     pub fn discard(self, file: FileId) -> bool {
-        self.0.shared.files.discard(file)
+        let Some(size) = self.0.shared.files.discard(file) else { return false };
+        self.0.users.notices.send(Notice::Discarded(file, size));
+        true
     }
 
     /// Waits until the disk has the unconfirmed messages so far, or has failed. Otherwise they are written with a delay.
@@ -275,7 +279,14 @@ impl Archive<'_> {
     pub async fn flush(self) -> Result<(), Ended> {
         let flush = |cx: crate::driver::Context<'_>| cx.outputs.storage.as_mut().map(Storage::flush);
         let Some(flushed) = self.0.call(flush).await? else { return Ok(()) };
-        self.0.await_disk(move |caller| Job::AwaitMessages { caller, flushed }).await
+        let written = self.0.ask(move |cx, caller| {
+            if let Some(storage) = &mut cx.outputs.storage {
+                storage.push(Job::AwaitMessages { caller, flushed });
+            }
+        });
+        let has_failed = |member: &Member| member.group().disk_trouble().is_some();
+        let failed = self.0.ask(move |cx, caller| cx.outputs.replies.await_state(has_failed, caller));
+        select(pin!(written), pin!(failed)).await.factor_first().0
     }
 
     /// Returns true while the history lacks messages from before this member joined or returned.

@@ -41,7 +41,7 @@ impl Node {
             Ok::<_, TopicError>((topic, receipt))
         });
         let (topic, receipt) = set.await??;
-        Ok((topic, self.settle(receipt).await?))
+        Ok((topic, self.settle(vec![receipt]).await?.stored()?))
     }
 
     /// Asks the leader for the value of an arithmetic expression.

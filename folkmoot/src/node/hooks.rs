@@ -1,10 +1,8 @@
 //! The group's incoming webhooks: tokens that can only post, at every member.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chat::{Alert, AlertError, Chat, Hook, HookError, Receipt, RoomName, Token};
-use futures::future::try_join_all;
+use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
 use member::Member;
 use member::board::View;
@@ -36,12 +34,14 @@ impl Hooks<'_> {
     /// See [`HookError`].
     pub async fn create_in(self, name: Name, room: &str) -> Result<(Token, Vec<Name>), HookError> {
         let room = room.to_owned();
+        self.0.require_disk().await?;
         let token = Token(rand::random());
         let created = self.0.call(move |cx| {
             let by = cx.member.group().name().clone();
             cx.member.chat_mut().create_hook_in(token.hook(), name, &room, by, cx.now)
         });
-        Ok((token, self.0.settle(created.await??).await?))
+        let settled = self.0.settle(vec![created.await??]).await?;
+        Ok((token, settled.stored().or(Err(DiskError::UnstoredToken))?))
     }
 
     /// Has a hook post to another room, under the same URL. Returns the members not reached yet.
@@ -80,8 +80,7 @@ impl Hooks<'_> {
     ) -> Result<Vec<Name>, HookError> {
         let name = name.to_owned();
         let receipts = self.0.call(move |cx| change(cx.member.chat_mut(), &name, cx.now)).await??;
-        let unreached = try_join_all(receipts.into_iter().map(|receipt| self.0.settle(receipt))).await?;
-        Ok(unreached.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect())
+        Ok(self.0.settle(receipts).await?.stored()?)
     }
 
     /// Returns the hooks, by name.

@@ -39,11 +39,12 @@ impl Lobby<'_> {
         });
         match found.await? {
             Ok(known) => Ok(known),
-            Err(receipt) => self.0.settle(receipt).await.map(|_| token),
+            Err(receipt) => self.0.settle(vec![receipt]).await.map(|_| token),
         }
     }
 
     /// Revokes the guest URL and all its guests. Returns the token of the new URL, and the members not reached yet.
+    /// [`Node::durably`] adds the check that a disk has stored that.
     ///
     /// # Errors
     ///
@@ -54,12 +55,13 @@ impl Lobby<'_> {
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
             cx.member.chat_mut().issue_link(token, true, cx.now.instant)
         });
-        Ok((token, self.0.settle(receipt.await?).await?))
+        Ok((token, self.0.settle(vec![receipt.await?]).await?.unreached))
     }
 
     /// Revokes the token of the guest with a name or an id, and retracts their files and waiting messages. Returns their last
     /// id and the members not reached yet, or `None` if that means no guest. A name means its present holder, or else an
-    /// absent member that may return to it, or else the guest who had it last.
+    /// absent member that may return to it, or else the guest who had it last. [`Node::durably`] adds the check that a
+    /// disk has stored the removal.
     ///
     /// # Errors
     ///
@@ -74,7 +76,7 @@ impl Lobby<'_> {
     pub async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
         let (receipt, files) =
             self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, now)).await?;
-        Ok((self.0.settle(receipt).await?, files))
+        Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }
 }
 
@@ -91,7 +93,7 @@ impl Lobby<'_> {
     pub async fn enrol(self, link: Token, name: Name) -> Result<Result<Token, Full>, Ended> {
         let token = Token(rand::random());
         match self.0.call(move |cx| cx.member.chat_mut().enrol(token, link, name, cx.now.instant)).await? {
-            Ok(receipt) => self.0.settle(receipt).await.map(|_| Ok(token)),
+            Ok(receipt) => self.0.settle(vec![receipt]).await.map(|_| Ok(token)),
             Err(full) => Ok(Err(full)),
         }
     }
@@ -118,7 +120,7 @@ impl Lobby<'_> {
     #[doc(hidden)]
     pub async fn revoke(self, person: Person) -> Result<(), Ended> {
         let receipt = self.0.call(move |cx| cx.member.chat_mut().revoke(person, cx.now.instant)).await?;
-        self.0.settle(receipt).await.map(drop)
+        self.0.settle(vec![receipt]).await.map(drop)
     }
 
     /// Tells the other members where this one serves the page.

@@ -5,6 +5,8 @@ mod builder;
 mod claim;
 mod decide;
 pub(crate) mod devices;
+mod doctor;
+mod durability;
 mod hooks;
 mod inspect;
 mod lead;
@@ -24,11 +26,9 @@ pub(crate) mod visitor;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use async_channel::Sender;
 use bytes::Bytes;
-use chat::Receipt;
 use futures::channel::oneshot;
 use group::{
     AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError, Member,
@@ -36,11 +36,12 @@ use group::{
 };
 use history::{Index, MessageId};
 use overlay::{Address, DialError, PeerId};
-use transport::{Mesh, runtime};
+use transport::Mesh;
 
 pub use self::archive::{Archive, FileSpace, HeldFile};
 pub use self::builder::Builder;
 pub use self::claim::{Claim, Turn};
+pub use self::durability::ChangeError;
 pub use self::hooks::Hooks;
 pub use self::lobby::Lobby;
 pub use self::rooms::Rooms;
@@ -54,14 +55,10 @@ use crate::messaging::inbox::PrivateLines;
 use crate::messaging::user::{User, Users};
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
-use crate::storage::Job;
 use crate::transfer::exchange::Exchange;
 
 /// The most entries in one answer.
 const MAX_ENTRIES: usize = 10_000;
-
-/// The longest wait until the disk and the reachable members have a retraction or a revocation.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A running member. Clones are the same member. It leaves on request, or when the last clone is dropped.
 #[derive(Clone, Debug)]
@@ -422,33 +419,6 @@ impl Node {
                 cx.member.leave(cx.now);
             })
             .await;
-    }
-
-    /// Waits for a change to be stored, and a moment for it to spread. Returns the members that it has not reached.
-    async fn settle(&self, receipt: Receipt) -> Result<Vec<Name>, Ended> {
-        let spread = runtime::timeout(
-            SETTLE_TIMEOUT,
-            self.ask(move |cx, reply| cx.outputs.replies.await_spread(receipt, reply)),
-        );
-        futures::join!(spread, self.stored()).1?;
-        self.call(move |cx| cx.member.chat().unreached(receipt, cx.now.wall).into_iter().collect()).await
-    }
-
-    /// Waits until the disk has the chat's records so far, or has failed. One that hangs soon counts as failed.
-    async fn stored(&self) -> Result<(), Ended> {
-        self.await_disk(Job::AwaitRecords).await
-    }
-
-    /// Waits for the answer of a job, unless the disk fails.
-    async fn await_disk(&self, job: impl FnOnce(oneshot::Sender<()>) -> Job + Send + 'static) -> Result<(), Ended> {
-        let (caller, mut written) = oneshot::channel();
-        self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(job(caller)))).await?;
-        while runtime::timeout(SETTLE_TIMEOUT, &mut written).await.is_none() {
-            if self.call(|cx| cx.member.group().disk_trouble().is_some()).await? {
-                break;
-            }
-        }
-        Ok(())
     }
 
     /// Runs a closure on the driver and returns its result.

@@ -1,9 +1,6 @@
 //! The group's accounts, and who else may join in a browser.
 
-use std::collections::BTreeSet;
-
-use chat::{Account, AccountError, KeepError, Person, Receipt, Token};
-use futures::future::try_join_all;
+use chat::{Account, AccountError, DiskError, KeepError, Person, Receipt, Token};
 use group::{Ended, Name};
 use overlay::PeerId;
 use secure::SecretId;
@@ -58,10 +55,11 @@ impl People<'_> {
     ///
     /// The name is not free, or there is no room.
     pub async fn add(self, name: Name, is_moderator: bool) -> Result<(Token, Spread), AccountError> {
+        self.0.require_disk().await?;
         let token = Token(rand::random());
         let link = self.link().await?;
         let receipt = self.0.call(move |cx| cx.member.add_account(token, link, name, is_moderator, cx.now)).await??;
-        Ok((token, self.spread(vec![receipt]).await?))
+        Ok((token, self.store(vec![receipt], DiskError::UnstoredToken).await?))
     }
 
     /// Gives an account a new token, and ends the old one. The person keeps their messages, and without `is_moderator`
@@ -71,12 +69,13 @@ impl People<'_> {
     ///
     /// No account has that name, or there is no room.
     pub async fn renew(self, name: &str, is_moderator: Option<bool>) -> Result<(Account, Token, Spread), AccountError> {
+        self.0.require_disk().await?;
         let token = Token(rand::random());
         let link = self.link().await?;
         let name = name.to_owned();
         let renewed = self.0.call(move |cx| cx.member.renew_account(&name, token, link, is_moderator, cx.now));
         let (account, receipts) = renewed.await??;
-        Ok((account, token, self.spread(receipts).await?))
+        Ok((account, token, self.store(receipts, DiskError::UnstoredToken).await?))
     }
 
     /// Keeps the tokens of the named accounts, or of all, valid under the secret in use. That carries them through a
@@ -97,7 +96,7 @@ impl People<'_> {
             secret: SecretId(secret),
             restored,
             changed: has_changed,
-            spread: self.spread(receipts).await?,
+            spread: self.store(receipts, DiskError::Unstored).await?,
         })
     }
 
@@ -110,17 +109,19 @@ impl People<'_> {
     pub async fn remove(self, name: &str) -> Result<Vec<Name>, AccountError> {
         let name = name.to_owned();
         let receipts = self.0.call(move |cx| cx.member.remove_person(&name, cx.now)).await??;
-        Ok(self.spread(receipts).await?.unreached)
+        Ok(self.0.settle(receipts).await?.stored()?)
     }
 
-    /// Closes the guest URL to newcomers, or opens it. Nobody is signed out.
+    /// Closes the guest URL to newcomers, or opens it. Nobody is signed out. [`Node::durably`] adds the check that a disk
+    /// has stored that.
     ///
     /// # Errors
     ///
     /// The member has left.
     pub async fn set_closed(self, is_closed: bool) -> Result<Spread, Ended> {
         let closing = is_closed.then(rand::random);
-        self.spread(self.0.call(move |cx| cx.member.set_closed(closing, cx.now)).await?).await
+        let receipts = self.0.call(move |cx| cx.member.set_closed(closing, cx.now)).await?;
+        self.spread(self.0.settle(receipts).await?.unreached).await
     }
 
     /// Removes a plain guest for a moderator. Returns their id, the members not reached yet, and the number of files.
@@ -132,7 +133,7 @@ impl People<'_> {
             .0
             .ask_member(move |member, request, now| member.remove_guest_as(request, Person::of(id), by, now))
             .await?;
-        Ok((id, self.0.settle(receipt).await?, files))
+        Ok((id, self.0.settle(vec![receipt]).await?.stored()?, files))
     }
 
     /// Returns whom a private message to a name would reach.
@@ -151,13 +152,17 @@ impl People<'_> {
         self.0.call(move |cx| cx.member.chat().guests().lasting_link().unwrap_or(any)).await
     }
 
-    async fn spread(self, receipts: Vec<Receipt>) -> Result<Spread, Ended> {
-        let unreached = try_join_all(receipts.into_iter().map(|receipt| self.0.settle(receipt))).await?;
+    async fn store(self, receipts: Vec<Receipt>, failure: DiskError) -> Result<Spread, AccountError> {
+        let unreached = self.0.settle(receipts).await?.stored().or(Err(failure))?;
+        Ok(self.spread(unreached).await?)
+    }
+
+    async fn spread(self, unreached: Vec<Name>) -> Result<Spread, Ended> {
         let older = self.0.call(|cx| {
             let group = cx.member.group();
             let older = cx.member.chat().pages().keys().filter(|peer| group.predates_accounts(**peer));
             older.map(|peer| group.name_of(*peer)).collect()
         });
-        Ok(Spread { unreached: BTreeSet::from_iter(unreached.concat()).into_iter().collect(), older: older.await? })
+        Ok(Spread { unreached, older: older.await? })
     }
 }

@@ -95,7 +95,7 @@ impl Rooms<'_> {
         self.0.archive().await_facts().await?;
         let name = name.to_owned();
         let (room, receipt) = self.0.call(move |cx| cx.member.change_room(&name, change, moderator, cx.now)).await??;
-        Ok((room, self.0.settle(receipt).await?))
+        Ok((room, self.0.settle(vec![receipt]).await?.stored()?))
     }
 
     /// Returns messages of one room.

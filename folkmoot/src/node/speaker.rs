@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use chat::file::Attachment;
 use chat::{
-    Annotation, EditError, Full, KeepError, Kept, KeptState, MessageKey, Person, Progress, Reaction, ReactionError,
-    RoomError,
+    Annotation, DiskError, EditError, Full, KeepError, Kept, KeptState, MessageKey, Person, Progress, Reaction,
+    ReactionError, RoomError,
 };
 use futures::channel::oneshot;
 use group::{Delivery, Ended, HistoryError, MsgError, Name, SayError, Timestamp, text};
 use history::MessageId;
 use member::board::OpenAlert;
+use member::reports::Storage;
 use overlay::PeerId;
 use thiserror::Error;
 use transport::runtime;
@@ -81,6 +82,9 @@ pub enum PostError {
     /// Nobody can react with that.
     #[error(transparent)]
     Reaction(#[from] ReactionError),
+    /// No disk has stored it. It may have taken effect all the same.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
 }
 
 impl<'a> Speaker<'a> {
@@ -183,7 +187,9 @@ impl<'a> Speaker<'a> {
             member.edit(request, author, &post.line.message, &post.annotation, &text, now);
         });
         match edited.await.map_err(SayError::from)?? {
-            (correction, Some(receipt)) => Ok((correction, self.node.settle(receipt).await.map_err(SayError::from)?)),
+            (correction, Some(receipt)) => {
+                Ok((correction, self.node.settle(vec![receipt]).await.map_err(SayError::from)?.stored()?))
+            }
             (unchanged, None) => Ok((unchanged, Vec::new())),
         }
     }
@@ -224,7 +230,7 @@ impl<'a> Speaker<'a> {
             Ok(chat.retract(id, &post.annotation, now.instant)?)
         });
         let receipt = retracted.await.map_err(SayError::from)??;
-        Ok(self.node.settle(receipt).await.map_err(SayError::from)?)
+        Ok(self.node.settle(vec![receipt]).await.map_err(SayError::from)?.stored()?)
     }
 
     /// Sends a private message that waits at this member while its recipient is away. `to` is a name or an id. Resolves
@@ -251,7 +257,10 @@ impl<'a> Speaker<'a> {
         let outcome = runtime::timeout(patience, &mut attempt).await.and_then(Result::ok);
         attempt.close();
         let kept = outcome.or_else(|| attempt.try_recv().ok().flatten()).unwrap_or(waiting);
-        self.node.stored().await?;
+        let is_only_here = kept.state == KeptState::Waiting && !kept.is_deposited;
+        if self.node.settle_locally().await? == Storage::Failed && is_only_here {
+            return Err(DiskError::UnstoredMessage.into());
+        }
         Ok(kept)
     }
 
@@ -272,7 +281,7 @@ impl<'a> Speaker<'a> {
             Some(attempt) => attempt.await.map_err(|_| Ended)?.delivered,
             None => first.progress == Progress::Delivered,
         };
-        self.node.stored().await?;
+        self.node.settle_locally().await?;
         Ok(Delivery { message: first.id, delivered })
     }
 
@@ -334,7 +343,7 @@ impl<'a> Speaker<'a> {
         let message = self.submit(text, annotation.clone()).await?;
         let receipt =
             self.node.call(move |cx| cx.member.chat_mut().attach(id, message, &annotation, cx.now.instant)).await?;
-        self.node.settle(receipt).await?;
+        self.node.settle(vec![receipt]).await?;
         Ok(message)
     }
 
@@ -343,6 +352,12 @@ impl<'a> Speaker<'a> {
     pub async fn sent_privately(self) -> Result<BTreeMap<MessageId, Timestamp>, Ended> {
         let author = Person::of(self.id());
         self.node.call(move |cx| cx.member.sent_privately(author)).await
+    }
+
+    /// Returns true if the latest attempt to deliver a private message found no room in its recipient's record.
+    #[doc(hidden)]
+    pub async fn has_met_full_record(self, id: MessageId) -> bool {
+        self.node.call(move |cx| cx.member.has_met_full_record(id)).await.unwrap_or(false)
     }
 
     /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for that.

@@ -52,6 +52,11 @@ pub fn free_space(directory: &Path) -> Option<u64> {
     statvfs(directory).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
+/// Returns the files that this user may still create there. Some file systems, such as Btrfs, do not count them.
+pub(crate) fn free_inodes(directory: &Path) -> Option<u64> {
+    statvfs(directory).ok().filter(|disk| disk.f_files > 0).map(|disk| disk.f_favail)
+}
+
 /// Returns the most files and connections that this process may open, unless there is no limit.
 pub(crate) fn limit() -> Option<u64> {
     getrlimit(Resource::Nofile).current

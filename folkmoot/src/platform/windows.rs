@@ -35,6 +35,10 @@ pub fn free_space(_: &Path) -> Option<u64> {
     None
 }
 
+pub(crate) fn free_inodes(_: &Path) -> Option<u64> {
+    None
+}
+
 pub(crate) fn limit() -> Option<u64> {
     None
 }

@@ -13,6 +13,7 @@ use store::Keep;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
+use crate::status::finding::Finding;
 use crate::storage::Saved;
 
 const LOG_TARGET: &str = "node::settings::extras";
@@ -60,7 +61,12 @@ pub struct Extras {
     pub paging: member::PagingSetup,
     /// Is told why the member cannot join yet.
     pub on_obstacle: Option<Listener>,
+    /// Adds to the findings about this host.
+    pub concerns: Option<Concerns>,
 }
+
+/// Returns what is wrong with the program around the member of this name. It must not block.
+pub(crate) type Concerns = fn(&group::Name) -> Vec<Finding>;
 
 /// What a member asks of `--notify` and `--notify-person`.
 #[derive(Debug)]
@@ -99,6 +105,7 @@ impl Extras {
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
         setup.serves_devices = true;
+        setup.refuses_files = self.file_quota == Some(0);
         setup.takes_extra_copies = self.is_roaming;
         setup.is_pager = self.pages_accounts;
         setup.paging = self.paging.clone();

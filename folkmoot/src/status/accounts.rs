@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chat::{Account, Guests};
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove NAME` for each";
 

@@ -3,7 +3,7 @@
 use group::Group;
 use group::fitness::{Bottleneck, BottleneckKind, Fitness};
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 /// Adds a finding for each bottleneck, in place of any that says the same without a measurement.
 pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {

@@ -6,13 +6,16 @@ use group::text::quote;
 use keyspace::reserve::most_common;
 use member::Member;
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 /// The part of a limit from which `doctor` warns.
 pub const WARN_FROM: f64 = 0.8;
 
 /// The free disk space below which `doctor` warns.
 const MIN_FREE_BYTES: u64 = 32 << 20;
+
+/// The same for inodes. Each shared file takes some, and so does a restart.
+const MIN_FREE_INODES: u64 = 128;
 
 pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
     (free_bytes < MIN_FREE_BYTES).then(|| Finding {
@@ -23,9 +26,23 @@ pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
     })
 }
 
-pub(crate) fn diagnose(member: &Member, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
+pub(crate) fn diagnose_inodes(me: &Name, free: u64) -> Option<Finding> {
+    (free < MIN_FREE_INODES).then(|| Finding {
+        kind: FindingKind::NearLimit,
+        members: vec![me.clone()],
+        problem: format!("{me} has only {free} inodes free on the disk of its data directory"),
+        remedy: "delete small files there; `du --inodes` shows where they are",
+    })
+}
+
+/// Returns false for the limits that the whole group shares, so that every member sees the same.
+pub(crate) fn is_per_host(capacity: Capacity) -> bool {
+    matches!(capacity, Capacity::Files | Capacity::Waiting | Capacity::Unread | Capacity::Unseen)
+}
+
+pub(crate) fn diagnose(member: &Member, usage: impl Iterator<Item = (Capacity, f64)>) -> impl Iterator<Item = Finding> {
     let me = member.group().name();
-    usage.into_iter().filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {
+    usage.filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {
         let (_, what, remedy) = describe(capacity);
         let user = main_user(member, capacity).map(|user| format!(", above all for {user}")).unwrap_or_default();
         let problem = format!("{me} has used at least {} % of the room for {what}{user}", 100.0 * WARN_FROM);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use group::{Group, Name};
 use store::AuditReport;
 
-use super::diagnosis::{Finding, FindingKind, list};
+use super::finding::{Finding, FindingKind, list};
 
 /// Adds what all members know, in place of the findings that are only its symptoms.
 pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
@@ -40,12 +40,13 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
         let problem = format!("{name} has messages outside the log ({count}), which no other member can fetch");
         findings.push(Finding::new(FindingKind::StrandedMessages, vec![name], problem));
     }
-    let withheld = group.history().withholding().count();
-    if withheld > 0 {
-        let name = group.name().clone();
-        let problem = format!("{name} has withheld writes of a history that the group has left (at least {withheld})");
-        findings.push(Finding::new(FindingKind::WithheldWrites, vec![name], problem));
-    }
+}
+
+pub(crate) fn diagnose_withheld(group: &Group) -> Option<Finding> {
+    let withheld = Some(group.history().withholding().count()).filter(|count| *count > 0)?;
+    let name = group.name().clone();
+    let problem = format!("{name} has withheld writes of a history that the group has left (at least {withheld})");
+    Some(Finding::new(FindingKind::WithheldWrites, vec![name], problem))
 }
 
 /// Reports what only this member's audit knows.

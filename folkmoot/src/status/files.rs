@@ -3,7 +3,7 @@
 use chat::FileId;
 use group::Name;
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
     let problem = match damaged {

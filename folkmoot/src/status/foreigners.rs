@@ -5,7 +5,7 @@ use std::time::Instant;
 use group::Group;
 use group::service::{ForeignGroup, Relation};
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 const AT_ORIGINAL: &str = "if the restore replaces that group, stop them all, and start them with empty data \
     directories and this member in --leader; on a laptop, add --rejoin to `folkmoot open` and paste a new invitation; \

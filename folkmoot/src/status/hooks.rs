@@ -8,24 +8,27 @@ use group::text::quote;
 use member::Member;
 use member::board::{MAX_ALERTS, View};
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 /// The most unknown names in one finding.
 const MAX_NAMES: usize = 8;
 
 pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Finding> {
     let alerts = member.open_alerts(now);
-    let fallback = member.unknown_fallback().map(|name| format!("--notify-fallback names {name}, who has no account"));
     let full = alerts.has_overflowed().then(|| {
         format!("more than {MAX_ALERTS} alerts were open within the last day, so some are neither listed nor repeated")
     });
     let problems = [
         (FindingKind::RestoredHooks, restored(member.chat())),
         (FindingKind::UnknownCallee, misaddressed(alerts).filter(|_| member.knows_alerts())),
-        (FindingKind::UnknownCallee, fallback),
         (FindingKind::AlertsFull, full),
     ];
     problems.into_iter().filter_map(|(kind, problem)| Some(Finding::new(kind, Vec::new(), problem?)))
+}
+
+pub(crate) fn diagnose_fallback(member: &Member) -> Option<Finding> {
+    let problem = format!("--notify-fallback names {}, who has no account", member.unknown_fallback()?);
+    Some(Finding::new(FindingKind::UnknownCallee, Vec::new(), problem))
 }
 
 fn restored(chat: &Chat) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use group::{Awaited, Group};
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 const GIVE_UP: &str = "run `folkmoot remove NAME --lost` for each of those laptops that is gone for good";
 

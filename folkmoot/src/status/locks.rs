@@ -7,7 +7,7 @@ use group::text::quote;
 use keyspace::{Keyspace, MAX_BYTES, MAX_KEYS, Query, Usage};
 use member::locks::LockStatus;
 
-use super::diagnosis::{Finding, FindingKind};
+use super::finding::{Finding, FindingKind};
 
 /// The number of waiters from which a lock is reported. One host can have 256.
 const LONG_QUEUE: usize = 200;

@@ -3,9 +3,11 @@
 pub(crate) mod accounts;
 pub(crate) mod bottlenecks;
 pub mod capacity;
+pub mod cluster;
 pub(crate) mod defects;
 pub(crate) mod diagnosis;
 pub(crate) mod files;
+pub(crate) mod finding;
 pub(crate) mod foreigners;
 pub(crate) mod hooks;
 pub(crate) mod laptops;

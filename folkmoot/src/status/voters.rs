@@ -5,7 +5,7 @@ use std::time::Instant;
 use group::Group;
 use group::service::Unready;
 
-use super::diagnosis::{Finding, FindingKind, list};
+use super::finding::{Finding, FindingKind, list};
 
 /// Adds the missing voters to each finding of a quorum at risk, since they are what needs repair.
 pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use group::service::Level;
 use member::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
 
-use super::diagnosis::{Finding, FindingKind, finding, list};
+use super::finding::{Finding, FindingKind, list};
 
 /// Returns the findings about the work. `old_level` is the group's level, if it could be raised now.
 pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Finding> {
     let stall = work.why.as_ref().filter(|_| work.stalled).map(|why| {
         let troubled = work.members.iter().filter(|member| member.reason.is_some());
         let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
-        finding(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
+        Finding::new(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
     });
     let doubt = work.why.as_ref().filter(|_| work.unproved).map(|why| {
-        finding(
+        Finding::new(
             FindingKind::WorkUnproved,
             Vec::from_iter(work.at.clone()),
             format!("the job is not known to work: {why}"),
@@ -23,7 +23,7 @@ pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Findi
     });
     let fault = |member: &MemberWork| {
         let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
-        member.is_faulty.then(|| finding(kind, vec![member.name.clone()], member.to_string()))
+        member.is_faulty.then(|| Finding::new(kind, vec![member.name.clone()], member.to_string()))
     };
     let old_level = old_level.map(|level| {
         let problem = if level == Level::ONE {
@@ -31,7 +31,7 @@ pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Findi
         } else {
             "the group is at level 2, which lacks `unlock`, and where frequent once-keys can make a daily one run twice"
         };
-        finding(FindingKind::OldLevel, Vec::new(), problem.into())
+        Finding::new(FindingKind::OldLevel, Vec::new(), problem.into())
     });
     let faults = work.members.iter().filter_map(fault);
     stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).chain(old_level).collect()
@@ -44,5 +44,6 @@ fn mixed_commands(members: &[MemberWork]) -> Option<Finding> {
     }
     let each: Vec<_> = by_program.iter().map(|(program, names)| format!("{program} ({})", list(names))).collect();
     let problem = format!("the members have different commands, and only the leader's runs: {}", each.join("; "));
-    (each.len() > 1).then(|| finding(FindingKind::MixedCommands, by_program.into_values().flatten().collect(), problem))
+    (each.len() > 1)
+        .then(|| Finding::new(FindingKind::MixedCommands, by_program.into_values().flatten().collect(), problem))
 }

@@ -46,8 +46,8 @@ pub(crate) enum Job {
         caller: oneshot::Sender<()>,
         flushed: Instant,
     },
-    /// Answer once the chat's records so far are written.
-    AwaitRecords(oneshot::Sender<()>),
+    /// Return this ticket once the chat's records so far are written.
+    FlushRecords(u64),
     /// The same for the receipt of a private message from a member.
     Acknowledge(PeerId, MessageId),
     /// The same for the records of guests.
@@ -71,6 +71,8 @@ pub(crate) enum Done {
     Kept(PeerId, MessageId, bool),
     /// True if the records are on the disk.
     RecordsSynced(bool),
+    /// The same, with the ticket of the request.
+    Flushed(u64, bool),
     Nothing,
 }
 
@@ -91,7 +93,7 @@ impl Job {
                 | Self::Probe
                 | Self::SyncMessages { .. }
                 | Self::AwaitMessages { .. }
-                | Self::AwaitRecords(_)
+                | Self::FlushRecords(_)
                 | Self::Acknowledge(..)
                 | Self::SyncRecords
         )
@@ -150,12 +152,13 @@ impl Job {
                 then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
             }
             Self::SyncRecords => then(store.save_records(Vec::new()), Done::RecordsSynced),
-            Self::AwaitRecords(caller) | Self::AwaitMessages { caller, .. } => {
-                then(store.save_records(Vec::new()), |_| {
-                    let _ = caller.send(());
-                    Done::Nothing
-                })
+            Self::FlushRecords(ticket) => {
+                then(store.save_records(Vec::new()), move |is_written| Done::Flushed(ticket, is_written))
             }
+            Self::AwaitMessages { caller, .. } => then(store.save_records(Vec::new()), |_| {
+                let _ = caller.send(());
+                Done::Nothing
+            }),
         }
     }
 }

@@ -23,7 +23,9 @@ use history::Op;
 use member::Output;
 use member::state::Task;
 use overlay::{Incarnation, PeerId};
-use store::{AuditReport, Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
+use store::{
+    AuditReport, Batch, Continuation, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable,
+};
 use transport::runtime;
 
 use self::archive::Archive;
@@ -132,6 +134,7 @@ impl Storage {
             Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
             Output::SyncRecords => self.push(Job::SyncRecords),
+            Output::FlushRecords(ticket) => self.push(Job::FlushRecords(ticket)),
             Output::ProbeDisk => self.push(Job::Probe),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
@@ -295,6 +298,16 @@ impl Storage {
 
     pub(crate) fn details(&self) -> Disk {
         Disk { path: self.path.clone(), fit: self.trouble.is_none(), displaced: self.store.displaced().1 }
+    }
+
+    /// Returns the index after which the disk has all entries, unless it cannot be read.
+    pub(crate) fn log_base(&self) -> impl Future<Output = Option<u64>> + Send + use<> {
+        let beginning = self.store.upkeep().continuation(0);
+        async move { Some(if let Continuation::Start(start) = beginning.await.ok()? { start.index } else { 0 }) }
+    }
+
+    pub(crate) fn trims_log(&self) -> bool {
+        self.keep.is_some()
     }
 
     pub(crate) fn archive(&self) -> Archive<'_> {

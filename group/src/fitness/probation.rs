@@ -2,6 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use election::Backoff;
+
+use crate::delay::Delay;
+
 /// The first probation, in timeouts.
 const PROBATION_TIMEOUTS: u32 = 10;
 
@@ -62,8 +66,17 @@ impl Probation {
     }
 
     pub(crate) fn is_running(&self, timeout: Duration, now: Instant) -> bool {
-        let factor = GROWTH.saturating_pow(self.falls.saturating_sub(1));
-        self.was_unfit_within((timeout * PROBATION_TIMEOUTS).saturating_mul(factor).min(MAX_PROBATION), now)
+        Some(now) < self.ends(timeout)
+    }
+
+    pub(crate) fn delay(&self, timeout: Duration, now: Instant) -> Option<Delay> {
+        let reason = "its disk or link has been slow, so it displaces no leader for now";
+        Delay::until(self.ends(timeout)?, reason, now).or_else(|| Delay::as_long_as(self.owes_trial(now), reason))
+    }
+
+    fn ends(&self, timeout: Duration) -> Option<Instant> {
+        let backoff = Backoff { first: timeout * PROBATION_TIMEOUTS, factor: GROWTH, most: MAX_PROBATION };
+        Some(self.unfit_at? + backoff.after(self.falls.max(1)))
     }
 
     fn was_unfit_within(&self, time: Duration, now: Instant) -> bool {

@@ -94,7 +94,7 @@ impl Group {
 
     /// Returns true if this member was slow or broken too recently to displace a leader.
     pub fn is_on_probation(&self, now: Instant) -> bool {
-        self.engine.layers.checkup.is_on_probation(now)
+        self.probation(now).is_some()
     }
 
     /// Returns true if this member stays slow, and a peer would clearly lead better.

@@ -9,7 +9,7 @@ use super::engine::Engine;
 use super::layers::VERSION;
 use super::timeline::{HistoryQuery, Lookup, Searchable, Selection};
 use crate::condition::Condition;
-use crate::envelope::{HEADLESS, IDENTITIES, LASTING_RECORDS, PEOPLE};
+use crate::envelope::{HEADLESS, IDENTITIES, INQUIRIES, LASTING_RECORDS, OBSERVER, PEOPLE};
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
 use crate::filter::TextFilter;
@@ -209,6 +209,18 @@ impl Group {
     #[doc(hidden)]
     pub fn predates_lasting_records(&self, peer: PeerId) -> bool {
         self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, LASTING_RECORDS)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its disk.
+    #[doc(hidden)]
+    pub fn predates_inquiries(&self, peer: PeerId) -> bool {
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, INQUIRIES)
+    }
+
+    /// Returns true for a reachable peer that was started with `open`, and so may come and go.
+    #[doc(hidden)]
+    pub fn is_roaming(&self, peer: PeerId) -> bool {
+        self.engine.layers.versions.supports(peer, OBSERVER)
     }
 
     /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.

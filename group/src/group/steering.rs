@@ -8,6 +8,8 @@ use overlay::PeerId;
 use super::engine::Engine;
 use super::layers::Cause;
 use super::{Group, Now};
+use crate::delay::Delay;
+use crate::fitness::Fitness;
 use crate::lease::{MAX_LEASE, Record};
 use crate::service::Unready;
 
@@ -67,7 +69,31 @@ impl Group {
 
     /// Returns true if a peer has crashed several times lately, and has not been running for long.
     pub fn is_crash_looping(&self, peer: PeerId, now: Instant) -> bool {
-        self.engine.layers.damping.holds_back(peer, now)
+        self.engine.layers.damping.delay(peer, now).is_some()
+    }
+
+    /// Returns what holds a member back here: its own waits if it is this one, or else this leader's refusal.
+    #[doc(hidden)]
+    pub fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
+        if peer != self.me().id {
+            return self.engine.layers.delay_of(peer, now).filter(|_| self.believes_to_lead());
+        }
+        let election = self.engine.members.election();
+        let hold = election.hold_ends().unwrap_or(now);
+        Delay::longest([
+            Delay::as_long_as(self.disk_trouble().is_some(), "its disk hangs or has failed"),
+            Delay::as_long_as(self.is_behind(now), "it is catching up"),
+            Delay::as_long_as(self.fitness_of(peer) <= Fitness::Slow, "it is slow or faulty, as `doctor` explains"),
+            Delay::as_long_as(election.abstains(), "it has stepped down, so it waits for a vacancy or for `step-down`"),
+            Delay::until(hold, "it has only just arrived, recovered or lost the lead", now),
+            self.probation(now),
+        ])
+    }
+
+    /// Returns this member's wait after it was slow or broken.
+    #[doc(hidden)]
+    pub fn probation(&self, now: Instant) -> Option<Delay> {
+        self.engine.layers.checkup.probation(now)
     }
 
     /// Returns true if the confirmed lease has a stopping time, as that of a job has by default. It is the only sign of

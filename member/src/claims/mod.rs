@@ -7,7 +7,6 @@
 //! lack of a `Begin` in the log proves nothing.
 
 mod clocks;
-mod listing;
 mod misses;
 mod rows;
 mod withdrawals;
@@ -23,14 +22,17 @@ use history::MessageId;
 use tracing::info;
 
 use self::clocks::{Message, Survey};
-use self::listing::Listing;
 pub use self::misses::fuzz_miss;
 pub(crate) use self::misses::{Alarm, Miss, Misses};
 use self::withdrawals::Withdrawals;
+use crate::catch_up::CatchUp;
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Outbox, Output};
-use crate::verdict::{ClaimError, Verdict};
+use crate::verdict::{ClaimError, RunList, Verdict};
 use crate::work::Work;
+
+/// The wait for a quorum, after which a stale list of runs is better than none.
+const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The least wait for the confirmation of a claim, or of the end of a run.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -69,7 +71,7 @@ pub(crate) struct Claims {
     unconfirmed_ends: VecDeque<(u64, MessageId, Claim)>,
     /// The number of the last survey.
     surveys: u64,
-    listings: BTreeMap<u64, Listing>,
+    listings: BTreeMap<u64, CatchUp>,
     withdrawals: Withdrawals,
     pub(crate) misses: Misses,
     is_leaving: bool,
@@ -169,7 +171,7 @@ impl Claims {
 
     pub(crate) fn list(&mut self, request: u64, group: &mut Group, now: Now) -> Result<(), ClaimError> {
         group.charter().ok_or(ClaimError::NeedsVoters)?;
-        self.listings.insert(request, Listing::begin(group, now));
+        self.listings.insert(request, CatchUp::begin(LIST_TIMEOUT, group, now));
         Ok(())
     }
 
@@ -281,7 +283,9 @@ impl Claims {
             self.unconfirmed_ends.pop_front();
         }
         self.listings.retain(|request, listing| {
-            let Some(list) = listing.poll(&self.misses, group, now) else { return true };
+            let Some(reached) = listing.poll(group, now.instant) else { return true };
+            let missed = self.misses.list(group, now);
+            let list = RunList { runs: group.runs(|_| true), is_current: reached.is_some(), missed };
             outbox.push_back(Output::Runs(*request, Ok(list)));
             false
         });

@@ -5,6 +5,7 @@
 //!
 //! The laptops of a saved group also take [extras].
 
+mod census;
 mod extras;
 mod placement;
 mod questions;
@@ -16,17 +17,20 @@ use std::time::Instant;
 
 use chat::{Annotation, Chat, FileId, TAG_FILE_REQUEST};
 use group::extension::Extension;
+use group::service::Unready;
 use group::{Group, Now};
 use overlay::PeerId;
 
+use self::census::{Census, Purpose};
 pub use self::extras::ExtraCopy;
 use self::extras::Extras;
 use self::placement::Placement;
-use self::questions::{File, Questions, Task};
+use self::questions::{File, Occasion, Questions, Task};
 use self::repair::Repair;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::output::{Outbox, Output};
+use crate::reports::Lack;
 use crate::rpc::{Ended, Rpc};
 use crate::setup::Setup;
 
@@ -34,8 +38,14 @@ use crate::setup::Setup;
 pub(crate) struct Files {
     has_disk: bool,
     rpc: Rpc<Task>,
-    /// The new files that are being copied, by the numbers of their uploads.
-    uploads: BTreeMap<u64, Upload>,
+    uploads: BTreeMap<Occasion, Upload>,
+    /// By the numbers of their requests.
+    censuses: BTreeMap<u64, Census>,
+    /// True if this member has a disk, and may store files there.
+    takes_copies: bool,
+    /// True once it has lacked no copy. Files then no longer count for its readiness, or the loss of one holder would make
+    /// all others unready.
+    was_complete: bool,
     /// `None` if the driver has not asked for repairs.
     repair: Option<Repair>,
     /// `None` unless this is a laptop of a group without fixed voters.
@@ -58,6 +68,9 @@ impl Files {
             has_disk,
             rpc: Rpc::new(TAG_FILE_REQUEST, seed),
             uploads: BTreeMap::new(),
+            censuses: BTreeMap::new(),
+            takes_copies: has_disk && !setup.refuses_files,
+            was_complete: false,
             repair,
             extras,
             removed: None,
@@ -65,12 +78,41 @@ impl Files {
     }
 
     pub(crate) fn replicate(&mut self, number: u64, id: FileId, size: u64, outbox: &mut Outbox, now: Instant) {
-        let survey = Survey::begin(vec![id], &mut Questions::new(&mut self.rpc, Task::Upload(number), outbox, now));
-        self.advance_upload(number, Upload::Surveying(File { id, size }, survey), outbox, now);
+        self.begin_upload(Occasion::Upload(number), File { id, size }, outbox, now);
     }
 
     pub(crate) fn cancel(&mut self, number: u64) {
-        self.uploads.remove(&number);
+        self.uploads.remove(&Occasion::Upload(number));
+    }
+
+    pub(crate) fn handle_discarded(&mut self, id: FileId, size: u64, outbox: &mut Outbox, now: Instant) {
+        if !self.uploads.contains_key(&Occasion::Discard(id)) {
+            self.begin_upload(Occasion::Discard(id), File { id, size }, outbox, now);
+        }
+    }
+
+    pub(crate) fn check_readiness(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
+        let verdict = group.readiness(now);
+        if verdict.is_err() || self.was_complete || !self.takes_copies {
+            return outbox.push_back(Output::Readiness(request, verdict));
+        }
+        let log = group.history().log();
+        let is_spare = log.fixed_voters().is_some() && !log.voters().contains(&log.me());
+        self.censuses.insert(request, Census::new(Purpose::Readiness { is_spare }, now));
+    }
+
+    pub(crate) fn count_missing(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
+        if self.takes_copies {
+            self.censuses.insert(request, Census::new(Purpose::Diagnosis, now));
+        } else {
+            outbox.push_back(Output::FilesCounted(request, Some(0)));
+        }
+    }
+
+    pub(crate) fn handle_lacking(&mut self, request: u64, lacking: &[Lack], has_small_quota: bool) {
+        if let Some(census) = self.censuses.get_mut(&request) {
+            census.handle_lacking(lacking, has_small_quota);
+        }
     }
 
     /// Follows the reachable peers and takes their answers. Returns true if the input concerns nobody else.
@@ -120,31 +162,60 @@ impl Files {
     }
 
     /// Takes the next step for any file. Returns true if there was one.
-    pub(crate) fn poll(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
-        let ended = self.rpc.poll(now);
-        if let Some(ended) = &ended
-            && let Task::Upload(number) = ended.purpose
-        {
-            self.handle_upload_answer(number, ended, outbox, now);
+    pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        if let Some(ended) = self.rpc.poll(now.instant) {
+            self.handle_answer(&ended, outbox, now.instant);
             return true;
         }
-        if let Some(ended @ Ended { purpose: Task::Extras, .. }) = &ended {
-            if let Some(extras) = &mut self.extras {
-                extras.handle_answer(ended);
-            }
-            return true;
-        }
-        let Some(repair) = &mut self.repair else { return false };
-        let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now);
-        if let Some(ended) = &ended {
-            repair.handle_answer(ended, &mut questions);
-            return true;
-        }
-        repair.poll(&mut questions, now)
+        let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now.instant);
+        self.repair.as_mut().is_some_and(|repair| repair.poll(&mut questions, now.instant))
+            || self.poll_extras(chat, group, outbox, now)
+            || self.poll_censuses(chat, group, outbox, now.instant)
     }
 
-    /// Does the same for the extra copies.
-    pub(crate) fn poll_extras(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        let repair = self.repair.as_ref().and_then(Repair::poll_timeout);
+        let extras = self.extras.as_ref().and_then(Extras::poll_timeout);
+        let census = self.censuses.values().map(|census| census.deadline).min();
+        [repair, extras, census, self.rpc.poll_timeout()].into_iter().flatten().min()
+    }
+
+    fn handle_answer(&mut self, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {
+        match (ended.purpose, &mut self.repair, &mut self.extras) {
+            (Task::Copy(occasion), ..) => self.handle_upload_answer(occasion, ended, outbox, now),
+            (Task::Census(request), ..) => {
+                if let Some(census) = self.censuses.get_mut(&request) {
+                    census.handle_answer(ended);
+                }
+            }
+            (Task::Repair, Some(repair), _) => {
+                repair.handle_answer(ended, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
+            }
+            (Task::Extras, _, Some(extras)) => extras.handle_answer(ended),
+            _ => {}
+        }
+    }
+
+    fn poll_censuses(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
+        self.censuses.retain(|&request, census| {
+            let mut questions = Questions::new(&mut self.rpc, Task::Census(request), outbox, now);
+            if now < census.deadline && !census.advance(request, chat, group, &mut questions) {
+                return true;
+            }
+            outbox.push_back(match (census.purpose, census.count()) {
+                (Purpose::Diagnosis, count) => Output::FilesCounted(request, count),
+                (Purpose::Readiness { is_spare }, Some(0)) => {
+                    self.was_complete |= !is_spare;
+                    Output::Readiness(request, group.readiness(now))
+                }
+                (Purpose::Readiness { .. }, _) => Output::Readiness(request, Err(Unready::MissingFiles)),
+            });
+            false
+        });
+        !outbox.is_empty()
+    }
+
+    fn poll_extras(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
         self.extras.take_if(|_| group.charter().is_some());
         let Some(extras) = &mut self.extras else { return false };
@@ -157,36 +228,44 @@ impl Files {
         extras.poll(chat, &mut Questions::new(&mut self.rpc, Task::Extras, outbox, now.instant), now)
     }
 
-    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let repair = self.repair.as_ref().and_then(Repair::poll_timeout);
-        let extras = self.extras.as_ref().and_then(Extras::poll_timeout);
-        [repair, extras, self.rpc.poll_timeout()].into_iter().flatten().min()
+    fn begin_upload(&mut self, occasion: Occasion, file: File, outbox: &mut Outbox, now: Instant) {
+        let survey =
+            Survey::begin(vec![file.id], &mut Questions::new(&mut self.rpc, Task::Copy(occasion), outbox, now));
+        self.advance_upload(occasion, Upload::Surveying(file, survey), outbox, now);
     }
 
-    fn handle_upload_answer(&mut self, number: u64, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {
-        let Some(mut upload) = self.uploads.remove(&number) else { return };
+    fn handle_upload_answer(&mut self, occasion: Occasion, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {
+        let Some(mut upload) = self.uploads.remove(&occasion) else { return };
         match &mut upload {
             Upload::Surveying(_, survey) => survey.handle_answer(ended.peer, ended.answer()),
             Upload::Placing(placement) => {
-                let mut questions = Questions::new(&mut self.rpc, Task::Upload(number), outbox, now);
-                if let Some(bytes) = placement.handle_answer(ended.peer, ended.answer(), &mut questions) {
+                let mut questions = Questions::new(&mut self.rpc, Task::Copy(occasion), outbox, now);
+                if let Some(bytes) = placement.handle_answer(ended.peer, ended.answer(), &mut questions)
+                    && let Occasion::Upload(number) = occasion
+                {
                     outbox.push_back(Output::Replicating(number, bytes));
                 }
             }
         }
-        self.advance_upload(number, upload, outbox, now);
+        self.advance_upload(occasion, upload, outbox, now);
     }
 
-    fn advance_upload(&mut self, number: u64, mut upload: Upload, outbox: &mut Outbox, now: Instant) {
+    fn advance_upload(&mut self, occasion: Occasion, mut upload: Upload, outbox: &mut Outbox, now: Instant) {
         if let Upload::Surveying(file, survey) = &upload
             && survey.is_complete()
         {
-            let mut questions = Questions::new(&mut self.rpc, Task::Upload(number), outbox, now);
-            upload = Upload::Placing(Placement::begin(*file, survey.spread(file.id, self.has_disk), &mut questions));
+            let spread = match occasion {
+                Occasion::Upload(_) => survey.spread(file.id, self.has_disk),
+                Occasion::Discard(_) if survey.has_holder(file.id) => survey.spread_among_peers(file.id),
+                Occasion::Discard(_) => return,
+            };
+            let mut questions = Questions::new(&mut self.rpc, Task::Copy(occasion), outbox, now);
+            upload = Upload::Placing(Placement::begin(*file, spread, &mut questions));
         }
         if let Upload::Placing(placement) = &upload
             && let Some(copies) = placement.outcome()
         {
+            let Occasion::Upload(number) = occasion else { return };
             if placement.is_short()
                 && let Some(repair) = &mut self.repair
             {
@@ -194,6 +273,6 @@ impl Files {
             }
             return outbox.push_back(Output::Replicated(number, copies));
         }
-        self.uploads.insert(number, upload);
+        self.uploads.insert(occasion, upload);
     }
 }

@@ -18,10 +18,20 @@ pub(super) struct File {
     pub(super) size: u64,
 }
 
+/// Why one file is being copied outside a repair.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Occasion {
+    /// It is new, and its upload has this number.
+    Upload(u64),
+    /// This member has discarded its copy. The other holders would notice only at the next change among the members.
+    Discard(FileId),
+}
+
 /// Who gets an answer. A task leaves a phase only when all its questions have ended, so no answer is ever stale.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Task {
-    Upload(u64),
+    Copy(Occasion),
+    Census(u64),
     Repair,
     Extras,
 }

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use election::Backoff;
 use overlay::PeerId;
 
 use super::placement::Placement;
@@ -149,8 +150,8 @@ impl Repair {
 
     fn finish_pass(&mut self, now: Instant) {
         if self.pass.take().is_some_and(|pass| pass.is_incomplete) {
-            let factor = 2_u32.saturating_pow(self.passes.saturating_sub(1));
-            self.begin_by(now + RETRY_DELAY.saturating_mul(factor).min(MAX_RETRY_DELAY));
+            let retries = Backoff { first: RETRY_DELAY, factor: 2, most: MAX_RETRY_DELAY };
+            self.begin_by(now + retries.after(self.passes.max(1)));
         }
     }
 

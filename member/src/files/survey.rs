@@ -51,8 +51,13 @@ impl Survey {
 
     /// Returns the spread of a file that this member holds, on disk or in memory.
     pub(super) fn spread(&self, file: FileId, has_disk: bool) -> Spread {
+        let mut spread = self.spread_among_peers(file);
+        spread.copies.add(has_disk);
+        spread
+    }
+
+    pub(super) fn spread_among_peers(&self, file: FileId) -> Spread {
         let mut copies = Copies::default();
-        copies.add(has_disk);
         let mut lacking = Vec::new();
         for (peer, holdings) in &self.answers {
             if holdings.files.contains(&file) {

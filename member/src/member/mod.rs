@@ -2,21 +2,22 @@
 
 mod alerts;
 mod commands;
+mod files;
 mod people;
 mod private;
+mod reports;
 mod rooms;
 mod runs;
+mod storage;
 mod takeovers;
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use chat::{Chat, FileId, SecretTag};
+use chat::{Chat, SecretTag};
 use group::extension::Extension;
-use group::fitness::DiskSample;
-use group::service::Position;
 use group::{Group, Name, Now, Settings};
-use history::{Ballot, Read};
+use history::Ballot;
 use keyspace::{SessionId, Terms};
 use overlay::PeerId;
 
@@ -25,13 +26,15 @@ use crate::audits::Audits;
 use crate::board::Board;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
+use crate::durability::Durability;
 use crate::edits::Edits;
 use crate::embargo::Embargo;
-use crate::files::{ExtraCopy, FileDescription, Files};
+use crate::files::Files;
 use crate::guards::Guards;
 use crate::holdback;
 use crate::identity::{self, Removable};
 use crate::incidents::{Incidents, RunCounts};
+use crate::inquiries::Inquiries;
 use crate::locks::{LockStatus, Locks};
 use crate::machine::Choice;
 use crate::operations::Operations;
@@ -40,7 +43,7 @@ use crate::people::People;
 use crate::removals::Removals;
 use crate::retention::Retention;
 use crate::setup::Setup;
-use crate::state::{Image, Outcome, Replica, Requests, Snapshot};
+use crate::state::{Image, Replica, Requests};
 use crate::takeovers::Takeovers;
 use crate::work::{CheckRun, Failure, Work, WorkStatus};
 
@@ -74,6 +77,8 @@ pub struct Member {
     operations: Operations,
     takeovers: Takeovers,
     files: Files,
+    durability: Durability,
+    inquiries: Inquiries,
     audits: Option<Audits>,
     removals: Removals,
     retention: Option<Retention>,
@@ -133,6 +138,8 @@ impl Member {
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
             files,
+            durability: Durability::new(has_disk, seed),
+            inquiries: Inquiries::new(seed),
             audits: (has_disk && setup.audits).then(|| Audits::new(seed, now.instant)),
             removals: Removals::default(),
             retention: setup.keep.map(Retention::new),
@@ -157,7 +164,8 @@ impl Member {
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
     /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, the **board** of
     ///    open alerts, and guests' **devices** and **pages** go on.
-    /// 8. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
+    /// 8. Changes get their verdict on **durability**, now that all records are out, and **inquiries** their answers.
+    /// 9. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
     ///
     /// Content for a peer that may not know of a removal waits, and comes first once that peer is cleared.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
@@ -192,6 +200,8 @@ impl Member {
             self.operations.poll_timeout(),
             self.takeovers.poll_timeout(),
             self.files.poll_timeout(),
+            self.durability.poll_timeout(),
+            self.inquiries.poll_timeout(),
             self.retention.as_ref().and_then(Retention::poll_timeout),
         ];
         dues.into_iter().flatten().min()
@@ -203,83 +213,6 @@ impl Member {
             self.group.handle_timeout(now);
         }
         self.chat_mut().handle_timeout(now);
-    }
-
-    /// Notes that all writes up to this ticket would survive a crash.
-    pub fn handle_written(&mut self, ticket: u64, now: Now) {
-        self.group.handle_written(ticket, now);
-        if let Some(replica) = &mut self.replica {
-            replica.handle_written(ticket);
-        }
-    }
-
-    /// Takes the snapshot at which the stored log begins, when a peer has asked for entries from before it.
-    pub fn handle_trimmed(&mut self, read: Read<PeerId>, start: &history::Snapshot<PeerId>, now: Now) {
-        self.group.handle_trimmed(read, start, now);
-    }
-
-    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
-    /// be new outputs. Only a driver that calls this gets [`Output::ProbeDisk`].
-    pub fn handle_disk(&mut self, sample: DiskSample, now: Now) -> bool {
-        self.group.handle_disk_sample(sample, now)
-    }
-
-    /// Notes damage on a disk that still takes writes: see [`Group::handle_damage`]. Returns true if that is news.
-    pub fn handle_damage(&mut self, what: &str, now: Now) -> bool {
-        let is_news = self.group.damage().is_none();
-        if is_news {
-            self.group.handle_damage(what.into(), now);
-        }
-        is_news
-    }
-
-    /// Takes the outcome of the last [`Output::State`].
-    pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
-        if let Outcome::Stopped(reason) = outcome {
-            return self.group.handle_machine_fault(reason, now);
-        }
-        let Self { group, replica: Some(replica), locks, outbox, .. } = self else { return };
-        let Some(locks) = locks else { return replica.handle_outcome(outcome, group, outbox, now) };
-        locks.handle_outcome(&mut outcome, group);
-        let mut tasks = Outbox::new();
-        replica.handle_outcome(outcome, group, &mut tasks, now);
-        locks.run_tasks(tasks, replica, group, outbox, now);
-    }
-
-    /// Returns the snapshot of the state that the disk should have.
-    pub fn saved_state(&self) -> Option<Snapshot> {
-        self.replica.as_ref().map(Replica::saved)
-    }
-
-    /// Takes the position of the intact snapshot that was `found` on disk after [`saved_state`](Self::saved_state) had
-    /// returned `expected`. Returns true if that one is damaged or gone, in which case the state is saved again.
-    pub fn handle_audit(&mut self, expected: Snapshot, found: Option<Position>) -> bool {
-        self.replica.as_mut().is_some_and(|replica| replica.handle_audit(expected, found))
-    }
-
-    /// Takes the keyspace that the driver has loaded, just before the [`Outcome::Loaded`].
-    pub fn handle_keyspace(&mut self, image: Image) {
-        if let Some(locks) = &mut self.locks {
-            locks.load(image);
-        }
-    }
-
-    /// Takes the answer to [`Output::MeasureLog`]: the bytes `used`, and the part of the log that is beyond the limit,
-    /// as its last index and whether it has entries of the application.
-    ///
-    /// Returns true if the driver must delete that part, and then call [`handle_deleted`](Self::handle_deleted).
-    pub fn handle_usage(&mut self, used: u64, expired: Option<(u64, bool)>, now: Now) -> bool {
-        let Self { group, replica, locks, retention: Some(retention), .. } = self else { return false };
-        // A saved keyspace holds nothing of the application's entries, so it cannot replace them.
-        let is_covered = locks.is_none() || expired.is_none_or(|(_, has_entries)| !has_entries);
-        retention.handle_usage(used, expired, group, replica.as_mut().filter(|_| is_covered), now)
-    }
-
-    /// Notes that the expired part of the log is deleted, or that this has failed.
-    pub fn handle_deleted(&mut self, is_deleted: bool, now: Now) {
-        if let Some(retention) = &mut self.retention {
-            retention.schedule(is_deleted, now.instant);
-        }
     }
 
     /// Takes the secrets that this member accepts, the one in use first. Call it whenever they may have changed.
@@ -299,40 +232,9 @@ impl Member {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Notes that the [`Output::SyncMessages`] with this ticket is done.
-    pub fn handle_synced(&mut self, ticket: u64) {
-        self.alerts.handle_synced(ticket);
-        self.edits.handle_synced(ticket);
-    }
-
     /// Takes the answer to [`Output::FindAuthor`], which is `None` if this member cannot read that message.
     pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
         self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
-    }
-
-    /// Takes the answer to [`Output::ListFiles`]: the id and size of each file.
-    pub fn handle_files(&mut self, files: Vec<(FileId, u64)>) {
-        if let Some(audits) = &mut self.audits {
-            audits.handle_list(&files);
-        }
-        self.files.handle_list(files, self.chat.get());
-    }
-
-    /// Takes the answer to [`Output::CheckFile`].
-    pub fn handle_file_check(&mut self, is_held: bool, now: Now) {
-        self.files.handle_check(is_held, &mut self.outbox, now.instant);
-    }
-
-    /// Takes the answer to [`Output::DescribeFile`], which is `None` if this member cannot read that message.
-    #[doc(hidden)]
-    pub fn handle_file_description(&mut self, description: Option<FileDescription>) {
-        self.files.handle_description(description);
-    }
-
-    /// Takes the outcome of an [`Output::CopyFile`].
-    #[doc(hidden)]
-    pub fn handle_extra_copy(&mut self, outcome: ExtraCopy) {
-        self.files.handle_extra_copy(outcome, self.chat.get(), &mut self.outbox);
     }
 
     /// Returns the group, for its inputs and commands. Only the member may poll it.
@@ -414,6 +316,11 @@ impl Member {
             match (&output, replica, &mut self.retention) {
                 (group::Output::Write(write), Some(replica), _) => replica.handle_write(write.ticket),
                 (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
+                (group::Output::News(news), ..) => {
+                    if let Some(event) = news.event() {
+                        self.inquiries.handle_event(event, now.instant);
+                    }
+                }
                 _ => {}
             }
             if !self.takeovers.handle_output(&output, now.instant) {
@@ -438,10 +345,11 @@ impl Member {
             || self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || self.operations.poll(work, group, outbox, now)
             || self.takeovers.poll(group, outbox, now)
-            || self.files.poll(outbox, now.instant)
-            || self.files.poll_extras(chat.get(), group, outbox, now)
+            || self.files.poll(chat.get(), group, outbox, now)
             || self.poll_board(now)
             || self.with_people(now, People::poll)
+            || self.durability.poll(self.chat.get(), &self.group, &mut self.outbox, now)
+            || self.inquiries.poll(&self.group, &mut self.outbox, now)
             || self.depart(now);
         if !has_worked {
             let Self { group, replica, retention, outbox, .. } = self;
@@ -471,6 +379,8 @@ impl Member {
             || alerts.handle_extension(&extension, group, outbox, now.instant)
             || self.edits.handle_extension(&extension)
             || self.takeovers.handle_extension(&extension, group, outbox, now)
+            || self.durability.handle_extension(&extension, now.instant)
+            || self.inquiries.handle_extension(&extension, work, group, outbox, now.instant)
             || files.handle_extension(&extension, now.instant);
         if !is_taken {
             chat.handle_extension(extension, group, outbox, now);

@@ -11,6 +11,7 @@ use group::{Group, Now};
 pub(crate) use self::handover::Handover;
 pub(crate) use self::upgrade::Upgrade;
 pub(crate) use self::voters::{VoterChange, has_passed};
+use crate::catch_up::CatchUp;
 use crate::output::{Outbox, Output};
 use crate::work::Work;
 
@@ -20,6 +21,7 @@ pub(crate) struct Operations(Vec<(u64, Operation)>);
 
 #[derive(Clone, Debug)]
 pub(crate) enum Operation {
+    CatchUp(CatchUp),
     Handover(Handover),
     Upgrade(Upgrade),
     Voters(VoterChange),
@@ -35,6 +37,9 @@ impl Operations {
         let mut has_worked = false;
         self.0.retain_mut(|(request, operation)| {
             let verdict = match operation {
+                Operation::CatchUp(wait) => {
+                    wait.poll(group, now.instant).map(|index| Output::CaughtUp(*request, index))
+                }
                 Operation::Handover(handover) => {
                     handover.poll(work, group, now.instant).map(|verdict| Output::HandedOver(*request, verdict))
                 }
@@ -56,6 +61,7 @@ impl Operations {
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         let deadlines = self.0.iter().filter_map(|(_, operation)| match operation {
+            Operation::CatchUp(wait) => Some(wait.deadline),
             Operation::Handover(handover) => handover.poll_timeout(),
             Operation::Upgrade(upgrade) => Some(upgrade.deadline()),
             Operation::Voters(change) => change.poll_timeout(),

@@ -109,7 +109,7 @@ impl Takeovers {
                 Step::Finish(verdict) => {
                     match &verdict {
                         Ok(()) => info!("the group goes on without its lost voters"),
-                        Err(error) => info!(reason = error.to_string(), "giving up lost voters has failed"),
+                        Err(error) => info!(reason = ?error, "giving up lost voters has failed"),
                     }
                     self.attempts.remove(&number);
                     outbox.push_back(Output::GivenUp(number, verdict));

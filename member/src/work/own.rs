@@ -2,10 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use group::delay::Delay;
 use group::service::Machine;
 use group::{Group, Now, Timestamp};
 use history::Ballot;
 use overlay::PeerId;
+use tracing::info;
 
 use super::candidacy::{Activity, Candidacy, LACKS_LOCKS, Tier, may_lead, shorten};
 use super::record::{FORGET_AFTER, Failure, Record, STEADY};
@@ -255,6 +257,16 @@ impl Own {
         }
     }
 
+    /// Returns how long its record keeps this member from displacing a leader, even if it may work.
+    pub(super) fn penalty(&self, now: Instant) -> Option<Delay> {
+        let exhausted = "its work kept failing, so it waits for a vacancy or for `step-down`";
+        let lapsed = "it has given the lead up repeatedly, and waits before it takes it back";
+        Delay::longest([
+            Delay::as_long_as(self.record.is_exhausted(), exhausted),
+            Delay::until(self.record.waits(self.setback_at).hold, lapsed, now),
+        ])
+    }
+
     pub(super) fn setback_at(&self) -> Instant {
         self.setback_at
     }
@@ -300,6 +312,7 @@ impl Own {
             None => self.record.fail(failure),
         }
         shorten(&mut self.record.reason);
+        info!(reason = self.record.reason, failures = self.record.failures, "the work has failed");
         self.has_failed_guard = true;
         (self.setback_at, self.run, self.is_missed, self.has_own_record) = (now, None, true, true);
     }
@@ -334,12 +347,10 @@ impl Own {
             (Tier::Checked, failure().filter(|_| self.is_missed))
         } else if self.record.is_resting {
             (if now < self.record.waits(self.setback_at).pause { Tier::Resting } else { Tier::Due }, failure())
-        } else if self.tenure.is_none() && self.record.is_exhausted() {
-            (Tier::Ready, Some("its work kept failing, so it waits for a vacancy or for `step-down`".into()))
-        } else if self.tenure.is_none() && now < self.record.waits(self.setback_at).hold {
-            (Tier::Ready, Some("it has given the lead up repeatedly, and waits before it takes it back".into()))
-        } else if self.tenure.is_none() && group.is_on_probation(now) {
-            (Tier::Ready, Some("its disk or link has been slow, so it displaces no leader for now".into()))
+        } else if self.tenure.is_none()
+            && let Some(delay) = Delay::longest([self.penalty(now), group.probation(now)])
+        {
+            (Tier::Ready, Some(delay.reason.into()))
         } else {
             let unproved = self.run.as_ref().and_then(|run| run.check.as_ref()?.objection());
             let is_retrying = self.tenure.is_some() && !matches!(self.activity(now), Activity::Running(_));

@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use election::Backoff;
 use serde::{Deserialize, Serialize};
 
 /// The number of failures in a row after which a member rests.
@@ -13,6 +14,8 @@ const FIRST_REST: Duration = Duration::from_secs(10);
 
 /// The longest rest.
 const MAX_REST: Duration = Duration::from_secs(300);
+
+const REST: Backoff = Backoff { first: FIRST_REST, factor: 2, most: MAX_REST };
 
 /// The number of rests after which a member may still displace a working leader. The last of them is the longest.
 const MAX_RETRIES: u8 = 6;
@@ -116,9 +119,9 @@ impl Record {
 
     /// Returns when the waits end that follow from a last setback at this time.
     pub(super) fn waits(&self, at: Instant) -> Waits {
-        let rest = backoff(self.rests);
+        let rest = REST.after(self.rests.into());
         let pause = if self.pauses { rest.min(MAX_PAUSE) } else { Duration::ZERO };
-        Waits { pause: at + pause, rest: at + rest, hold: at + backoff(self.lapses.saturating_sub(1)) }
+        Waits { pause: at + pause, rest: at + rest, hold: at + REST.after(self.lapses.saturating_sub(1).into()) }
     }
 }
 
@@ -131,11 +134,6 @@ pub(super) struct Waits {
     pub(super) rest: Instant,
     /// Until then it displaces no leader.
     pub(super) hold: Instant,
-}
-
-fn backoff(count: u8) -> Duration {
-    let factor = count.checked_sub(1).map_or(0, |doublings| 2_u32.saturating_pow(doublings.into()));
-    FIRST_REST.saturating_mul(factor).min(MAX_REST)
 }
 
 #[cfg(test)]

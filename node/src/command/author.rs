@@ -7,7 +7,6 @@ use member::board::OpenAlert;
 
 use super::alerts::{room_filter, take_one};
 use super::arguments::Target;
-use super::durability::has_disk_failed;
 use super::error::CommandError;
 use super::handles;
 use super::messages::posts;
@@ -48,9 +47,6 @@ impl<'a> Author<'a> {
     pub(super) async fn keep(self, to: String, text: String, key: Option<MessageKey>) -> Outcome {
         let Kept { id: message, state, to: name, is_deposited, .. } =
             self.speaker.with_key(key).keep(&to, &text).await?;
-        if state == KeptState::Waiting && !is_deposited && has_disk_failed(self.node).await {
-            return Err(CommandError::UnstoredMessage);
-        }
         let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
         Ok(Reply::Sent {
             message,

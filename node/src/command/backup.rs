@@ -12,7 +12,6 @@ use folkmoot::internal::free_space;
 use folkmoot::{FileError, Node};
 use transport::runtime;
 
-use super::durability::has_disk_failed;
 use super::error::CommandError;
 use super::wire::Progress;
 
@@ -122,4 +121,9 @@ fn size(directory: &Path) -> u64 {
         entry.metadata().map_or(0, |found| if found.is_dir() { size(&entry.path()) } else { found.len() })
     };
     entries.map(of).sum()
+}
+
+/// Returns true if this member has a data directory, and its writes fail or hang.
+async fn has_disk_failed(node: &Node) -> bool {
+    node.details().await.is_ok_and(|details| details.disk.is_some_and(|disk| !disk.fit))
 }

@@ -4,10 +4,10 @@ mod code;
 
 use folkmoot::text;
 use folkmoot::{
-    AccountError, AllowError, CalcError, ClaimError, EditError, Ended, FileError, FileId, Full, HistoryError, Hook,
-    HookError, InviteOnceError, KeepError, LeaderError, LockError, MsgError, Name, NameRefusal, PeerId, PostError,
-    ProposeError, RemoveError, RoomError, SayError, StepDownError, TakeoverError, TopicError, UpgradeError,
-    UserRefusal, VoteError, VotersError,
+    AccountError, AllowError, CalcError, ChangeError, ClaimError, DiskError, EditError, Ended, FileError, FileId, Full,
+    HistoryError, Hook, HookError, InviteOnceError, KeepError, LeaderError, LockError, MsgError, Name, NameRefusal,
+    PeerId, PostError, ProposeError, RemoveError, RoomError, SayError, StepDownError, TakeoverError, TopicError,
+    UpgradeError, UserRefusal, VoteError, VotersError,
 };
 use member::takeovers::NotLost;
 use thiserror::Error;
@@ -73,20 +73,8 @@ pub(crate) enum CommandError {
     AddressLost(folkmoot::Address, &'static str),
     #[error("this member has no --data-dir, so there is nothing to back up: ask one that has")]
     NoDisk,
-    #[error("nothing was done, because no disk in reach takes writes: make room or repair one, and try again")]
-    NoWorkingDisk,
-    #[error(
-        "this is done, but a restart would undo it, because no disk in reach takes writes: make room or repair one \
-         while the members keep running"
-    )]
-    Unstored,
-    #[error("it was created, but no disk in reach could store it: repair one, then remove it and create it again")]
-    UnstoredToken,
-    #[error(
-        "the message waits, but this member's disk does not work, so a restart can lose it: repair the disk, or send \
-         it from another member"
-    )]
-    UnstoredMessage,
+    #[error(transparent)]
+    Disk(DiskError),
     #[error("the backup is stuck, and this member's disk does not work: back up another member")]
     StalledBackup,
     #[error("{0}")]
@@ -186,6 +174,16 @@ impl From<PostError> for CommandError {
             PostError::History(error) => error.into(),
             PostError::Room(error) => error.into(),
             error => Self::Post(error),
+        }
+    }
+}
+
+impl<E: Into<Self>> From<ChangeError<E>> for CommandError {
+    fn from(error: ChangeError<E>) -> Self {
+        match error {
+            ChangeError::Failed(error) => error.into(),
+            ChangeError::Disk(error) => Self::Disk(error),
+            _ => Self::Disk(DiskError::Unstored),
         }
     }
 }

@@ -53,6 +53,15 @@ pub(super) fn of_sent<S: Serializer>(
     Sent { message: message.to_string(), delivered: *delivered, state: state.map(Into::into) }.serialize(serializer)
 }
 
+pub(super) fn of_record_full<S: Serializer>(
+    message: &MessageId,
+    _to: &str,
+    _text: &str,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serde_json::json!({ "message": message.to_string(), "delivered": false, "full": true }).serialize(serializer)
+}
+
 /// The list of members, with the tags of those that have any.
 #[derive(Debug)]
 pub(crate) struct Tagged {

@@ -13,6 +13,7 @@ use transport::runtime;
 use super::error::CommandError;
 use super::paging::{self, MAX_FILES};
 use super::reply::{Outcome, Reply};
+use super::wire::Fetched;
 
 /// Sends a private message that does not wait, for a user or for the member.
 pub(super) async fn msg(
@@ -30,6 +31,9 @@ pub(super) async fn msg(
     };
     match sent {
         Ok(Delivery { message, delivered }) => {
+            if !delivered && node.speaker().has_met_full_record(message).await {
+                return Ok(Reply::RecordFull { message, to, text });
+            }
             Ok(Reply::Sent { message, delivered, state: None, is_deposited: false, to, text })
         }
         Err(MsgError::UnknownMember(_)) if node.lobby().guests().reserved(&to).is_some() => {
@@ -86,6 +90,11 @@ pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since
         _ => Query::From(from, most),
     };
     Ok(Reply::History { posts: paging::keep_first(posts(node, room, query).await?), first })
+}
+
+pub(super) async fn fetch(node: &Node, file: folkmoot::FileId, output: PathBuf) -> Outcome {
+    let size = node.archive().save(file, output.clone()).await?;
+    Ok(Reply::Fetched(Fetched { size, output: output.display().to_string() }))
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {

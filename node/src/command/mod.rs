@@ -1,4 +1,4 @@
-//! The commands of the application: what each does, and who may run it. [`table`] has their names and arguments.
+//! The commands of the application: what each does. [`table`] has their names and arguments, and [`rules`] who may run them.
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
@@ -7,7 +7,7 @@ mod arguments;
 mod author;
 pub(crate) mod backup;
 pub(crate) mod chosen_name;
-mod durability;
+pub(crate) mod doctor;
 mod error;
 mod fields;
 mod handles;
@@ -24,6 +24,7 @@ pub(crate) mod reply;
 pub(crate) mod reports;
 mod requests;
 mod rooms;
+mod rules;
 mod table;
 pub(crate) mod test_page;
 pub(crate) mod text;
@@ -41,11 +42,11 @@ pub(crate) use self::arguments::level;
 pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
-pub(crate) use self::durability::Durability;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
 pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal};
 pub(crate) use self::reply::{Outcome, Reply};
+pub(crate) use self::rules::Permission;
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
 use crate::admission::following::reread_secrets;
 use crate::display::links::links;
@@ -171,6 +172,8 @@ pub(crate) enum Command {
     /// A takeover at any member, which a person at a terminal has confirmed for these voters.
     GiveUp(Vec<AwaitedVoter>),
     Status,
+    /// The status once the member has caught up, with whether its history is whole.
+    CurrentStatus,
     Doctor,
     /// The link to this member's page for others.
     Web,
@@ -189,24 +192,7 @@ pub(crate) enum Streamed {
     Backup,
 }
 
-/// What a command means for a user who takes part through this member.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Permission {
-    /// It acts in the user's name.
-    Personal,
-    /// It changes nothing, so the member answers it for anybody.
-    Question,
-    MembersOnly,
-}
-
 impl Command {
-    /// Returns true if a room narrows what the command reads, or is where it writes.
-    pub(crate) fn takes_room(&self) -> bool {
-        let finds_latest = matches!(self, Self::Retract { .. } | Self::Edit { .. } | Self::Ack { .. });
-        let writes = matches!(self, Self::Say { .. } | Self::Post { .. } | Self::Send { .. } | Self::Topic(_));
-        finds_latest || writes || self.returns_page()
-    }
-
     /// Returns the command as a person means it who has typed it in a room. A reply stays with the message it answers.
     pub(crate) fn in_room(self, room: Option<String>) -> Self {
         match room {
@@ -226,66 +212,6 @@ impl Command {
         if let Self::InRoom(room, command) = self { (Some(room), *command) } else { (None, self) }
     }
 
-    /// Returns who may run the command, and whether it [waits](Self::waits).
-    fn rules(&self) -> (Permission, bool) {
-        use Permission::{MembersOnly, Personal, Question};
-        match self {
-            Self::InRoom(_, command) => command.rules(),
-            // These keep their order, because the next command may depend on them.
-            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) | Self::TakeAlert(_) => (Personal, false),
-            // A message that overtook one of these would become the last, and be lost.
-            Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
-                (Personal, false)
-            }
-            Self::Room(RoomCommand::Change(..)) => (MembersOnly, false),
-            Self::Room(_) => (Question, false),
-            Self::Edit { .. } | Self::KeyedMsg { .. } => (Personal, true),
-            Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
-            Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
-                (Personal, true)
-            }
-            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs => (MembersOnly, true),
-            Self::Leader
-            | Self::Leaders
-            | Self::Proposals
-            | Self::Status
-            | Self::Web
-            | Self::Events
-            | Self::Topic(None) => (Question, false),
-            Self::Members
-            | Self::Alerts
-            | Self::History(_)
-            | Self::Since(..)
-            | Self::Find(_)
-            | Self::Search { .. }
-            | Self::Calc { .. } => (Question, true),
-            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
-                (MembersOnly, false)
-            }
-            Self::RemoveLost { .. } | Self::GiveUp(_) => (MembersOnly, true),
-            Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
-            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
-                (MembersOnly, true)
-            }
-            Self::Send { .. }
-            | Self::Fetch { .. }
-            | Self::Files
-            | Self::People(_)
-            | Self::NewWeb
-            | Self::StepDown { .. } => (MembersOnly, true),
-        }
-    }
-
-    pub(crate) fn permission(&self) -> Permission {
-        self.rules().0
-    }
-
-    /// Returns true if the command asks other members, or the disk. Such commands wait for their replies side by side,
-    /// up to a bound.
-    pub(crate) fn waits(&self) -> bool {
-        self.rules().1
-    }
-
     /// Carries out the command for a user of this member, if it is permitted.
     pub(crate) async fn run_as(self, user: &User, node: &Node) -> Outcome {
         match self.permission() {
@@ -294,24 +220,8 @@ impl Command {
         }
     }
 
-    /// Returns true if a moderator can do more with the command than other guests.
-    pub(crate) fn is_moderation(&self) -> bool {
-        matches!(
-            self.inner(),
-            Self::Topic(Some(_))
-                | Self::Room(RoomCommand::Change(..))
-                | Self::Remove { .. }
-                | Self::People(PeopleCommand::SetClosed(true))
-                | Self::Retract { message: Target::Id(_) | Target::Index(_) | Target::Handle(_) }
-        )
-    }
-
-    /// Carries out such a command for a moderator, who may be a user of another member.
+    /// Carries out a [moderation](Self::is_moderation) for a moderator, who may be a user of another member.
     pub(crate) async fn moderate(self, moderator: Person, node: &Node) -> Outcome {
-        self.durability().check(node, self.carry_out_moderation(moderator, node)).await
-    }
-
-    async fn carry_out_moderation(self, moderator: Person, node: &Node) -> Outcome {
         let name = node.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
         let (room, command) = self.split();
         match command {
@@ -324,56 +234,6 @@ impl Command {
         }
     }
 
-    /// Returns true if nothing happens twice when the command is carried out again.
-    pub(crate) fn is_repeatable(&self) -> bool {
-        !matches!(
-            self.inner(),
-            Self::Say { .. }
-                | Self::Post { key: None, .. }
-                | Self::Msg { .. }
-                | Self::Keep { .. }
-                | Self::KeyedMsg { .. }
-        )
-    }
-
-    /// Returns true if the reply is a page of the history, which may be long.
-    pub(crate) fn returns_page(&self) -> bool {
-        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files | Self::Alerts)
-    }
-
-    /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.
-    fn grants_access(&self) -> bool {
-        matches!(
-            self,
-            Self::Web
-                | Self::NewWeb
-                | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. } | PeopleCommand::Confirm(_))
-                | Self::Invite { .. }
-                | Self::InviteAll
-        )
-    }
-
-    fn durability(&self) -> Durability {
-        match self.inner() {
-            Self::Hook(HookCommand::List) | Self::People(PeopleCommand::List | PeopleCommand::Test(_)) => {
-                Durability::Unchecked
-            }
-            Self::Hook(HookCommand::New { .. })
-            | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. }) => Durability::Required,
-            Self::Hook(_)
-            | Self::People(_)
-            | Self::NewWeb
-            | Self::Remove { .. }
-            | Self::RemoveLost { .. }
-            | Self::Allow { .. }
-            | Self::Retract { .. }
-            | Self::Edit { .. }
-            | Self::Topic(Some(_))
-            | Self::Room(RoomCommand::Change(..)) => Durability::Reported,
-            _ => Durability::Unchecked,
-        }
-    }
-
     /// Carries out the command.
     pub(crate) async fn run(self, node: &Node) -> Outcome {
         self.run_for(None, node).await
@@ -381,10 +241,6 @@ impl Command {
 
     /// Carries out a command that a user is permitted, or any for the member itself.
     async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
-        self.durability().check(node, self.carry_out(user, node)).await
-    }
-
-    async fn carry_out(self, user: Option<&User>, node: &Node) -> Outcome {
         let (room, command) = self.split();
         if command.grants_access() {
             reread_secrets().await;
@@ -410,17 +266,11 @@ impl Command {
             Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,
-            Self::Fetch { file, output } => Reply::Fetched(wire::Fetched {
-                size: node.archive().save(file, output.clone()).await?,
-                output: output.display().to_string(),
-            }),
+            Self::Fetch { file, output } => messages::fetch(node, file, output).await?,
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
-            Self::Voters(count) => {
-                node.set_voters(count).await?;
-                Reply::Voters { voters: count, missing: node.status().await?.missing }
-            }
+            Self::Voters(count) => requests::set_voters(node, count).await?,
             Self::Locks => reports::locks(node.locks().await?),
             Self::Unlock(name) => requests::unlock(node, name).await?,
             Self::Runs => reports::runs(node).await?,
@@ -445,18 +295,16 @@ impl Command {
             Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
             Self::Vote { on, consent } => requests::vote(node, on, consent).await?,
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
-            Self::Remove { name } => removal::remove(node, name).await?,
-            Self::RemoveLost { name } => lost::remove(node, &name).await?,
+            Self::Remove { name } => node.durably(removal::remove(node, name)).await?,
+            Self::RemoveLost { name } => node.durably(lost::remove(node, &name)).await?,
             Self::GiveUp(voters) => lost::give_up(node, &voters).await?,
-            Self::Allow { peer } => {
-                node.allow(peer).await?;
-                Reply::Allowed { peer }
-            }
+            Self::Allow { peer } => node.durably(node.allow(peer)).await.map(|()| Reply::Allowed { peer })?,
             Self::Invite { seconds } => requests::invite(node, Some(seconds)).await?,
             Self::InviteAll => requests::invite(node, None).await?,
             Self::Takeover { lost } => requests::take_over(node, lost).await?,
-            Self::Status => reports::status(node, node.status().await?, Some(node.details().await?)).await?,
-            Self::Doctor => reports::diagnosis(node).await?,
+            Self::Status => reports::status(node, None).await?,
+            Self::CurrentStatus => reports::current_status(node).await?,
+            Self::Doctor => Reply::Diagnosis(doctor::run(node).await?),
             Self::Web if links().is_none() => return Err(CommandError::NoPage),
             Self::Web => people::web(node, node.lobby().link().await?)?,
             Self::NewWeb => people::new_web(node).await?,

@@ -29,7 +29,7 @@ impl PeopleCommand {
                 PeopleReply::Removed { unreached: node.people().remove(&name).await?, closed: is_closed(), name }
             }
             Self::SetClosed(closes) => PeopleReply::Switched {
-                spread: node.people().set_closed(closes).await?,
+                spread: node.durably(node.people().set_closed(closes)).await?,
                 state: Closed { closed: is_closed() },
             },
         }))
@@ -46,7 +46,7 @@ pub(super) async fn new_web(node: &Node) -> Outcome {
     let page = any_page(node).await?;
     let mut accounts: Vec<_> = node.lobby().guests().accounts().map(|account| account.name.clone()).collect();
     accounts.sort_by_key(Name::key);
-    let (token, unreached) = node.lobby().replace_link().await?;
+    let (token, unreached) = node.durably(node.lobby().replace_link()).await?;
     Ok(web_reply(node, format!("{page}#{token}"), Some(unreached), accounts))
 }
 

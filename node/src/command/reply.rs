@@ -4,20 +4,22 @@ use std::collections::BTreeMap;
 
 use folkmoot::text::{self, escape};
 use folkmoot::{
-    Address, Attachment, Details, Fence, FileSpace, Finding, HeldLock, Hook, Index, Kept, KeptState, Leader, Level,
-    MessageId, Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
+    Address, Attachment, Details, Fence, FileSpace, HeldLock, Hook, Index, Kept, KeptState, Leader, Level, MessageId,
+    Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
 };
 use secure::Invitation;
 use serde::Serialize;
 
+use super::doctor::DoctorReply;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::alerts::AlertReply;
+use super::text::inquired::Inquired;
 use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
 use super::text::{files, format, history, locks, notices, phrases, proposals, runs};
-use super::wire::{Diagnosis, Fetched, KeyedRun, MissedRun};
+use super::wire::{Fetched, KeyedRun, MissedRun};
 use crate::display::qr;
 
 /// The outcome of a command.
@@ -39,6 +41,13 @@ pub(crate) enum Reply {
         /// Only for a message that may wait.
         state: Option<KeptState>,
         is_deposited: bool,
+        to: String,
+        text: String,
+    },
+    /// A private message found no room in its recipient's record. Programs see an undelivered one, with a reason.
+    #[serde(serialize_with = "fields::of_record_full")]
+    RecordFull {
+        message: MessageId,
         to: String,
         text: String,
     },
@@ -179,8 +188,10 @@ pub(crate) enum Reply {
         /// Guests of the page do not get these.
         #[serde(flatten)]
         details: Option<Details>,
+        #[serde(flatten)]
+        inquired: Box<Inquired>,
     },
-    Diagnosis(Diagnosis<Finding>),
+    Diagnosis(DoctorReply),
     Topic {
         #[serde(flatten, serialize_with = "fields::of_topic")]
         topic: Option<Topic>,
@@ -263,6 +274,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             let to = escape(to);
             return complaint(format!("not delivered to {to} within 5 s: {to} may or may not have read it"));
         }
+        Ok(Reply::RecordFull { to, .. }) => {
+            let to = escape(to);
+            return complaint(format!("not delivered: {to} has no room for more unread private messages from you"));
+        }
         Ok(Reply::Decided { state, number }) => {
             return complaint(format!("proposal #{number} is decided already: {}", state.as_str()));
         }
@@ -315,9 +330,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Removed { id, notice, name, .. }) => {
             format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
         }
-        Ok(Reply::Diagnosis(Diagnosis { findings, certificate_expires })) => {
-            notices::diagnosis(findings, certificate_expires.as_deref())
-        }
+        Ok(Reply::Diagnosis(reply)) => reply.text(),
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Room(reply)) => reply.text(),
         Ok(Reply::Alerts(reply)) => reply.text(now),
@@ -333,8 +346,8 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         }
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
-        Ok(Reply::Status { group, status, work, details, .. }) => {
-            format::status(status, work, details.as_ref(), group, node.gateway())
+        Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
+            format::status(status, work, details.as_ref(), group, node.gateway(), inquired.remark(now))
         }
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
         Err(

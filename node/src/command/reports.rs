@@ -4,8 +4,8 @@ use folkmoot::{Details, Finding, FindingKind, Node, Status};
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::wire::{Diagnosis, KeyedRun};
-use crate::display::concerns;
+use super::text::inquired::{Inquired, Wholeness};
+use super::wire::KeyedRun;
 
 pub(super) async fn leader(node: &Node) -> Outcome {
     let Status { leader, fence, .. } = node.status().await?;
@@ -14,8 +14,26 @@ pub(super) async fn leader(node: &Node) -> Outcome {
     Ok(Reply::Leader { leader, fence, lease: node.lease().await?.is_some(), tags })
 }
 
-/// Completes a status. Guests get it without `details`.
-pub(crate) async fn status(node: &Node, status: Status, details: Option<Details>) -> Outcome {
+pub(super) async fn status(node: &Node, wholeness: Option<Wholeness>) -> Outcome {
+    let mut passed_over = node.passed_over().await?;
+    let status = node.status().await?;
+    // It may have taken the lead meanwhile.
+    passed_over.take_if(|waiting| status.leader.as_ref().is_none_or(|leader| leader.name == waiting.name));
+    complete(node, status, Some(node.details().await?), Inquired { passed_over, wholeness }).await
+}
+
+/// The status comes last, so that its `confirmed` covers what the quorum has vouched for.
+pub(super) async fn current_status(node: &Node) -> Outcome {
+    let (reached, lacks_older) = futures::try_join!(node.catch_up(), node.holders_of_older_messages())?;
+    status(node, Some(Wholeness { current: reached.is_some(), lacks_older })).await
+}
+
+/// Guests get no details, and cause no questions to other members.
+pub(crate) async fn guest_status(node: &Node, status: Status) -> Outcome {
+    complete(node, status, None, Inquired::default()).await
+}
+
+async fn complete(node: &Node, status: Status, details: Option<Details>, inquired: Inquired) -> Outcome {
     let headless = node.headless().await?.iter().map(ToString::to_string).collect();
     Ok(Reply::Status {
         group: node.group().into(),
@@ -23,14 +41,8 @@ pub(crate) async fn status(node: &Node, status: Status, details: Option<Details>
         work: node.work().await?.into(),
         headless,
         details,
+        inquired: inquired.into(),
     })
-}
-
-pub(super) async fn diagnosis(node: &Node) -> Outcome {
-    let mut findings = node.diagnose().await?;
-    findings.extend(concerns::findings(&node.status().await?.name));
-    let certificate_expires = concerns::certificate_expiry().map(|time| time.to_string());
-    Ok(Reply::Diagnosis(Diagnosis { findings, certificate_expires }))
 }
 
 /// Fails if the machine no longer has the address on which the member listens.

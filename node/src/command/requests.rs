@@ -69,3 +69,8 @@ pub(super) async fn rename(node: &Node, user: Option<&User>, name: String) -> Ou
         Err(refusal) => Err(CommandError::of_name(name, refusal)),
     }
 }
+
+pub(super) async fn set_voters(node: &Node, count: usize) -> Outcome {
+    node.set_voters(count).await?;
+    Ok(Reply::Voters { voters: count, missing: node.status().await?.missing })
+}

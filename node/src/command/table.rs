@@ -245,14 +245,14 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Takeover { lost: given.names("lost")? })
     })
     .in_shell(&["lost"], "Go on without these voters, which must be dead for good; it may lose messages"),
-    define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |_| {
-        Ok(Command::Status)
+    define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |given| {
+        Ok(if given.switch("current")? { Command::CurrentStatus } else { Command::Status })
     })
     .in_shell(&[], "Show its links, its leader, and whether there is a quorum"),
-    define("doctor", "", "faults and risks in the group's network and work, each with its remedy", |_| {
+    define("doctor", "", "faults and risks in the group and on its hosts, each with its remedy", |_| {
         Ok(Command::Doctor)
     })
-    .in_shell(&[], "Check the group's network and work, and exit with 1 if there are findings")
+    .in_shell(&[], "Check the group and its hosts, and exit with 1 if there are findings")
     .reports(Report::Findings),
     define("web", "[new|close|open]", "the guest URL; new: revokes it and its guests; close: admits nobody new", web)
         .in_shell(&["switch"], "Print the guest URL, revoke it and its guests (new), or close or open it to newcomers"),

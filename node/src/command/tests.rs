@@ -151,6 +151,7 @@ fn a_status_has_every_link_and_null_for_what_is_not_measured() {
             work: Box::default(),
             headless: vec![ID.into()],
             details: None,
+            inquired: Box::default(),
         },
         json!({
             "group": "ops", "id": ID, "name": "carol", "address": "localhost:8000", "fence": null,

@@ -10,9 +10,10 @@ use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
 use super::{fetch, pages, people, rooms, send, versions};
+use crate::command::doctor::Verdicts;
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
-use crate::command::wire::{Closed, Diagnosis, Finding, Leadership, Sent, SentState, Text};
+use crate::command::wire::{Closed, Leadership, Sent, SentState, Text};
 use crate::command::{Handling, Report, Wait};
 use crate::options::{Asking, Own, Question};
 use crate::process::exit::{AskError, Failure};
@@ -33,9 +34,7 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     match question {
         Question::Own(own) => {
             let done = match own {
-                Own::Backup { path, from, files } => {
-                    super::backup::run(&target, from.as_deref(), &path, files.as_deref(), json)
-                }
+                Own::Backup(backup) => super::backup::run(&target, &backup, json),
                 Own::Send { path, name, room } => send::run(&target, &path, name.as_deref(), room.as_deref(), json),
                 Own::Fetch { file, output } => fetch::run(&target, &file, &output, json),
                 Own::Export(export) => super::export::run(&target, &export, json),
@@ -65,6 +64,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 if action == "test" {
                     handling.wait = Wait::AtLength;
                 }
+            }
+            if name == "doctor" && fields.get("cluster").is_some() {
+                versions::require_option("--cluster", &mut member, json)?;
             }
             if name == "alerts" {
                 versions::require_option(name, &mut member, json)?;
@@ -124,16 +126,11 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
         };
         print(&text)?;
     }
-    Ok(u8::from(report == Report::Findings && has_fault(&answer.reply()?)))
+    Ok(u8::from(report == Report::Findings && answer.reply::<Verdicts>()?.has_fault(command["cluster"] == true)))
 }
 
 fn may_be_lost(sent: &Sent) -> bool {
     !sent.delivered && sent.state != Some(SentState::Waiting)
-}
-
-/// Returns true if a finding is more than advice. A kind from a later release counts as a fault.
-fn has_fault(diagnosis: &Diagnosis) -> bool {
-    diagnosis.findings.iter().any(|finding| !matches!(finding, Finding::Known { kind } if kind.is_advice()))
 }
 
 /// Reads the text of a message from stdin, without the line break that ends it.

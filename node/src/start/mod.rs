@@ -22,6 +22,7 @@ use crate::admission::following::{follow, follow_list};
 use crate::admission::{joining, knock};
 use crate::control::{self, Control};
 use crate::discovery::Search;
+use crate::display::concerns;
 use crate::logs::diagnostics;
 use crate::notify::Pager;
 use crate::platform::process::{hangups, is_managed, report_ready};
@@ -71,6 +72,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     } = wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
+    builder.extras.concerns = Some(concerns::findings);
     let pager = Pager::attach(notify, notify_person, builder.config.data_dir.as_deref(), &mut builder.extras);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {

@@ -277,7 +277,7 @@ impl Commands {
                 invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
             (Caller::Guest(_), Command::Status) => {
-                reports::status(&self.node, self.latest.status().await?.as_ref().clone(), None).await
+                reports::guest_status(&self.node, self.latest.status().await?.as_ref().clone()).await
             }
             // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
             (Caller::Guest(_), Command::Web) => {
@@ -305,7 +305,7 @@ impl Commands {
                 self.seats.review();
                 Ok(Reply::Leaving)
             };
-            return command::Durability::Reported.check(&self.node, leave).await;
+            return Ok(self.node.durably::<_, CommandError>(leave).await?);
         }
         if matches!(command, Command::Room(_)) {
             return Err(CommandError::Invalid("only members and moderators change rooms: ask one of them".into()));

@@ -46,6 +46,7 @@
 //! | facts first | a process shows no older message that its peers knew to be retracted, and no earlier one after a live one | [`retractions`] |
 //! | no repeats | a process shows one of the messages with the same key | [`retractions`] |
 //! | final revocation | a process that has refused a token never admits it again | [`revocations`] |
+//! | lasting revocation | a revocation that is reported as stored is on a disk | [`verdicts`] |
 //! | revocation wins | at rest no token is admitted that was issued without knowing of a replacement of the URL | [`revocations`] |
 //! | removals first | a member that knows of a removal passes no chat to one that does not | [`removals`] |
 //! | owned names | no user keeps a member with a disk from returning, and no guest gets its name meanwhile | [`names`] |
@@ -141,6 +142,7 @@ pub mod services;
 pub mod space;
 pub mod spread;
 pub mod tables;
+pub mod verdicts;
 pub mod voters;
 pub mod work;
 pub mod writes;
@@ -228,6 +230,8 @@ pub struct Invariants {
     pub retractions: retractions::Retractions,
     /// Guests' tokens.
     pub revocations: revocations::Revocations,
+    /// The answers to callers.
+    pub verdicts: verdicts::Verdicts,
     /// Waiting messages.
     pub mailbox: mailbox::Mailbox,
     /// The events that each process holds back until it has its peers' facts.

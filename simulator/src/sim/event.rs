@@ -102,6 +102,7 @@ pub(crate) enum Input {
     /// The unconfirmed messages are durable, as was asked with this ticket.
     MessagesSynced(u64),
     RecordsSynced,
+    Flushed(u64),
     /// The page for a call has succeeded (true) or failed.
     Paged(member::CallId, bool),
     /// The time for copying a file of this size is over.

@@ -1,8 +1,10 @@
 //! A file gets three copies, and regains them after its holders have died.
 
+use group::service::Unready;
+use member::{Member, Output};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
-use simulator::sim::{HostId, Identity, Mutation, World};
+use simulator::sim::{HostId, Identity, Mutation, Start, World};
 
 use crate::alerts::{disturb, pick};
 use crate::schedules::{ms, secs};
@@ -40,6 +42,31 @@ fn a_sender_passes_over_full_members_and_is_told_the_true_number() {
         world.run(secs(3));
         assert_eq!(files.map(|file| world.invariants().copies.reported(file)), [Some(2); 8]);
     });
+}
+
+#[test]
+fn a_new_host_is_ready_only_once_it_has_its_copies() {
+    let (mut world, hosts) = group(1, 2, 1.0, None);
+    let file = world.send_file(hosts[0], 1).unwrap();
+    world.announce_file(hosts[0], file).unwrap();
+    world.run(secs(1));
+    let host = world.add_host();
+    world.start(&Start { host, via: hosts, priority: 0, name: None });
+    for (wait, wanted) in [(3, Err(Unready::MissingFiles)), (12, Ok(()))] {
+        world.run(secs(wait));
+        let answer = world.inquire(host, Member::check_readiness);
+        assert!(matches!(&answer, Some(Output::Readiness(_, verdict)) if *verdict == wanted), "{answer:?}");
+    }
+}
+
+#[test]
+fn a_discarded_copy_is_replaced_at_once() {
+    let (mut world, hosts) = group(1, 5, 1.0, None);
+    let file = world.send_file(hosts[0], 1).unwrap();
+    world.run(secs(1));
+    world.discard_file(hosts[0], file);
+    world.run(secs(1));
+    assert!(world.holders(file).len() == 3 && !world.holders(file).contains(&hosts[0]));
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod observers;
 mod paging;
 mod people;
 mod random;
+mod reports;
 mod rooms;
 mod schedules;
 mod services;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Outcome, Process, program};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Crew;
 
@@ -64,7 +64,7 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
         return testkit::skip("a mount namespace needs root");
     }
     let crew = Crew::of(&[]);
-    let script = "mkdir disk; mount -t tmpfs -o size=40m none disk; echo $$
+    let script = "mkdir disk; mount -t tmpfs -o size=40m,nr_inodes=200 none disk; echo $$
         exec $0 --name alice --port 0 --json --data-dir disk/data --control alice.sock";
     let mut unshare = program::clean("unshare");
     unshare.args(["--mount", "sh", "-ec", script]).arg(program::node()).current_dir(&crew.home);
@@ -77,6 +77,17 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
     assert!(report.code == 1 && report.stdout.concat().contains("free on the disk"), "{report:?}");
     fs::remove_file(&filler).unwrap();
     assert_eq!(crew.run("alice", &["doctor"]).code, 0);
+
+    let status: Value = serde_json::from_str(&crew.output("alice", &["status", "--json"])).unwrap();
+    let mut command = program::clean(program::node());
+    command.args("--name bob --port 0 --json --control bob.sock --leader".split(' ')).current_dir(&crew.home);
+    let _bob = Process::start("bob", command.arg(status["address"].as_str().unwrap()), Arc::default(), |_| ());
+    (0..100).for_each(|number| fs::write(format!("{filler}{number}"), "").unwrap());
+    fs::write(&filler, vec![0; 16 << 20]).unwrap();
+    eventually("another host knows of the bytes and the inodes", || {
+        let report = crew.run("bob", &["doctor"]).stdout.concat();
+        report.matches("on alice: alice has only").count() == 2 && report.contains("inodes")
+    });
 }
 
 fn assert_fails(outcome: &Outcome, reason: &str) {

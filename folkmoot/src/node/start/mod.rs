@@ -114,24 +114,12 @@ async fn start_holding(
     let tickets = config.data_dir.clone().map(|directory| tickets::keep(directory, mesh.clone()));
     let tickets_end = OptionFuture::from(OptionFuture::from(tickets).await);
 
-    let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
-    let shared = Shared {
-        files: Files::start(blobs, exchange.clone()),
-        exchange,
-        guests: Arc::default(),
-        rooms: Arc::default(),
-        delays_exit: Arc::default(),
-    };
-    let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
-    let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
-    let mut layers = Layers {
-        shared: shared.clone(),
-        guards,
-        locks: Default::default(),
-        checks,
-        pager: extras.pager.clone(),
-        machine: None,
-    };
+    let me = mesh.me().clone();
+    let stored_files = blobs.list();
+    let (users, user_inputs) = users(me.id);
+    let mut layers = start_layers(extras, &mesh, blobs, &users);
+    let shared = layers.shared.clone();
+    let (requests, machine_inputs) = async_channel::bounded(CALL_QUEUE);
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
     if let Some(machine::Started { link, snapshot, keyspace }) = machine.transpose()? {
         (layers.machine, setup.snapshot, setup.keyspace) = (Some(link), Some(snapshot), keyspace);
@@ -168,6 +156,27 @@ async fn start_holding(
     let name = admitted_with.iter().find(|member| member.id == me.id).map_or(&config.name, |me| &me.name).clone();
     let about = About { id: me.id, name, address: me.address, gateway, group: config.group.clone(), admitted_with };
     Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
+}
+
+/// Starts the parts beside the driver, except the state machine.
+fn start_layers(extras: &Extras, mesh: &Mesh, blobs: BlobStore, users: &Users) -> Layers {
+    let exchange = Arc::new(Exchange::new(mesh.clone()));
+    let shared = Shared {
+        files: Files::start(blobs, exchange.clone()),
+        exchange,
+        guests: Arc::default(),
+        rooms: Arc::default(),
+        delays_exit: Arc::default(),
+    };
+    Layers {
+        shared,
+        guards: Guards::new(users.notices.clone()),
+        locks: Default::default(),
+        checks: extras.checks.clone(),
+        pager: extras.pager.clone(),
+        concerns: extras.concerns,
+        machine: None,
+    }
 }
 
 /// Opens the data directory, if there is one, and the store of files.

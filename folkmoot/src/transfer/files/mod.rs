@@ -17,7 +17,6 @@ use std::io::{self, Read, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -29,6 +28,7 @@ use chat::file::{Attachment, CHUNK_BYTES, FileName, MAX_FILE_BYTES, Manifest};
 use futures::channel::oneshot;
 use futures::future::select;
 use futures::{Stream, StreamExt as _};
+use member::reports::Lack;
 use member::{ExtraCopy, FileDescription};
 use transport::runtime;
 
@@ -52,8 +52,6 @@ pub(crate) struct Files {
     reads: Turns,
     writes: Turns,
     copies: Copies,
-    /// True once this member has been found to lack no copy that it has room for.
-    was_complete: AtomicBool,
     /// The files that this member was asked to copy, but had no room for.
     refused: Mutex<BTreeSet<FileId>>,
 }
@@ -73,7 +71,6 @@ impl Files {
             reads: Turns::new(),
             writes: Turns::new(),
             copies: Copies::default(),
-            was_complete: AtomicBool::new(false),
             refused: Mutex::default(),
         });
         let served = files.clone();
@@ -94,16 +91,15 @@ impl Files {
         self.delete(id, true);
     }
 
-    /// Lets this member's copy expire, and has another member take one. Returns false if there is none.
-    pub(crate) fn discard(&self, id: FileId) -> bool {
+    /// Lets this member's copy expire, and returns its size if there was one.
+    pub(crate) fn discard(&self, id: FileId) -> Option<u64> {
         let size = self.list().into_iter().find_map(|(held, size)| (held == id).then_some(size));
         if size.is_none() && !self.blobs.is_damaged(id) {
-            return false;
+            return None;
         }
         self.expire(id);
         // The size only lets a full member refuse early. It learns the true one from the manifest.
-        runtime::spawn_on_event_loop(holders::hand_over(self.exchange.clone(), id, size.unwrap_or(0)));
-        true
+        Some(size.unwrap_or(0))
     }
 
     /// Takes an extra copy of a file, if there is room to spare.
@@ -144,39 +140,20 @@ impl Files {
         self.blobs.damaged()
     }
 
-    /// Returns true if this member has a disk, and may store files there.
-    pub(crate) fn takes_copies(&self) -> bool {
-        let (_, quota) = self.usage();
-        self.blobs.has_disk() && quota > 0
-    }
-
     /// Returns true if the quota is too small for some files, so that refusing one is no fault.
     pub(crate) fn has_small_quota(&self) -> bool {
         let (_, quota) = self.usage();
         quota < MAX_FILE_BYTES
     }
 
-    pub(crate) fn has_refused(&self, id: FileId) -> bool {
-        self.refused().contains(&id)
-    }
-
     fn refused(&self) -> MutexGuard<'_, BTreeSet<FileId>> {
         self.refused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns true if this member may have lacked copies ever since its start.
-    pub(crate) fn may_await_copies(&self) -> bool {
-        self.takes_copies() && !self.was_complete.load(Ordering::Relaxed)
-    }
-
-    /// Counts the files among `known` that need another copy, and that this member lacks.
-    pub(crate) async fn count_missing(&self, mut known: Vec<FileId>) -> usize {
-        known.retain(|id| !self.has(*id) && !self.has_expired(*id) && !self.blobs.is_damaged(*id));
-        holders::count_short(&self.exchange, &known).await
-    }
-
-    pub(crate) fn note_complete(&self) {
-        self.was_complete.store(true, Ordering::Relaxed);
+    /// Returns those of some files that this member could hold, and does not.
+    pub(crate) fn lacking(&self, mut files: Vec<FileId>) -> Vec<Lack> {
+        files.retain(|id| !self.has(*id) && !self.has_expired(*id) && !self.blobs.is_damaged(*id));
+        files.into_iter().map(|file| Lack { file, was_refused: self.refused().contains(&file) }).collect()
     }
 
     pub(crate) fn expire_older_than(&self, age: Duration) {

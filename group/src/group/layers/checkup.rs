@@ -12,6 +12,7 @@ use super::integrity::Integrity;
 use super::lag::Lag;
 use super::reports::Reports;
 use super::versions::Versions;
+use crate::delay::Delay;
 use crate::envelope::{Envelope, FITNESS};
 use crate::fitness::{Disk, DiskSample, Fitness, Links, MAX_DIVERGED, MAX_SLOW_LINKS, Probation, Vitals};
 use crate::group::context::Context;
@@ -167,8 +168,8 @@ impl Checkup {
         self.disk.as_ref().is_some_and(Disk::is_overwhelmed)
     }
 
-    pub(crate) fn is_on_probation(&self, now: Instant) -> bool {
-        self.probation.is_running(self.timeout, now) || self.probation.owes_trial(now)
+    pub(crate) fn probation(&self, now: Instant) -> Option<Delay> {
+        self.probation.delay(self.timeout, now)
     }
 
     fn can_lead(&self) -> bool {
@@ -188,7 +189,7 @@ impl Checkup {
             Fitness::Broken
         } else if is_slow || self.own.lag.is_some() {
             Fitness::Slow
-        } else if !is_proven || self.is_on_probation(now) {
+        } else if !is_proven || self.probation(now).is_some() {
             Fitness::Unproven
         } else {
             self.probation.handle_fit();
@@ -198,10 +199,15 @@ impl Checkup {
 
     /// Returns true if the disk is known to be fast, or there is none.
     fn review_disk(&mut self, members: &Members, cx: &mut Context) -> bool {
-        let Some(disk) = &mut self.disk else { return true };
+        let breach = cx.timeline.history().log().breach();
+        let halt = breach.map(|what| format!("this member has stopped voting, because {what}: restart it"));
+        let Some(disk) = &mut self.disk else {
+            self.disk_trouble = halt;
+            return true;
+        };
         let now = cx.now.instant;
         disk.review(now);
-        let trouble = disk.trouble(now);
+        let trouble = halt.or_else(|| disk.trouble(now));
         if trouble.is_some() != self.disk_trouble.is_some() {
             cx.timeline.history_mut().handle_disk_failure(trouble.is_some(), now);
         }

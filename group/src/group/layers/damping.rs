@@ -6,10 +6,16 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use election::Backoff;
 use overlay::{Incarnation, PeerId, PeerInfo, Unreachable};
+
+use crate::delay::Delay;
 
 /// The longest time that a member must run before it may take the lead. A run of this length clears its record.
 const MAX_DAMPING: Duration = Duration::from_secs(60);
+
+/// The wait from the second crash on.
+const DAMPING: Backoff = Backoff { first: Duration::from_secs(4), factor: 2, most: MAX_DAMPING };
 
 /// The absence after which a name is forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
@@ -49,9 +55,9 @@ impl Damping {
         self.0.values_mut().filter(|run| run.of.0 == peer).for_each(|run| _ = run.lost.get_or_insert(now));
     }
 
-    /// Returns true if a peer must wait: 4 s after its second crash, and twice as long after each further one.
-    pub(crate) fn holds_back(&self, peer: PeerId, now: Instant) -> bool {
-        let wait = |crashes| Duration::from_secs(2_u64.saturating_pow(crashes)).min(MAX_DAMPING);
-        self.0.values().any(|run| run.of.0 == peer && run.crashes > 1 && now < run.began + wait(run.crashes))
+    pub(crate) fn delay(&self, peer: PeerId, now: Instant) -> Option<Delay> {
+        let runs = self.0.values().filter(|run| run.of.0 == peer && run.crashes > 1);
+        let end = runs.map(|run| run.began + DAMPING.after(run.crashes - 1)).max()?;
+        Delay::until(end, "it has crashed repeatedly", now)
     }
 }

@@ -37,6 +37,7 @@ use self::versions::Versions;
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
+use crate::delay::Delay;
 use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
 use crate::extension::Extension;
 use crate::fitness::Fitness;
@@ -246,12 +247,18 @@ impl Layers {
             election::Message::Election { take_over: true, rank }
                 if election.is_leader() && Some(rank) > election.rank() =>
             {
-                if !self.damping.holds_back(from, now) && !self.handover.was_passed_over(from) {
+                if self.delay_of(from, now).is_none() {
                     self.begin_handover(Cause::Outranked(from, message), now);
                 }
             }
             _ => election.handle_message(from, message, now),
         }
+    }
+
+    /// Returns why this member, as the leader, does not yield to a peer.
+    pub(super) fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
+        let reason = "a person has chosen another leader, so it waits for a vacancy or for `step-down`";
+        Delay::longest([Delay::as_long_as(self.handover.was_passed_over(peer), reason), self.damping.delay(peer, now)])
     }
 
     /// Gives up the lead, if this peer has it, once its lease is released.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use overlay::PeerId;
 
 use crate::envelope::{
-    COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, LASTING_RECORDS, NETWORKS,
-    OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
+    COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, INQUIRIES,
+    LASTING_RECORDS, NETWORKS, OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
 };
 use crate::group::outbox::Outbox;
 use crate::message::Message;
@@ -29,7 +29,8 @@ pub(crate) struct Versions {
 
 impl Versions {
     pub(super) fn greet(&self, peer: PeerId, outbox: &mut Outbox) {
-        let extensions = if outbox.has_extensions() { EXTENSIONS | TAKEOVER_REQUESTS | LASTING_RECORDS } else { 0 };
+        let extensions =
+            if outbox.has_extensions() { EXTENSIONS | TAKEOVER_REQUESTS | LASTING_RECORDS | INQUIRIES } else { 0 };
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };

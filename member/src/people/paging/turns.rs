@@ -262,7 +262,7 @@ fn pause(queue: &[&Open], now: Instant) -> Duration {
 }
 
 fn back_off(failures: u32) -> Duration {
-    FIRST_PAUSE.saturating_mul(5_u32.saturating_pow(failures.saturating_sub(1))).min(MAX_PAUSE)
+    election::Backoff { first: FIRST_PAUSE, factor: 5, most: MAX_PAUSE }.after(failures.max(1))
 }
 
 /// Returns true if a call corrects another, or may give a later state of one of its alerts.

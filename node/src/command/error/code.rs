@@ -47,9 +47,7 @@ impl CommandError {
             Self::Invite(InviteOnceError::Full) => "busy",
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
             Self::NoDisk => "no_disk",
-            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored | Self::UnstoredToken | Self::UnstoredMessage => {
-                "disk_failed"
-            }
+            Self::Backup(_) | Self::Disk(_) | Self::Topic(TopicError::Disk(_)) => "disk_failed",
             Self::StalledBackup => "disk_stalled",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
@@ -114,6 +112,7 @@ fn msg_code(error: &MsgError) -> &'static str {
 
 fn keep_code(error: &KeepError) -> &'static str {
     match error {
+        KeepError::Disk(_) => "disk_failed",
         KeepError::Text(error) => text_code(error),
         KeepError::Unknown(_)
         | KeepError::Revoked(_)
@@ -127,6 +126,7 @@ fn keep_code(error: &KeepError) -> &'static str {
 
 fn post_code(error: &PostError) -> &'static str {
     match error {
+        PostError::Disk(_) => "disk_failed",
         PostError::Unknown(_) => "unknown_message",
         PostError::Reaction(_) => "bad_reaction",
         PostError::NotAuthor(_) => "not_author",
@@ -186,6 +186,7 @@ fn file_code(error: &FileError) -> &'static str {
 
 fn room_code(error: &RoomError) -> &'static str {
     match error {
+        RoomError::Disk(_) => "disk_failed",
         RoomError::Unknown(_) => "unknown_room",
         RoomError::Archived(_) => "archived_room",
         RoomError::Exists(_) => "name_in_use",
@@ -198,6 +199,7 @@ fn room_code(error: &RoomError) -> &'static str {
 
 fn edit_code(error: &EditError) -> &'static str {
     match error {
+        EditError::Disk(_) => "disk_failed",
         EditError::Unknown(_) => "unknown_message",
         EditError::NotAuthor(_) => "not_author",
         EditError::Unfinished => "busy",
@@ -209,6 +211,7 @@ fn edit_code(error: &EditError) -> &'static str {
 
 fn account_code(error: &AccountError) -> &'static str {
     match error {
+        AccountError::Disk(_) => "disk_failed",
         AccountError::Exists(_) | AccountError::Taken(_) => "name_in_use",
         AccountError::Special(_) => "bad_name",
         AccountError::Unknown(_) | AccountError::NoAccount(_) | AccountError::Ambiguous(_) => "unknown_member",
@@ -221,6 +224,7 @@ fn account_code(error: &AccountError) -> &'static str {
 
 fn hook_code(error: &HookError) -> &'static str {
     match error {
+        HookError::Disk(_) => "disk_failed",
         HookError::LongName => "bad_name",
         HookError::Exists(_) => "name_in_use",
         HookError::Unknown(_) => "unknown_hook",

@@ -52,7 +52,7 @@ pub(crate) async fn outcome_with_mentions(wishes: &Wishes, done: &Outcome, node:
         Ok(Reply::History { posts, first }) => page(posts, *first).await,
         Ok(Reply::Found(posts)) => page(posts, None).await,
         // No event shows a private message to its author.
-        Ok(reply @ Reply::Sent { text, .. }) => {
+        Ok(reply @ (Reply::Sent { text, .. } | Reply::RecordFull { text, .. })) => {
             let mentions = Some(if may_mention(text) { find(&audience(node).await, text, None) } else { Vec::new() });
             success(wishes, Marked { fields: reply, mentions }, done, node)
         }

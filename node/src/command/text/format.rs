@@ -125,6 +125,7 @@ pub(crate) fn status(
     details: Option<&Details>,
     group: &str,
     gateway: Option<SocketAddr>,
+    passed_over: Option<String>,
 ) -> String {
     let leader = match &status.leader {
         Some(leader) if leader.me => "you".to_owned(),
@@ -151,6 +152,7 @@ pub(crate) fn status(
         format!("{}{}{}", status.voters, fixed.unwrap_or_default(), names.unwrap_or_default()),
     ]);
     rows.push(["quorum".to_owned(), quorum(status, details.unwrap_or(&Details::default()))]);
+    rows.extend(passed_over.map(|why| ["rank".to_owned(), why]));
     rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status));

@@ -188,7 +188,7 @@ fn a_status_is_a_table_with_a_row_a_link() {
         syncs: None,
         barred: vec![BarredPeer { id: id('9'), name: name("Eve") }],
     };
-    let shown = super::status(&status, &WorkStatus::default(), None, "ops", Some(([127, 0, 0, 1], 9000).into()));
+    let shown = super::status(&status, &WorkStatus::default(), None, "ops", Some(([127, 0, 0, 1], 9000).into()), None);
     assert_eq!(
         shown.replace(&status.id.to_string(), "ID"),
         "\
@@ -245,7 +245,7 @@ fn a_status_says_whether_lines_are_confirmed() {
             traffic: Traffic::default(),
             syncs: None,
         };
-        super::status(&status, &WorkStatus::default(), None, "ops", None)
+        super::status(&status, &WorkStatus::default(), None, "ops", None, None)
     };
     let shown = stands(0, 1, false, &["Bob", "Carol"]);
     for row in ["confirmed  nothing yet", "waiting    1 line\n", "quorum     no: Bob, Carol cannot be reached"] {

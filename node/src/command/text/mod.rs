@@ -6,6 +6,7 @@ pub(crate) mod files;
 pub(crate) mod format;
 pub(crate) mod history;
 mod ids;
+pub(crate) mod inquired;
 pub(crate) mod layout;
 pub(crate) mod locks;
 pub(crate) mod message;

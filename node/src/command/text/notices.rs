@@ -2,7 +2,7 @@
 
 use chat::file::size;
 use folkmoot::text::escape;
-use folkmoot::{Attachment, Finding, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
+use folkmoot::{Attachment, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
 
 use super::ids::Ids;
 use super::phrases::list;
@@ -53,13 +53,6 @@ pub(crate) fn omitted(count: u64) -> String {
 
 pub(crate) fn link_revoked(names: &[Name]) -> String {
     format!("\n**the earlier URL and its guests are revoked{}**", unreached(names))
-}
-
-pub(crate) fn diagnosis(findings: &[Finding], certificate_expires: Option<&str>) -> String {
-    let shown = |found: &Finding| format!("{}\n  remedy: {}", escape(&found.problem), found.remedy);
-    let healthy = findings.is_empty().then(|| "no findings: the group looks healthy".into());
-    let certificate = certificate_expires.map(|time| format!("expiry of the page's certificate: {time}"));
-    findings.iter().map(shown).chain(healthy).chain(certificate).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns the answer about the topic. `unreached_by` is there if this member has just set it.

@@ -141,6 +141,20 @@ impl Client<'_, '_> {
         Some(())
     }
 
+    /// Revokes a guest, and asks for the verdict. Returns the number of that request.
+    pub(crate) fn revoke_durably(&mut self) -> Option<u64> {
+        let run = self.active_run()?;
+        let (token, _) = self.pick_guest(0)?;
+        let request = self.next_request();
+        self.driver.invariants().revocations.note_revoked(run, token);
+        self.driver.invariants().verdicts.note_revoking(request, token.person());
+        self.driver.step_member(|member, now| {
+            let receipt = member.chat_mut().revoke(token.person(), now.instant);
+            member.settle(request, vec![receipt], now);
+        });
+        Some(request)
+    }
+
     /// Picks one of the guests whose tokens this member admits.
     fn pick_guest(&mut self, number: usize) -> Option<(Token, Name)> {
         let (tokens, guests) = (self.driver.invariants().revocations.tokens(), &self.driver.process.application.guests);

@@ -18,6 +18,11 @@ impl Client<'_, '_> {
         Some(file)
     }
 
+    pub(crate) fn discard_file(&mut self, file: FileId) {
+        self.driver.delete_file(file);
+        self.driver.step_member(|member, now| member.handle_discarded(file, 1, now));
+    }
+
     pub(crate) fn announce_file(&mut self, id: FileId) -> Option<MessageId> {
         let mut file = Attachment::new(&Manifest::default(), "photo".to_owned().into(), &[]);
         file.id = id;

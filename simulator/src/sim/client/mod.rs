@@ -264,6 +264,14 @@ impl<'a, 'b> Client<'a, 'b> {
         Some(id)
     }
 
+    /// Begins a request that needs nothing but its number, which it returns.
+    pub(super) fn inquire(&mut self, begin: fn(&mut member::Member, u64, Now)) -> Option<u64> {
+        self.active_run()?;
+        let request = self.next_request();
+        self.driver.step_member(|member, now| begin(member, request, now));
+        Some(request)
+    }
+
     fn next_request(&mut self) -> u64 {
         self.serials.requests += 1;
         self.serials.requests

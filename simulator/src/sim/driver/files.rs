@@ -41,7 +41,7 @@ impl Driver<'_> {
         self.call_member(|member, now| member.handle_file_check(is_held, now));
     }
 
-    pub(super) fn delete_file(&mut self, file: FileId) {
+    pub(crate) fn delete_file(&mut self, file: FileId) {
         self.process.application.files.remove(&file);
         if let Some(disk) = self.disks.get_mut(self.process.info.id) {
             disk.contents_mut().files.remove(&file);

@@ -29,17 +29,7 @@ impl Driver<'_> {
                 return self.send_copy(to, tag, &content);
             }
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
-            Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
-            Output::Duty(Duty::Refuse(peers)) => return self.refuse(peers),
-            Output::Duty(Duty::RefuseOlder | Duty::RequireLevel3) => return,
-            Output::Duty(Duty::StoreWitness { record, is_urgent }) => {
-                self.submit(Job::Witness(record));
-                if is_urgent {
-                    self.submit(Job::Probe);
-                }
-                return;
-            }
-            Output::Duty(Duty::Quarantine) => return self.shut_down(),
+            Output::Duty(duty) => return self.carry_out_duty(duty),
             Output::Check(run) => return self.begin_check(run),
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
             Output::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => return,
@@ -90,9 +80,24 @@ impl Driver<'_> {
                 return self.handle_cron_verdict(claim, &verdict);
             }
             Output::Claimed(claim, ref verdict) => self.handle_verdict(claim, verdict),
-            _ => {}
+            _ => self.serve_reports(&output),
         }
         self.report_output(output);
+    }
+
+    fn carry_out_duty(&mut self, duty: Duty) {
+        match duty {
+            Duty::Store(charter) => self.submit(Job::Charter(charter)),
+            Duty::Refuse(peers) => self.refuse(peers),
+            Duty::StoreWitness { record, is_urgent } => {
+                self.submit(Job::Witness(record));
+                if is_urgent {
+                    self.submit(Job::Probe);
+                }
+            }
+            Duty::Quarantine => self.shut_down(),
+            _ => {}
+        }
     }
 
     fn carry_out_for_group(&mut self, output: group::Output) {

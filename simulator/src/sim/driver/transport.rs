@@ -62,6 +62,7 @@ impl Driver<'_> {
             member::TAG_DEPOSITS => "Deposits",
             member::TAG_PAGING => "Paging",
             member::TAG_TAKEOVER => "Takeover",
+            group::tags::TAG_INQUIRY | group::tags::TAG_FLUSH => "Inquiry",
             chat::TAG_ALERT => "Alert",
             chat::TAG_FILE_REQUEST => "FileRequest",
             chat::TAG_ANSWER => "Response",

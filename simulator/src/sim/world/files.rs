@@ -36,6 +36,11 @@ impl World {
         self.command(host, |client| client.announce_file(file))?
     }
 
+    /// Deletes a host's copy, as `discard` does.
+    pub fn discard_file(&mut self, host: HostId, file: FileId) {
+        self.command(host, |client| client.discard_file(file));
+    }
+
     /// Retracts the messages that bring a file.
     pub fn retract_file(&mut self, host: HostId, file: FileId) -> Option<()> {
         self.command(host, |client| client.retract_file(file))?

@@ -12,6 +12,7 @@ mod load;
 mod locks;
 mod paging;
 mod people;
+mod reports;
 mod rooms;
 mod slowness;
 mod views;

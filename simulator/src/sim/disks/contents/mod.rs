@@ -48,6 +48,7 @@ pub(crate) enum Job {
     /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
     SyncMessages(u64),
     SyncRecords,
+    FlushRecords(u64),
     /// Only syncs.
     Probe,
 }
@@ -189,6 +190,7 @@ impl Contents {
                 self.delete(part);
                 return Some(Input::Deleted);
             }
+            Job::FlushRecords(ticket) => return Some(Input::Flushed(ticket)),
             Job::SyncRecords => return Some(Input::RecordsSynced),
             Job::SyncMessages(ticket) => return Some(Input::MessagesSynced(ticket)),
             Job::Probe => {}

@@ -1,0 +1,22 @@
+//! A wait that grows with each setback.
+
+use std::time::Duration;
+
+/// Exponential back-off. Whoever uses it counts the setbacks, and decides when to forget them.
+#[derive(Clone, Copy, Debug)]
+pub struct Backoff {
+    /// The wait after the first setback.
+    pub first: Duration,
+    /// The factor for each further one.
+    pub factor: u32,
+    /// The longest wait.
+    pub most: Duration,
+}
+
+impl Backoff {
+    /// Returns the wait after a number of setbacks. Without any, there is none.
+    pub fn after(self, setbacks: u32) -> Duration {
+        let growth = setbacks.checked_sub(1).map_or(0, |further| self.factor.saturating_pow(further));
+        self.first.saturating_mul(growth).min(self.most)
+    }
+}

@@ -1,0 +1,77 @@
+//! A look at this host, for its own `doctor` or for another member's. It starts no audit, so it is cheap to ask for.
+
+use std::time::Duration;
+
+use futures::future::OptionFuture;
+use group::Now;
+use member::Member;
+use member::reports::HostReport;
+use transport::runtime::{spawn_blocking, timeout};
+
+use super::calls::Context;
+use super::monitor;
+use super::outputs::Outputs;
+use crate::platform::{free_inodes, free_space};
+use crate::status::finding::{Finding, FindingKind};
+use crate::status::{capacity, defects, files, laptops, voters};
+use crate::storage::Storage;
+
+/// The longest wait for the disk. One that does not answer yields no finding here, since its writes report it.
+const DISK_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What takes a moment to find out.
+pub(crate) struct Examination {
+    free_bytes: Option<u64>,
+    free_inodes: Option<u64>,
+    log_base: Option<u64>,
+    missing_files: Option<usize>,
+}
+
+impl Examination {
+    pub(crate) fn begin(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
+        let missing = cx.outputs.replies.ask(|request| cx.member.count_missing_files(request, cx.now));
+        let storage = cx.outputs.storage.as_ref();
+        let path = storage.map(|storage| storage.details().path);
+        let base = OptionFuture::from(storage.map(Storage::log_base));
+        let free = async move {
+            let path = path?;
+            timeout(DISK_TIMEOUT, spawn_blocking(move || (free_space(&path), free_inodes(&path)))).await?.ok()
+        };
+        async move {
+            let (free, base, missing) = futures::join!(free, timeout(DISK_TIMEOUT, base), missing);
+            let (free_bytes, free_inodes) = free.unwrap_or_default();
+            Self { free_bytes, free_inodes, log_base: base.flatten().flatten(), missing_files: missing.unwrap_or(None) }
+        }
+    }
+
+    /// Returns the findings that the monitor's regular diagnosis lacks.
+    pub(crate) fn findings(&self, member: &Member, outputs: &Outputs) -> Vec<Finding> {
+        let group = member.group();
+        let me = group.name();
+        let intact = outputs.storage.as_ref().filter(|storage| storage.damage().is_none());
+        let mut findings = outputs.layers.concerns.map(|concerns| concerns(me)).unwrap_or_default();
+        findings.extend(intact.and_then(|storage| defects::diagnose_pending(group, &storage.audit_report())));
+        findings.extend(files::diagnose_missing(me, self.missing_files));
+        findings.extend(self.free_bytes.and_then(|free| capacity::diagnose_disk(me, free)));
+        findings.extend(self.free_inodes.and_then(|free| capacity::diagnose_inodes(me, free)));
+        findings
+    }
+
+    /// Returns all that the other members cannot know by themselves.
+    pub(crate) fn report(&self, member: &Member, outputs: &Outputs, now: Now) -> HostReport {
+        let group = member.group();
+        let mut findings = self.findings(member, outputs);
+        findings.extend(monitor::host_findings(member, outputs, now));
+        findings.extend(voters::diagnose(group, now.instant).filter(|found| found.kind == FindingKind::OutdatedVoters));
+        findings.extend(voters::diagnose_lag(group, now.instant));
+        laptops::excuse_absence(&mut findings, group);
+        findings.sort_by_key(|finding| finding.kind.urgency());
+        let storage = outputs.storage.as_ref();
+        HostReport {
+            findings: findings.into_iter().map(Finding::into_text).collect(),
+            audit_age: storage.and_then(|storage| storage.audit_report().passed_at?.elapsed().ok()),
+            log_base: self.log_base,
+            trims_log: storage.is_some_and(Storage::trims_log),
+        }
+    }
+}

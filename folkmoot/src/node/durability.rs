@@ -1,0 +1,62 @@
+//! Changes beside the log, which do not report success while no disk can store them.
+
+use chat::{DiskError, Receipt};
+use group::Ended;
+use member::Member;
+use member::reports::{Settlement, Storage};
+use thiserror::Error;
+
+use super::Node;
+
+/// The reasons why a change under [`Node::durably`] has failed.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum ChangeError<E> {
+    /// Its own error.
+    #[error(transparent)]
+    Failed(E),
+    /// It has taken effect, but no disk has stored it.
+    #[error(transparent)]
+    Disk(DiskError),
+}
+
+impl Node {
+    /// Makes a change whose own error cannot report a failed disk, and waits until a disk has it.
+    ///
+    /// Use it for [`remove`](Self::remove), [`allow`](Self::allow), [`Lobby::remove`](crate::Lobby::remove),
+    /// [`Lobby::replace_link`](crate::Lobby::replace_link) and [`People::set_closed`](crate::People::set_closed). The other
+    /// changes have a variant `Disk` of their own.
+    ///
+    /// ```no_run
+    /// # async fn example(node: folkmoot::Node) -> Result<(), Box<dyn std::error::Error>> {
+    /// let (token, unreached) = node.durably(node.lobby().replace_link()).await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// See [`ChangeError`].
+    pub async fn durably<T, E>(&self, change: impl Future<Output = Result<T, E>>) -> Result<T, ChangeError<E>> {
+        let done = change.await.map_err(ChangeError::Failed)?;
+        // A member that has just removed itself cannot tell, and its change has succeeded all the same.
+        if let Ok(settlement) = self.settle(Vec::new()).await {
+            settlement.stored().map_err(ChangeError::Disk)?;
+        }
+        Ok(done)
+    }
+
+    /// Waits for changes to be stored, and a moment for them to spread.
+    pub(super) async fn settle(&self, receipts: Vec<Receipt>) -> Result<Settlement, Ended> {
+        self.ask_member(|member, request, now| member.settle(request, receipts, now)).await
+    }
+
+    /// Waits until this member's own disk has its records so far, or has failed.
+    pub(super) async fn settle_locally(&self) -> Result<Storage, Ended> {
+        Ok(self.ask_member::<Settlement>(Member::settle_locally).await?.storage)
+    }
+
+    /// Refuses to issue a token that no disk could store.
+    pub(super) async fn require_disk(&self) -> Result<(), DiskError> {
+        if self.have_all_disks_failed().await == Ok(true) { Err(DiskError::NoWorkingDisk) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,121 @@
+//! One diagnosis from the answers of all hosts (pure).
+
+use std::collections::BTreeMap;
+
+use group::Name;
+use member::reports::{HostAnswer, HostFinding, HostReport};
+use serde::Serialize;
+
+use super::finding::{Finding, FindingKind, list};
+
+/// What `doctor` has found.
+#[derive(Debug, Default, Serialize)]
+pub struct Diagnosis {
+    /// About the group, and about this host.
+    pub findings: Vec<Finding>,
+    /// About the other hosts.
+    pub elsewhere: Vec<Elsewhere>,
+    /// The other hosts that have answered, each with the seconds since its store last passed an audit.
+    pub answered: BTreeMap<Name, Option<u64>>,
+}
+
+/// A finding about another host. Its silence is one too, and so is a version that cannot be asked.
+#[derive(Debug, Serialize)]
+pub struct Elsewhere {
+    /// That host.
+    pub host: Name,
+    /// The finding.
+    #[serde(flatten)]
+    pub finding: HostFinding,
+}
+
+impl Diagnosis {
+    /// `answers` includes that of the member `me`, whose `findings` are complete except for a gap in its history.
+    pub(crate) fn new(me: &Name, mut findings: Vec<Finding>, answers: &BTreeMap<Name, HostAnswer>) -> Self {
+        findings.extend(gap(me, answers));
+        let mut diagnosis = Self { findings, ..Self::default() };
+        for (host, answer) in answers.iter().filter(|(host, _)| *host != me) {
+            let mut theirs = match answer {
+                HostAnswer::Report(report) => {
+                    diagnosis.answered.insert(host.clone(), report.audit_age.map(|age| age.as_secs()));
+                    report.findings.clone()
+                }
+                HostAnswer::Older => vec![older(host)],
+                HostAnswer::Silent => vec![silent(host)],
+            };
+            theirs.extend(gap(host, answers).map(Finding::into_text));
+            theirs.retain(|finding| !diagnosis.knows_of_lag(host, finding));
+            diagnosis.elsewhere.extend(theirs.into_iter().map(|finding| Elsewhere { host: host.clone(), finding }));
+        }
+        diagnosis
+    }
+
+    /// Lag is the one thing in a host's report that the group may have seen too.
+    fn knows_of_lag(&self, host: &Name, finding: &HostFinding) -> bool {
+        let is_lag = |own: &&Finding| matches!(own.kind, FindingKind::CatchingUp | FindingKind::HistoryDiverged);
+        finding.kind == FindingKind::CatchingUp.to_string()
+            && self.findings.iter().filter(is_lag).any(|own| own.members.contains(host))
+    }
+}
+
+/// Returns the hosts with entries from before the first that `host` has, unless it deletes old ones on purpose.
+pub(crate) fn with_older_entries(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Vec<Name> {
+    let Some(HostAnswer::Report(HostReport { log_base: Some(base), trims_log: false, .. })) = answers.get(host) else {
+        return Vec::new();
+    };
+    let has_older = |answer: &HostAnswer| match answer {
+        HostAnswer::Report(report) => report.log_base.is_some_and(|theirs| theirs < *base),
+        HostAnswer::Older | HostAnswer::Silent => false,
+    };
+    answers.iter().filter(|(_, answer)| has_older(answer)).map(|(name, _)| name.clone()).collect()
+}
+
+fn gap(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Option<Finding> {
+    let holders = Some(with_older_entries(host, answers)).filter(|holders| !holders.is_empty())?;
+    let problem = format!("{host} lacks older messages, which are still at {}", list(&holders));
+    Some(Finding::new(FindingKind::HistoryGap, [vec![host.clone()], holders].concat(), problem))
+}
+
+fn silent(host: &Name) -> HostFinding {
+    HostFinding {
+        kind: "no_answer".into(),
+        problem: format!("{host} did not answer, so nothing is known about its host"),
+        remedy: "check that it runs and is not hung; if it is gone for good, run `folkmoot remove NAME`".into(),
+        advice: false,
+    }
+}
+
+fn older(host: &Name) -> HostFinding {
+    HostFinding {
+        kind: "not_asked".into(),
+        problem: format!("{host} runs a version that cannot be asked about its host"),
+        remedy: "run `folkmoot doctor` there, or upgrade it".into(),
+        advice: true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn host(name: &str, log_base: u64, trims_log: bool) -> (Name, HostAnswer) {
+        let report = HostReport { log_base: Some(log_base), trims_log, ..HostReport::default() };
+        (name.parse().unwrap(), HostAnswer::Report(report))
+    }
+
+    #[test]
+    fn every_host_reports_a_gap_unless_keep_has_made_it() {
+        let answers = [host("archive", 0, false), host("new", 50, false), host("voter", 90, true)].into();
+        let at = |name: &str| Diagnosis::new(&name.parse().unwrap(), Vec::new(), &answers);
+        assert_eq!(at("new").findings[0].problem, "new lacks older messages, which are still at archive");
+        assert!(at("new").elsewhere.is_empty() && at("voter").findings.is_empty());
+        assert_eq!(at("voter").elsewhere[0].finding.kind, "history_gap");
+    }
+
+    #[test]
+    fn an_older_host_is_advice_and_a_silent_one_a_fault() {
+        let answers = [("a".parse().unwrap(), HostAnswer::Older), ("b".parse().unwrap(), HostAnswer::Silent)].into();
+        let elsewhere = Diagnosis::new(&"me".parse().unwrap(), Vec::new(), &answers).elsewhere;
+        assert!(elsewhere.iter().map(|found| found.finding.advice).eq([true, false]));
+    }
+}

@@ -1,0 +1,56 @@
+//! The tags of all envelopes between members that belong to [layers](crate::extension).
+//!
+//! A number is never reused, and the content of a released tag never changes. The content of a *request* begins with a
+//! `u64` that numbers it.
+
+/// The chat's gossip of facts.
+pub const TAG_CHAT: u16 = 256;
+
+/// The answer to any request: its number, then bytes.
+pub const TAG_ANSWER: u16 = 257;
+
+/// A request about files.
+pub const TAG_FILE_REQUEST: u16 = 258;
+
+/// A request to the member that serves a guest: the guest, then their command. The answer is a line of JSON.
+pub const TAG_GUEST_COMMAND: u16 = 259;
+
+/// A request for a snapshot of replicated state, or for a piece of one.
+pub const TAG_STATE_REQUEST: u16 = 260;
+
+/// The candidacies for work.
+pub const TAG_WORK: u16 = 261;
+
+/// The questions and answers about the voters' clocks.
+pub const TAG_CLOCK: u16 = 262;
+
+/// The chat's gossip of later facts.
+pub const TAG_LATER_FACTS: u16 = 263;
+
+/// A request about a hook's alert.
+pub const TAG_ALERT: u16 = 264;
+
+/// The renewals of sessions, and their answers.
+pub const TAG_RENEWAL: u16 = 265;
+
+/// The changes of a guest's record.
+pub const TAG_DEVICES: u16 = 266;
+
+/// The messages between pagers.
+pub const TAG_PAGING: u16 = 267;
+
+/// A request for a takeover.
+#[doc(hidden)]
+pub const TAG_TAKEOVER: u16 = 268;
+
+/// The private messages that a sender leaves with other members, and the questions about them.
+#[doc(hidden)]
+pub const TAG_DEPOSITS: u16 = 269;
+
+/// A request for what only the receiver knows: the findings about its host, or why a member does not lead.
+#[doc(hidden)]
+pub const TAG_INQUIRY: u16 = 270;
+
+/// A request to answer once the receiver's disk has the facts so far.
+#[doc(hidden)]
+pub const TAG_FLUSH: u16 = 271;

@@ -1,0 +1,238 @@
+//! Questions about what only another member knows: the findings about its host, and why somebody does not lead.
+//!
+//! They are asked when a person wants to know, so an idle group pays nothing. All go out at once, under one deadline.
+
+mod absentees;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use group::delay::Delay;
+use group::extension::Extension;
+use group::tags::TAG_INQUIRY;
+use group::{Event, Group, Name, Now, Timestamp};
+use overlay::PeerId;
+use serde::{Deserialize, Serialize};
+
+use self::absentees::Absentees;
+use crate::output::{Outbox, Output};
+use crate::reports::{HostAnswer, HostReport, PassedOver};
+use crate::rpc::{Ended, Requester, Rpc};
+use crate::work::{Work, shorten};
+
+/// The longest wait for a report. A host takes up to 2 s over it, and the shell waits for 7 s.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The longest wait for a delay, which is short because `status` waits too.
+const DELAY_TIMEOUT: Duration = Duration::from_millis(400);
+
+/// The longest delay that a peer can report. Real ones last an hour at most.
+const MAX_DELAY: Duration = Duration::from_secs(24 * 3600);
+
+/// The most peers' requests that wait for one examination. Further ones go unanswered.
+const MAX_REQUESTERS: usize = 256;
+
+/// The order of the variants is part of the protocol.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+enum Question {
+    /// The answer is a [`HostReport`].
+    Findings,
+    /// What keeps this member from the lead? The answer is a [`Waiting`].
+    Delay(PeerId),
+}
+
+/// The reason of a delay and the time that is left of it, if there is one.
+type Waiting = Option<(String, Option<Duration>)>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Inquiries {
+    rpc: Rpc<u64>,
+    /// By the numbers of their requests.
+    open: BTreeMap<u64, Inquiry>,
+    /// The peers that wait for the driver to examine this host.
+    requesters: Vec<Requester>,
+    absentees: Absentees,
+    /// True if the members or the contacts have changed since the absentees were reviewed.
+    needs_review: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Inquiry {
+    unanswered: BTreeMap<PeerId, Name>,
+    subject: Subject,
+}
+
+#[derive(Clone, Debug)]
+enum Subject {
+    Hosts(BTreeMap<Name, HostAnswer>),
+    Lead { name: Name, delay: Option<Delay>, otherwise: &'static str },
+}
+
+impl Inquiries {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self {
+            rpc: Rpc::new(TAG_INQUIRY, seed),
+            open: BTreeMap::new(),
+            requesters: Vec::new(),
+            absentees: Absentees::default(),
+            needs_review: false,
+        }
+    }
+
+    /// Asks every member but the observers for the findings about its host.
+    pub(crate) fn ask_hosts(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
+        self.absentees.review(group, |peer| self.rpc.reaches(peer), now);
+        let expected = self.absentees.names(group).chain(group.missing_voters());
+        // A voter whose disk has failed counts as missing. Its answer replaces this entry.
+        let mut answers: BTreeMap<_, _> = expected.map(|name| (name, HostAnswer::Silent)).collect();
+        answers.remove(group.name());
+        let mut unanswered = BTreeMap::new();
+        for (peer, name) in hosts(group).map(|host| (host.rank.peer, host.name.clone())) {
+            if group.predates_inquiries(peer) {
+                answers.insert(name, HostAnswer::Older);
+            } else if peer != group.me().id {
+                self.rpc.ask(peer, &Question::Findings, request, now + REPORT_TIMEOUT, outbox);
+                unanswered.insert(peer, name);
+            }
+        }
+        self.open.insert(request, Inquiry { unanswered, subject: Subject::Hosts(answers) });
+    }
+
+    /// Finds out why the highest rank does not lead. That member may be waiting, or the leader may refuse to yield.
+    pub(crate) fn ask_lead(&mut self, request: u64, work: &Work, group: &Group, outbox: &mut Outbox, now: Instant) {
+        let both = hosts(group).max_by_key(|host| host.rank).zip(group.leader());
+        let Some((first, leader)) = both.filter(|(first, leader)| first.rank.peer != leader.id) else {
+            return outbox.push_back(Output::LeadExplained(request, None));
+        };
+        let mut otherwise = "it is still proving itself, or waits for the leader's work to start or stop";
+        let mut unanswered = BTreeMap::new();
+        for peer in [first.rank.peer, leader.id] {
+            if group.predates_inquiries(peer) {
+                otherwise = "it or the leader runs a version that does not say why";
+            } else if peer != group.me().id {
+                self.rpc.ask(peer, &Question::Delay(first.rank.peer), request, now + DELAY_TIMEOUT, outbox);
+                unanswered.insert(peer, group.name_of(peer));
+            }
+        }
+        let delay = work.delay_of(first.rank.peer, group, now);
+        let subject = Subject::Lead { name: first.name.clone(), delay, otherwise };
+        self.open.insert(request, Inquiry { unanswered, subject });
+    }
+
+    pub(crate) fn handle_event(&mut self, event: &Event, now: Instant) {
+        self.needs_review |= matches!(event, Event::Joined { .. } | Event::Renamed { .. });
+        self.absentees.handle_event(event, now);
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(
+        &mut self,
+        extension: &Extension,
+        work: &Work,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) -> bool {
+        let Extension::Envelope(from, TAG_INQUIRY, content) = extension else {
+            self.needs_review |= matches!(extension, Extension::Contact(_));
+            return self.rpc.handle_extension(extension);
+        };
+        match Requester::read(*from, content) {
+            Some((requester, Question::Findings)) if self.requesters.len() < MAX_REQUESTERS => {
+                if self.requesters.is_empty() {
+                    outbox.push_back(Output::ExamineHost);
+                }
+                self.requesters.push(requester);
+            }
+            Some((requester, Question::Delay(peer))) => {
+                let delay = work.delay_of(peer, group, now);
+                let waiting: Waiting = delay.map(|delay| (delay.reason.into(), delay.until.map(|end| end - now)));
+                requester.answer(&waiting, outbox);
+            }
+            _ => {}
+        }
+        true
+    }
+
+    pub(crate) fn handle_report(&mut self, report: HostReport, outbox: &mut Outbox) {
+        let report = report.bounded();
+        for requester in self.requesters.drain(..) {
+            requester.answer(&report, outbox);
+        }
+    }
+
+    /// Returns true if an inquiry has ended.
+    pub(crate) fn poll(&mut self, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        if std::mem::take(&mut self.needs_review) {
+            self.absentees.review(group, |peer| self.rpc.reaches(peer), now.instant);
+        }
+        while let Some(ended) = self.rpc.poll(now.instant) {
+            if let Some(inquiry) = self.open.get_mut(&ended.purpose) {
+                inquiry.handle_answer(&ended, now.instant);
+            }
+        }
+        self.open.retain(|request, inquiry| {
+            if inquiry.unanswered.is_empty() {
+                outbox.push_back(inquiry.subject.clone().into_output(*request, now));
+            }
+            !inquiry.unanswered.is_empty()
+        });
+        !outbox.is_empty()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.rpc.poll_timeout()
+    }
+}
+
+impl Inquiry {
+    fn handle_answer(&mut self, ended: &Ended<u64>, now: Instant) {
+        let Some(name) = self.unanswered.remove(&ended.peer) else { return };
+        match &mut self.subject {
+            Subject::Hosts(answers) => {
+                let report = ended.answer().map(HostReport::bounded);
+                answers.insert(name, report.map_or(HostAnswer::Silent, HostAnswer::Report));
+            }
+            Subject::Lead { delay, otherwise, .. } => match ended.answer::<Waiting>() {
+                Some(Some((mut reason, left))) => {
+                    shorten(&mut reason);
+                    let theirs = Delay { reason: reason.into(), until: left.map(|left| now + left.min(MAX_DELAY)) };
+                    *delay = Delay::longest([delay.take(), Some(theirs)]);
+                }
+                Some(None) => {}
+                None => *otherwise = "it or the leader did not answer in time",
+            },
+        }
+    }
+}
+
+impl Subject {
+    fn into_output(self, request: u64, now: Now) -> Output {
+        match self {
+            Self::Hosts(answers) => Output::HostsAnswered(request, answers),
+            Self::Lead { name, delay, otherwise } => {
+                let Delay { reason, until } = delay.unwrap_or(Delay { reason: otherwise.into(), until: None });
+                let left = until.map(|end| end.saturating_duration_since(now.instant).as_millis() as u64);
+                let until = left.map(|left| Timestamp::from_millis(now.wall.as_millis() + left));
+                Output::LeadExplained(request, Some(PassedOver { name, reason: reason.into(), until }))
+            }
+        }
+    }
+}
+
+/// Returns this member and those in reach, without the observers.
+fn hosts(group: &Group) -> impl Iterator<Item = group::Listed<'_>> {
+    group.roster().filter(|member| group.version_of(member.rank.peer).is_some() && !group.is_observer(member.rank.peer))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn questions_keep_their_bytes() {
+        assert_eq!(overlay::encode(&Question::Findings).unwrap(), [0; 4]);
+        let peer = PeerId::new(uuid::Uuid::max());
+        assert_eq!(overlay::encode(&Question::Delay(peer)).unwrap(), overlay::encode(&(1_u32, peer)).unwrap());
+    }
+}

@@ -1,0 +1,119 @@
+//! The inputs from the disk and the state machine, and the verdict on what the disk has stored.
+
+use chat::Receipt;
+use group::Now;
+use group::fitness::DiskSample;
+use group::service::Position;
+use history::Read;
+use overlay::PeerId;
+
+use super::Member;
+use crate::durability::Caller;
+use crate::output::Outbox;
+#[cfg(doc)]
+use crate::output::Output;
+use crate::state::{Image, Outcome, Replica, Snapshot};
+
+impl Member {
+    /// Notes that all writes up to this ticket would survive a crash.
+    pub fn handle_written(&mut self, ticket: u64, now: Now) {
+        self.group.handle_written(ticket, now);
+        if let Some(replica) = &mut self.replica {
+            replica.handle_written(ticket);
+        }
+    }
+
+    /// Takes the snapshot at which the stored log begins, when a peer has asked for entries from before it.
+    pub fn handle_trimmed(&mut self, read: Read<PeerId>, start: &history::Snapshot<PeerId>, now: Now) {
+        self.group.handle_trimmed(read, start, now);
+    }
+
+    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
+    /// be new outputs. Only a driver that calls this gets [`Output::ProbeDisk`].
+    pub fn handle_disk(&mut self, sample: DiskSample, now: Now) -> bool {
+        self.group.handle_disk_sample(sample, now)
+    }
+
+    /// Notes damage on a disk that still takes writes: see [`group::Group::handle_damage`]. Returns true if that is news.
+    pub fn handle_damage(&mut self, what: &str, now: Now) -> bool {
+        let is_news = self.group.damage().is_none();
+        if is_news {
+            self.group.handle_damage(what.into(), now);
+        }
+        is_news
+    }
+
+    /// Takes the outcome of the last [`Output::State`].
+    pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
+        if let Outcome::Stopped(reason) = outcome {
+            return self.group.handle_machine_fault(reason, now);
+        }
+        let Self { group, replica: Some(replica), locks, outbox, .. } = self else { return };
+        let Some(locks) = locks else { return replica.handle_outcome(outcome, group, outbox, now) };
+        locks.handle_outcome(&mut outcome, group);
+        let mut tasks = Outbox::new();
+        replica.handle_outcome(outcome, group, &mut tasks, now);
+        locks.run_tasks(tasks, replica, group, outbox, now);
+    }
+
+    /// Returns the snapshot of the state that the disk should have.
+    pub fn saved_state(&self) -> Option<Snapshot> {
+        self.replica.as_ref().map(Replica::saved)
+    }
+
+    /// Takes the position of the intact snapshot that was `found` on disk after [`saved_state`](Self::saved_state) had
+    /// returned `expected`. Returns true if that one is damaged or gone, in which case the state is saved again.
+    pub fn handle_audit(&mut self, expected: Snapshot, found: Option<Position>) -> bool {
+        self.replica.as_mut().is_some_and(|replica| replica.handle_audit(expected, found))
+    }
+
+    /// Takes the keyspace that the driver has loaded, just before the [`Outcome::Loaded`].
+    pub fn handle_keyspace(&mut self, image: Image) {
+        if let Some(locks) = &mut self.locks {
+            locks.load(image);
+        }
+    }
+
+    /// Takes the answer to [`Output::MeasureLog`]: the bytes `used`, and the part of the log that is beyond the limit,
+    /// as its last index and whether it has entries of the application.
+    ///
+    /// Returns true if the driver must delete that part, and then call [`handle_deleted`](Self::handle_deleted).
+    pub fn handle_usage(&mut self, used: u64, expired: Option<(u64, bool)>, now: Now) -> bool {
+        let Self { group, replica, locks, retention: Some(retention), .. } = self else { return false };
+        // A saved keyspace holds nothing of the application's entries, so it cannot replace them.
+        let is_covered = locks.is_none() || expired.is_none_or(|(_, has_entries)| !has_entries);
+        retention.handle_usage(used, expired, group, replica.as_mut().filter(|_| is_covered), now)
+    }
+
+    /// Notes that the expired part of the log is deleted, or that this has failed.
+    pub fn handle_deleted(&mut self, is_deleted: bool, now: Now) {
+        if let Some(retention) = &mut self.retention {
+            retention.schedule(is_deleted, now.instant);
+        }
+    }
+
+    /// Notes that the [`Output::SyncMessages`] with this ticket is done.
+    pub fn handle_synced(&mut self, ticket: u64) {
+        self.alerts.handle_synced(ticket);
+        self.edits.handle_synced(ticket);
+    }
+
+    /// Waits for changes of the chat to be stored, and a moment for them to spread. Without receipts, it judges all changes
+    /// so far. [`Output::Settled`] follows.
+    #[doc(hidden)]
+    pub fn settle(&mut self, request: u64, receipts: Vec<Receipt>, now: Now) {
+        self.durability.watch(Caller::Shared(request, receipts), now.instant);
+    }
+
+    /// Does the same for the records that no other member gets.
+    #[doc(hidden)]
+    pub fn settle_locally(&mut self, request: u64, now: Now) {
+        self.durability.watch(Caller::Local(request), now.instant);
+    }
+
+    /// Takes the outcome of an [`Output::FlushRecords`].
+    #[doc(hidden)]
+    pub fn handle_flushed(&mut self, ticket: u64, is_written: bool) {
+        self.durability.handle_flushed(ticket, is_written);
+    }
+}

@@ -1,0 +1,153 @@
+//! What a member finds out for its callers about its own disk, and about the other hosts.
+
+use std::time::Duration;
+
+use chat::{DiskError, FileId};
+use group::{Name, Timestamp};
+use serde::{Deserialize, Serialize};
+
+/// The most findings that one host reports. They are the most serious ones.
+const MAX_FINDINGS: usize = 32;
+
+/// The most characters of each text in an answer.
+const MAX_CHARS: usize = 500;
+
+/// The outcome of a [change](crate::Member::settle).
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Settlement {
+    /// Whether it survives a restart.
+    pub storage: Storage,
+    /// The members that are not known to have it.
+    pub unreached: Vec<Name>,
+}
+
+/// Where a change is kept.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Storage {
+    /// A disk has it.
+    Disk,
+    /// This member has no disk, and the change has reached no member with one.
+    Memory,
+    /// A disk should have it, but none is known to.
+    Failed,
+}
+
+/// A shared file that the driver lacks, although it has neither expired nor been damaged here.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Lack {
+    /// The file.
+    pub file: FileId,
+    /// True if the driver was asked for a copy, and had no room.
+    pub was_refused: bool,
+}
+
+/// What a member knows about its own host. The order of the fields is part of the protocol.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct HostReport {
+    /// The most serious first.
+    pub findings: Vec<HostFinding>,
+    /// The time since its store last passed an audit.
+    pub audit_age: Option<Duration>,
+    /// The index after which its disk has all entries, if it has a disk that answers.
+    pub log_base: Option<u64>,
+    /// True if it deletes old entries on purpose.
+    pub trims_log: bool,
+}
+
+/// A finding as text, so that a member can show kinds that it does not know. Nothing in it is escaped.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct HostFinding {
+    /// The kind, as in JSON.
+    pub kind: String,
+    /// What is wrong.
+    pub problem: String,
+    /// What to do about it.
+    pub remedy: String,
+    /// True if it only suggests a step.
+    pub advice: bool,
+}
+
+/// What has come of asking one host.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum HostAnswer {
+    /// It has answered.
+    Report(HostReport),
+    /// Its version does not know the question.
+    Older,
+    /// It is out of reach, or did not answer in time.
+    Silent,
+}
+
+/// Why the highest-ranked member in reach does not lead.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PassedOver {
+    /// That member.
+    pub name: Name,
+    /// A clause such as "it has crashed repeatedly". It is not escaped.
+    pub reason: String,
+    /// When that reason ends, if time alone ends it.
+    pub until: Option<Timestamp>,
+}
+
+impl Settlement {
+    /// Returns the members that the change has not reached.
+    ///
+    /// # Errors
+    ///
+    /// A disk should have stored it, and none has.
+    pub fn stored(self) -> Result<Vec<Name>, DiskError> {
+        if self.storage == Storage::Failed { Err(DiskError::Unstored) } else { Ok(self.unreached) }
+    }
+}
+
+impl HostReport {
+    pub(crate) fn bounded(mut self) -> Self {
+        // Advice must not crowd out a fault.
+        self.findings.sort_by_key(|finding| finding.advice);
+        self.findings.truncate(MAX_FINDINGS);
+        for HostFinding { kind, problem, remedy, .. } in &mut self.findings {
+            for text in [kind, problem, remedy] {
+                *text = text.chars().take(MAX_CHARS).collect();
+            }
+        }
+        self
+    }
+}
+
+/// Reads any bytes as a host's report, for a fuzzer.
+///
+/// # Panics
+///
+/// The report exceeds its bounds.
+pub fn fuzz(bytes: &[u8]) {
+    let report = overlay::decode(bytes).map(HostReport::bounded).unwrap_or_default();
+    assert!(report.findings.len() <= MAX_FINDINGS);
+    assert!(report.findings.iter().all(|finding| finding.problem.chars().count() <= MAX_CHARS));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn finding(text: &str, advice: bool) -> HostFinding {
+        HostFinding { kind: "a".into(), problem: text.into(), remedy: "c".into(), advice }
+    }
+
+    #[test]
+    fn a_report_keeps_its_bytes() {
+        let audit_age = Some(Duration::from_secs(1));
+        let report = HostReport { findings: vec![finding("b", true)], audit_age, log_base: Some(1), trims_log: false };
+        let hex: String = overlay::encode(&report).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
+        let one = "0000000000000001";
+        assert_eq!(hex, format!("{one}{one}61{one}62{one}630101{one}0000000001{one}00"));
+    }
+
+    #[test]
+    fn a_long_report_is_cut_without_losing_its_fault() {
+        let mut findings = vec![finding("advice", true); 100];
+        findings.push(finding(&"é".repeat(9_000), false));
+        let report = HostReport { findings, ..HostReport::default() }.bounded();
+        assert_eq!(report.findings.len(), MAX_FINDINGS);
+        assert_eq!(report.findings[0], finding(&"é".repeat(MAX_CHARS), false));
+    }
+}

@@ -1,0 +1,124 @@
+//! Who may run each command, and how the front ends have to treat it.
+
+use super::Command;
+use super::arguments::{PeopleCommand, RoomCommand, Target};
+
+/// What a command means for a user who takes part through this member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Permission {
+    /// It acts in the user's name.
+    Personal,
+    /// It changes nothing, so the member answers it for anybody.
+    Question,
+    MembersOnly,
+}
+
+impl Command {
+    /// Returns true if a room narrows what the command reads, or is where it writes.
+    pub(crate) fn takes_room(&self) -> bool {
+        let finds_latest = matches!(self, Self::Retract { .. } | Self::Edit { .. } | Self::Ack { .. });
+        let writes = matches!(self, Self::Say { .. } | Self::Post { .. } | Self::Send { .. } | Self::Topic(_));
+        finds_latest || writes || self.returns_page()
+    }
+
+    /// Returns who may run the command, and whether it [waits](Self::waits).
+    fn rules(&self) -> (Permission, bool) {
+        use Permission::{MembersOnly, Personal, Question};
+        match self {
+            Self::InRoom(_, command) => command.rules(),
+            // These keep their order, because the next command may depend on them.
+            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) | Self::TakeAlert(_) => (Personal, false),
+            // A message that overtook one of these would become the last, and be lost.
+            Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
+                (Personal, false)
+            }
+            Self::Room(RoomCommand::Change(..)) => (MembersOnly, false),
+            Self::Room(_) => (Question, false),
+            Self::Edit { .. } | Self::KeyedMsg { .. } => (Personal, true),
+            Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
+            Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
+                (Personal, true)
+            }
+            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs => (MembersOnly, true),
+            Self::Leader
+            | Self::Leaders
+            | Self::Proposals
+            | Self::Status
+            | Self::Web
+            | Self::Events
+            | Self::Topic(None) => (Question, false),
+            Self::Members
+            | Self::Alerts
+            | Self::History(_)
+            | Self::Since(..)
+            | Self::Find(_)
+            | Self::Search { .. }
+            | Self::Calc { .. } => (Question, true),
+            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
+                (MembersOnly, false)
+            }
+            Self::RemoveLost { .. } | Self::GiveUp(_) | Self::CurrentStatus => (MembersOnly, true),
+            Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
+                (MembersOnly, true)
+            }
+            Self::Send { .. }
+            | Self::Fetch { .. }
+            | Self::Files
+            | Self::People(_)
+            | Self::NewWeb
+            | Self::StepDown { .. } => (MembersOnly, true),
+        }
+    }
+
+    pub(crate) fn permission(&self) -> Permission {
+        self.rules().0
+    }
+
+    /// Returns true if the command asks other members, or the disk. Such commands wait for their replies side by side,
+    /// up to a bound.
+    pub(crate) fn waits(&self) -> bool {
+        self.rules().1
+    }
+
+    /// Returns true if a moderator can do more with the command than other guests.
+    pub(crate) fn is_moderation(&self) -> bool {
+        matches!(
+            self.inner(),
+            Self::Topic(Some(_))
+                | Self::Room(RoomCommand::Change(..))
+                | Self::Remove { .. }
+                | Self::People(PeopleCommand::SetClosed(true))
+                | Self::Retract { message: Target::Id(_) | Target::Index(_) | Target::Handle(_) }
+        )
+    }
+
+    /// Returns true if nothing happens twice when the command is carried out again.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        !matches!(
+            self.inner(),
+            Self::Say { .. }
+                | Self::Post { key: None, .. }
+                | Self::Msg { .. }
+                | Self::Keep { .. }
+                | Self::KeyedMsg { .. }
+        )
+    }
+
+    /// Returns true if the reply is a page of the history, which may be long.
+    pub(crate) fn returns_page(&self) -> bool {
+        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files | Self::Alerts)
+    }
+
+    /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.
+    pub(super) fn grants_access(&self) -> bool {
+        matches!(
+            self,
+            Self::Web
+                | Self::NewWeb
+                | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. } | PeopleCommand::Confirm(_))
+                | Self::Invite { .. }
+                | Self::InviteAll
+        )
+    }
+}

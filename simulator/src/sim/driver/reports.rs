@@ -1,0 +1,37 @@
+//! Answers a member's questions about its host, and keeps the verdicts that it gives.
+
+use chat::Chat;
+use member::Output;
+use member::reports::{HostReport, Lack};
+
+use super::Driver;
+use crate::sim::disks::Job;
+use crate::sim::mutations::Mutation;
+
+impl Driver<'_> {
+    pub(super) fn serve_reports(&mut self, output: &Output) {
+        match *output {
+            Output::FlushRecords(ticket) if self.mutations.has(&Mutation::UnsyncedRecords) => {
+                self.call_member(|member, _| member.handle_flushed(ticket, true));
+            }
+            Output::FlushRecords(ticket) => self.submit(Job::FlushRecords(ticket)),
+            Output::FindLacking(request, ref shared) => {
+                let lacking = shared.iter().filter(|file| !self.process.application.files.contains_key(file));
+                let lacking: Vec<_> = lacking.map(|&file| Lack { file, was_refused: false }).collect();
+                self.call_member(|member, _| member.handle_lacking(request, &lacking, false));
+            }
+            Output::ExamineHost => self.call_member(|member, _| member.handle_host_report(HostReport::default())),
+            Output::Settled(request, ref settlement) => {
+                let restart = |records| Chat::new(self.process.info.id, records, self.scheduler.now());
+                let is_stored = |guest| self.disks.all().any(|disk| restart(disk.records()).guests().is_removed(guest));
+                let verdict = self.observer.invariants_mut().verdicts.note_settled(request, settlement, is_stored);
+                self.check(verdict);
+            }
+            Output::CaughtUp(request, _)
+            | Output::Readiness(request, _)
+            | Output::HostsAnswered(request, _)
+            | Output::LeadExplained(request, _) => self.invariants().verdicts.note(request, output.clone()),
+            _ => {}
+        }
+    }
+}

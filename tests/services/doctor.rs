@@ -1,0 +1,64 @@
+//! `doctor` and `status` say what only another host knows.
+
+use mesh_tests::places::eventually;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::trio::{Trio, event, spawn};
+
+#[test]
+fn a_failing_pager_is_named_once_with_its_host_and_fails_only_the_cluster() {
+    let trio = Trio::new();
+    let _members = trio.found(&["--notify", "exit 1"]);
+    eventually("all is well", || doctor(&trio).contains("looks healthy"));
+    assert_eq!(exit_codes(&trio), [0, 0]);
+    assert_eq!(trio.ask(0, &["say", "@carol db1 is down"]).code, 0);
+    eventually("carol's pager is named", || elsewhere(&trio) == [json!(["carol", "notify_failed"])]);
+    let report = doctor(&trio);
+    assert!(report.starts_with("on carol: the --notify command") && !report.contains("healthy"), "{report}");
+    assert_eq!(exit_codes(&trio), [0, 1]);
+}
+
+#[test]
+fn a_hung_spare_is_named_even_after_the_group_has_dropped_it() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    let mut command = mesh_tests::program::clean(mesh_tests::program::node());
+    command.current_dir(&trio.home).args("--json --name dave --port 0 --voters 3 --data-dir dave".split(' '));
+    let dave = spawn("dave", command.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[0])]));
+    event(&dave, "ready");
+    assert!(dave.stop());
+    assert!(elsewhere(&trio).contains(&json!(["dave", "no_answer"])));
+    eventually("dave is dropped", || trio.status(0)["members"] == 3);
+    eventually("only the cluster fails", || exit_codes(&trio) == [0, 1]);
+    assert!(doctor(&trio).contains("dave did not answer"));
+    assert!(dave.signal(Signal::KILL));
+    assert_eq!(trio.ask(0, &["remove", "dave"]).code, 0);
+    eventually("all is well", || doctor(&trio).contains("looks healthy"));
+}
+
+#[test]
+fn every_status_says_why_the_highest_rank_does_not_lead() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    assert!(trio.status(2).get("passed_over").is_none());
+    assert_eq!(trio.ask(0, &["step-down"]).code, 0);
+    for at in 0..3 {
+        eventually("the reason is shown", || {
+            trio.ask(at, &["status"]).stdout.concat().contains("alice ranks higher, but waits: it has stepped down")
+        });
+    }
+}
+
+fn doctor(trio: &Trio) -> String {
+    trio.ask(0, &["doctor"]).stdout.concat()
+}
+
+fn exit_codes(trio: &Trio) -> [i32; 2] {
+    [&["doctor"][..], &["doctor", "--cluster", "--json"]].map(|words| trio.ask(0, words).code)
+}
+
+fn elsewhere(trio: &Trio) -> Vec<Value> {
+    let report = trio.json(0, "doctor");
+    report["elsewhere"].as_array().unwrap().iter().map(|found| json!([found["host"], found["kind"]])).collect()
+}
