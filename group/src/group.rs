@@ -4,6 +4,7 @@ mod admission;
 mod context;
 mod direct;
 mod engine;
+mod features;
 mod forgers;
 mod gate;
 mod health;

@@ -6,10 +6,8 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 
 use super::Group;
 use super::engine::Engine;
-use super::layers::VERSION;
 use super::timeline::{HistoryQuery, Lookup, Searchable, Selection};
 use crate::condition::Condition;
-use crate::envelope::{HEADLESS, IDENTITIES, INQUIRIES, LASTING_RECORDS, OBSERVER, PEOPLE};
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
 use crate::filter::TextFilter;
@@ -193,52 +191,6 @@ impl Group {
     /// Returns the users of this peer's gateway by id, those that wait for admission included.
     pub fn own_users(&self) -> impl Iterator<Item = PeerId> {
         self.engine.members.presence().hosted().iter().copied()
-    }
-
-    /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later facts.
-    pub fn predates_identities(&self, peer: PeerId) -> bool {
-        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, IDENTITIES)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account for a plain guest.
-    pub fn predates_accounts(&self, peer: PeerId) -> bool {
-        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, PEOPLE)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.3 or before, which deletes every private message after a week.
-    #[doc(hidden)]
-    pub fn predates_lasting_records(&self, peer: PeerId) -> bool {
-        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, LASTING_RECORDS)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its disk.
-    #[doc(hidden)]
-    pub fn predates_inquiries(&self, peer: PeerId) -> bool {
-        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, INQUIRIES)
-    }
-
-    /// Returns true for a reachable peer that was started with `open`, and so may come and go.
-    #[doc(hidden)]
-    pub fn is_roaming(&self, peer: PeerId) -> bool {
-        self.engine.layers.versions.supports(peer, OBSERVER)
-    }
-
-    /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.
-    pub fn is_headless(&self, peer: PeerId) -> bool {
-        let versions = &self.engine.layers.versions;
-        if peer == self.me().id { versions.is_headless } else { versions.supports(peer, HEADLESS) }
-    }
-
-    /// Returns true if this peer or a reachable one is an [observer](crate::service::Service::is_observer) among fixed
-    /// voters. A member that already has a seat is not.
-    pub fn is_observer(&self, peer: PeerId) -> bool {
-        self.engine.is_observer(peer)
-    }
-
-    /// Returns the version that this peer or a reachable one runs.
-    pub fn version_of(&self, peer: PeerId) -> Option<&str> {
-        let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.layers.versions.of(peer));
-        if peer == self.me().id { Some(VERSION) } else { theirs() }
     }
 
     /// Returns the last known name of a peer, or else a stand-in made from its id.

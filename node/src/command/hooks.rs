@@ -5,13 +5,14 @@ use folkmoot::{Node, RoomName};
 use super::arguments::HookCommand;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
+use super::text::hooks::HookReply;
 use super::text::rooms::RoomReply;
 use crate::display::links::links;
 
 impl HookCommand {
     pub(super) async fn run(self, node: &Node) -> Outcome {
-        Ok(match self {
-            Self::List => Reply::Hooks { hooks: node.hooks().list().await? },
+        Ok(Reply::Hook(match self {
+            Self::List => HookReply::Listed { hooks: node.hooks().list().await? },
             Self::New { name, room } => {
                 let mut pages = node.hooks().pages().await?;
                 pages.sort_by_key(|page| links().is_none_or(|own| own.page != *page));
@@ -19,7 +20,7 @@ impl HookCommand {
                 let (token, unreached) =
                     node.hooks().create_in(name, room.as_deref().unwrap_or(RoomName::MAIN)).await?;
                 let url = |page: &String| format!("{page}hooks/{token}");
-                Reply::HookCreated {
+                HookReply::Created {
                     token: token.to_string(),
                     url: url(&first),
                     urls: pages.iter().map(url).collect(),
@@ -27,10 +28,11 @@ impl HookCommand {
                 }
             }
             Self::Move { name, room } => {
-                Reply::Room(RoomReply::HookMoved { unreached: node.hooks().move_to(&name, &room).await?, name, room })
+                let unreached = node.hooks().move_to(&name, &room).await?;
+                return Ok(Reply::Room(RoomReply::HookMoved { unreached, name, room }));
             }
-            Self::Revoke(name) => Reply::HookRevoked { unreached: node.hooks().revoke(&name).await?, name },
-            Self::Confirm(name) => Reply::HookConfirmed { unreached: node.hooks().confirm(&name).await?, name },
-        })
+            Self::Revoke(name) => HookReply::Revoked { unreached: node.hooks().revoke(&name).await?, name },
+            Self::Confirm(name) => HookReply::Confirmed { unreached: node.hooks().confirm(&name).await?, name },
+        }))
     }
 }

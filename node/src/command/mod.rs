@@ -245,9 +245,12 @@ impl Command {
         if command.grants_access() {
             reread_secrets().await;
         }
-        let room = room.as_deref();
+        command.dispatch(room.as_deref(), user, node).await
+    }
+
+    async fn dispatch(self, room: Option<&str>, user: Option<&User>, node: &Node) -> Outcome {
         let author = Author::new(node, user, room);
-        Ok(match command {
+        Ok(match self {
             Self::InRoom(..) => return Err(CommandError::Invalid("a command takes only one room".into())),
             Self::Say { text } => author.post(&text, None, None).await?,
             Self::Post { text, reply_to, key } => author.post(&text, reply_to, key).await?,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use folkmoot::text::{self, escape};
 use folkmoot::{
-    Address, Attachment, Details, Fence, FileSpace, HeldLock, Hook, Index, Kept, KeptState, Leader, Level, MessageId,
-    Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
+    Address, Attachment, Details, Fence, FileSpace, HeldLock, Index, Kept, KeptState, Leader, Level, MessageId, Name,
+    Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
 };
 use secure::Invitation;
 use serde::Serialize;
@@ -14,6 +14,7 @@ use super::doctor::DoctorReply;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::alerts::AlertReply;
+use super::text::hooks::HookReply;
 use super::text::inquired::Inquired;
 use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
@@ -199,28 +200,7 @@ pub(crate) enum Reply {
         #[serde(skip_serializing_if = "Option::is_none")]
         unreached: Option<Vec<Name>>,
     },
-    Hooks {
-        #[serde(serialize_with = "fields::of_hooks")]
-        hooks: Vec<Hook>,
-    },
-    HookCreated {
-        token: String,
-        /// At this member if it has a page, and otherwise at another.
-        url: String,
-        /// At each reachable member with a page.
-        urls: Vec<String>,
-        unreached: Vec<Name>,
-    },
-    HookConfirmed {
-        unreached: Vec<Name>,
-        #[serde(skip)]
-        name: String,
-    },
-    HookRevoked {
-        unreached: Vec<Name>,
-        #[serde(skip)]
-        name: String,
-    },
+    Hook(HookReply),
     Web {
         link: String,
         /// After a revocation, the members that still honour the old link.
@@ -266,13 +246,8 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
         Ok(Reply::Sent { delivered: true, to, text, .. }) => return Some(format::delivered(to, text, now)),
-        Ok(Reply::Sent { state: Some(KeptState::Waiting), is_deposited: true, to, .. }) => {
-            return Some(notices::deposited(&escape(to)));
-        }
-        Ok(Reply::Sent { state: Some(state), to, .. }) => return Some(notices::kept(&escape(to), *state)),
-        Ok(Reply::Sent { to, .. }) => {
-            let to = escape(to);
-            return complaint(format!("not delivered to {to} within 5 s: {to} may or may not have read it"));
+        Ok(Reply::Sent { to, state, is_deposited, .. }) => {
+            return Some(undelivered(&escape(to), *state, *is_deposited));
         }
         Ok(Reply::RecordFull { to, .. }) => {
             let to = escape(to);
@@ -290,21 +265,11 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::InvitedAll { invitation: None }) => {
             return Some(format::way_in(&node.current_address(), node.group()));
         }
-        Ok(Reply::Members(Tagged { list, tags })) => {
-            let tagged =
-                list.members.iter().filter_map(|member| Some(format!("\n{}: {}", member.name, tags.get(&member.id)?)));
-            format::members(list, node.id(), ids, now) + &tagged.collect::<String>()
-        }
+        Ok(Reply::Members(tagged)) => members(tagged, node.id(), ids, now),
         Ok(Reply::Leader { leader, tags, .. }) if tags.is_empty() => format::leader(leader.as_ref(), now),
         Ok(Reply::Leader { leader, tags, .. }) => format!("{}\n{tags}", format::leader(leader.as_ref(), now)),
         Ok(Reply::SteppedDown { leader }) => format!("{} leads now", leader.name),
-        Ok(Reply::Voters { voters: 1, .. }) => {
-            "the group has 1 voter, and stops if that one fails: `status` names it".into()
-        }
-        Ok(Reply::Voters { voters, missing }) if !missing.is_empty() => {
-            format!("the group has {voters} voters, but gets no vote from {} at present", phrases::list(missing))
-        }
-        Ok(Reply::Voters { voters, .. }) => format!("the group has {voters} voters: `status` names them"),
+        Ok(Reply::Voters { voters, missing }) => resized(*voters, missing),
         Ok(Reply::Upgraded { level }) => upgraded(*level),
         Ok(Reply::Locks { locks, .. }) => locks::list(locks, now),
         Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
@@ -334,33 +299,47 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Room(reply)) => reply.text(),
         Ok(Reply::Alerts(reply)) => reply.text(now),
-        Ok(Reply::Hooks { hooks }) => notices::hooks(hooks),
-        Ok(Reply::HookCreated { urls, unreached, .. }) => {
-            return Some(notices::hook_created(urls, urls.iter().any(|url| is_local(url)), unreached));
-        }
-        Ok(Reply::HookConfirmed { name, unreached }) => {
-            format!("the hook {} is confirmed{}", escape(name), notices::unreached(unreached))
-        }
-        Ok(Reply::HookRevoked { name, unreached }) => {
-            format!("the hook {} is revoked{}", escape(name), notices::unreached(unreached))
-        }
+        Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local)),
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
             format::status(status, work, details.as_ref(), group, node.gateway(), inquired.remark(now))
         }
-        Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
-        Err(
-            error @ (CommandError::Takeover(_)
-            | CommandError::TooFewDisks(_)
-            | CommandError::BesideForeigners(..)
-            | CommandError::LeftBehind(_)),
-        ) => {
-            return complaint(format!("nothing was taken over: {error}"));
-        }
-        Err(error) => return complaint(escape(&error.to_string()).into_owned()),
+        Err(error) => return complaint(failure(error)),
     };
     Some(Shown::Answer(answer))
+}
+
+fn failure(error: &CommandError) -> String {
+    match error {
+        CommandError::NoProposal(_) => format!("{error}: @proposals lists them"),
+        CommandError::Takeover(_)
+        | CommandError::TooFewDisks(_)
+        | CommandError::BesideForeigners(..)
+        | CommandError::LeftBehind(_) => format!("nothing was taken over: {error}"),
+        _ => escape(&error.to_string()).into_owned(),
+    }
+}
+
+fn undelivered(to: &str, state: Option<KeptState>, is_deposited: bool) -> Shown {
+    match state {
+        Some(KeptState::Waiting) if is_deposited => notices::deposited(to),
+        Some(state) => notices::kept(to, state),
+        None => Shown::Complaint(format!("not delivered to {to} within 5 s: {to} may or may not have read it")),
+    }
+}
+
+fn members(Tagged { list, tags }: &Tagged, me: PeerId, ids: format::Ids, now: Timestamp) -> String {
+    let tagged = list.members.iter().filter_map(|member| Some(format!("\n{}: {}", member.name, tags.get(&member.id)?)));
+    format::members(list, me, ids, now) + &tagged.collect::<String>()
+}
+
+fn resized(voters: usize, missing: &[Name]) -> String {
+    match (voters, missing) {
+        (1, _) => "the group has 1 voter, and stops if that one fails: `status` names it".into(),
+        (_, []) => format!("the group has {voters} voters: `status` names them"),
+        _ => format!("the group has {voters} voters, but gets no vote from {} at present", phrases::list(missing)),
+    }
 }
 
 /// The notice below a link to a page that only this machine reaches.

@@ -57,37 +57,26 @@ pub(crate) async fn start(mut wanted: Wanted) -> Result<Member, Failure> {
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted {
-        mut builder,
-        mut admission,
-        allow_file,
-        control: place,
-        page,
-        consul,
-        checks,
-        notify,
-        notify_person,
-        discovery,
-        origin,
-    } = wanted;
+    let Wanted { mut builder, mut admission, control: place, origin, .. } = wanted;
     let runs_job = builder.extras.program.is_some();
-    builder.extras.checks = checks::of(checks, &builder.config, &place)?;
+    builder.extras.checks = checks::of(wanted.checks, &builder.config, &place)?;
     builder.extras.concerns = Some(concerns::findings);
-    let pager = Pager::attach(notify, notify_person, builder.config.data_dir.as_deref(), &mut builder.extras);
+    let pager =
+        Pager::attach(wanted.notify, wanted.notify_person, builder.config.data_dir.as_deref(), &mut builder.extras);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!(target: LOG_TARGET, "--insecure does nothing beside a secret: leave it out");
     }
     let socket = control::open(&place)?;
-    let page = page.map(listen_for_page).transpose()?;
+    let page = wanted.page.map(listen_for_page).transpose()?;
     let web_port = page.as_ref().map(Page::port);
-    let consul = consul.map(listen_for_consul).transpose()?;
+    let consul = wanted.consul.map(listen_for_consul).transpose()?;
     let consul_address = consul.as_ref().map(|consul| consul.address);
     // A one-time invitation is used up here, after all that may fail before.
     if let Admission::Invitation(guest) = &admission {
         guest.enter(config).await?;
     }
-    let search = match discovery {
+    let search = match wanted.discovery {
         Some(settings) => Search::run(&settings, config).await?,
         None => None,
     };
@@ -111,7 +100,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     if let Some(pager) = pager {
         pager.start(&node)?;
     }
-    follow_files(secret_file(admission, &origin, &config)?, allow_file, hangups, &node)?;
+    follow_files(secret_file(admission, &origin, &config)?, wanted.allow_file, hangups, &node)?;
     if let Some(page) = page {
         page.serve(&node).await?;
     }

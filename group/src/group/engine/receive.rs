@@ -79,7 +79,6 @@ impl Engine {
 
     fn handle_message(&mut self, from: PeerId, message: Message) {
         let Self { cx, members, membership, .. } = self;
-        let now = cx.now.instant;
         let is_stranger = message.is_for_members() && !members.is_listed(from);
         if !members.peers().reaches(from) || is_stranger || members.register().is_barred(from) {
             return;
@@ -111,39 +110,16 @@ impl Engine {
                 self.users.handle_refused(user, &name, refusal, members, cx);
             }
             Message::Refused { .. } => {}
-            Message::Election(message) => {
-                let is_heartbeat = matches!(message, election::Message::Heartbeat { .. });
-                self.layers.handle_election(from, message, members, now);
-                if is_heartbeat {
-                    self.align_gossip();
-                }
-                // Later messages may depend on the new leader.
-                self.drain();
-            }
+            Message::Election(message) => self.handle_election(from, message),
             // A non-member delivers nothing, so it must not acknowledge a private message either.
             Message::Pool(_)
             | Message::Log(_)
             | Message::Compact(_)
             | Message::Private(_)
-            | Message::Envelope(Envelope::Private(..) | Envelope::CompactLearn(_))
-                if !membership.is_member() => {}
-            Message::Pool(message) => cx.timeline.handle_pool_message(from, message, now),
-            Message::Log(message) => {
-                self.layers.observe(from, &message, members, cx);
-                cx.timeline.history_mut().handle_log_message(from, *message, now);
-            }
-            Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
-            Message::Envelope(Envelope::CompactLearn(lesson)) => {
-                cx.timeline.history_mut().handle_lesson(from, *lesson, now)
-            }
-            Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
-                if !members.peers().is_private_session(from, line.id.session) =>
-            {
-                self.forgers.report(from, members.peers());
-            }
-            Message::Private(line) => self.direct.handle_private(from, line, None, members, cx),
-            Message::Envelope(Envelope::Private(name, line)) => {
-                self.direct.handle_private(from, line, Some(name), members, cx);
+            | Message::Envelope(Envelope::Private(..) | Envelope::CompactLearn(_)) => {
+                if membership.is_member() {
+                    self.handle_content(from, message);
+                }
             }
             Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
             Message::Request(id, request) => self.serve(from, id, &request),
@@ -162,6 +138,43 @@ impl Engine {
                     admission::recall_decisions(members, cx);
                 }
             }
+        }
+    }
+
+    fn handle_election(&mut self, from: PeerId, message: election::Message<PeerId>) {
+        let is_heartbeat = matches!(message, election::Message::Heartbeat { .. });
+        self.layers.handle_election(from, message, &mut self.members, self.cx.now.instant);
+        if is_heartbeat {
+            self.align_gossip();
+        }
+        // Later messages may depend on the new leader.
+        self.drain();
+    }
+
+    /// Passes on a part of the history, or a private message.
+    fn handle_content(&mut self, from: PeerId, message: Message) {
+        let Self { cx, members, .. } = self;
+        let now = cx.now.instant;
+        match message {
+            Message::Pool(message) => cx.timeline.handle_pool_message(from, message, now),
+            Message::Log(message) => {
+                self.layers.observe(from, &message, members, cx);
+                cx.timeline.history_mut().handle_log_message(from, *message, now);
+            }
+            Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
+            Message::Envelope(Envelope::CompactLearn(lesson)) => {
+                cx.timeline.history_mut().handle_lesson(from, *lesson, now)
+            }
+            Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
+                if !members.peers().is_private_session(from, line.id.session) =>
+            {
+                self.forgers.report(from, members.peers());
+            }
+            Message::Private(line) => self.direct.handle_private(from, line, None, members, cx),
+            Message::Envelope(Envelope::Private(name, line)) => {
+                self.direct.handle_private(from, line, Some(name), members, cx);
+            }
+            _ => {}
         }
     }
 

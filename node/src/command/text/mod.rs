@@ -5,6 +5,7 @@ mod emphasis;
 pub(crate) mod files;
 pub(crate) mod format;
 pub(crate) mod history;
+pub(crate) mod hooks;
 mod ids;
 pub(crate) mod inquired;
 pub(crate) mod layout;
