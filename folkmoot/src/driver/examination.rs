@@ -1,4 +1,4 @@
-//! A look at this host, for its own `doctor` or for another member's. It starts no audit, so it is cheap to ask for.
+//! A look at this host, for its own `doctor` or for another member's. It goes by the last audit, so it is cheap to ask for.
 
 use std::time::Duration;
 
@@ -33,12 +33,16 @@ impl Examination {
         let storage = cx.outputs.storage.as_ref();
         let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));
+        // The first audit is not due until a while after the start.
+        let unaudited = storage.filter(|storage| storage.audit_report().passed_at.is_none());
+        let audit = OptionFuture::from(unaudited.map(Storage::audit));
         let free = async move {
             let path = path?;
             timeout(DISK_TIMEOUT, spawn_blocking(move || (free_space(&path), free_inodes(&path)))).await?.ok()
         };
         async move {
-            let (free, base, missing) = futures::join!(free, timeout(DISK_TIMEOUT, base), missing);
+            let (free, base, missing, _) =
+                futures::join!(free, timeout(DISK_TIMEOUT, base), missing, timeout(DISK_TIMEOUT, audit));
             let (free_bytes, free_inodes) = free.unwrap_or_default();
             Self { free_bytes, free_inodes, log_base: base.flatten().flatten(), missing_files: missing.unwrap_or(None) }
         }
@@ -64,9 +68,11 @@ impl Examination {
         findings.extend(monitor::host_findings(member, outputs, now));
         findings.extend(voters::diagnose(group, now.instant).filter(|found| found.kind == FindingKind::OutdatedVoters));
         findings.extend(voters::diagnose_lag(group, now.instant));
+        // The group hears of damage too, but perhaps only after this answer.
+        let storage = outputs.storage.as_ref();
+        findings.extend(storage.and_then(Storage::damage).map(|_| defects::damaged(group, group.me().id)));
         laptops::excuse_absence(&mut findings, group);
         findings.sort_by_key(|finding| finding.kind.urgency());
-        let storage = outputs.storage.as_ref();
         HostReport {
             findings: findings.into_iter().map(Finding::into_text).collect(),
             audit_age: storage.and_then(|storage| storage.audit_report().passed_at?.elapsed().ok()),

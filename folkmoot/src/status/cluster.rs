@@ -44,17 +44,20 @@ impl Diagnosis {
                 HostAnswer::Silent => vec![silent(host)],
             };
             theirs.extend(gap(host, answers).map(Finding::into_text));
-            theirs.retain(|finding| !diagnosis.knows_of_lag(host, finding));
+            theirs.retain(|finding| !diagnosis.has_already(host, finding));
             diagnosis.elsewhere.extend(theirs.into_iter().map(|finding| Elsewhere { host: host.clone(), finding }));
         }
         diagnosis
     }
 
-    /// Lag is the one thing in a host's report that the group may have seen too.
-    fn knows_of_lag(&self, host: &Name, finding: &HostFinding) -> bool {
-        let is_lag = |own: &&Finding| matches!(own.kind, FindingKind::CatchingUp | FindingKind::HistoryDiverged);
-        finding.kind == FindingKind::CatchingUp.to_string()
-            && self.findings.iter().filter(is_lag).any(|own| own.members.contains(host))
+    /// The group may have seen a host's lag or damage too.
+    fn has_already(&self, host: &Name, finding: &HostFinding) -> bool {
+        self.findings.iter().filter(|own| own.members.contains(host)).any(|own| match own.kind {
+            FindingKind::CatchingUp | FindingKind::HistoryDiverged => {
+                finding.kind == FindingKind::CatchingUp.to_string()
+            }
+            _ => finding.problem.starts_with(&own.problem),
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::{Group, Name};
+use overlay::PeerId;
 use store::AuditReport;
 
 use super::finding::{Finding, FindingKind, list};
@@ -19,17 +20,7 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
         });
         findings.push(found);
     }
-    for peer in defects.damaged {
-        let name = group.name_of(peer);
-        let detail = group.damage().filter(|_| peer == group.me().id).map(|what| format!(" ({what})"));
-        let problem = format!("the data directory of {name} is damaged{}", detail.unwrap_or_default());
-        let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
-        if group.history().log().voters().len() < 3 {
-            found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
-                            out what you need, then restore a backup or join another member with an empty directory";
-        }
-        findings.push(found);
-    }
+    findings.extend(defects.damaged.into_iter().map(|peer| damaged(group, peer)));
     for name in defects.in_doubt.into_iter().map(|peer| group.name_of(peer)) {
         let problem =
             format!("the disk of {name} may have lost writes, so its vote counts only when all voters are present");
@@ -40,6 +31,18 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
         let problem = format!("{name} has messages outside the log ({count}), which no other member can fetch");
         findings.push(Finding::new(FindingKind::StrandedMessages, vec![name], problem));
     }
+}
+
+pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
+    let name = group.name_of(peer);
+    let detail = group.damage().filter(|_| peer == group.me().id).map(|what| format!(" ({what})"));
+    let problem = format!("the data directory of {name} is damaged{}", detail.unwrap_or_default());
+    let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
+    if group.history().log().voters().len() < 3 {
+        found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
+                        out what you need, then restore a backup or join another member with an empty directory";
+    }
+    found
 }
 
 pub(crate) fn diagnose_withheld(group: &Group) -> Option<Finding> {
