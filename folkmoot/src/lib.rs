@@ -1,9 +1,61 @@
-//! A member of a group chat without a server, to run inside a program.
+//! Leader election, locks and a group chat inside your program, with no server to run.
 //!
-//! Every member has a TCP link to every other, and the highest-ranked live one leads. If any member dies, even the
-//! leader, the conversation goes on. [`Node::start`] starts a member. Its handle sends lines and requests, and leaves
-//! the group. The [`Events`] deliver everything that happens. The program `folkmoot` is this library with a
-//! console or JSON in front.
+//! Every member has a TCP link to every other, and one of them leads. If it dies, the others elect the next.
+//!
+//! # Work only while leading
+//!
+//! Run this service as three processes. One of them works, and if it dies or is cut off, another takes over.
+//!
+//! ```no_run
+//! use std::error::Error;
+//!
+//! use folkmoot::{Config, Fence, Node};
+//!
+//! async fn serve(config: Config) -> Result<(), Box<dyn Error>> {
+//!     let (node, _) = Node::builder(config).voters(3).start().await?;
+//!     loop {
+//!         // Only one member at a time gets past this line.
+//!         let guard = node.leading().await?;
+//!         tokio::select! {
+//!             biased; // A lost lease cancels the work, even if that is ready to go on.
+//!             () = guard.lost() => {}
+//!             // Each later leader has a greater fencing token.
+//!             Err(error) = work(guard.fence()) => guard.fail(error),
+//!         }
+//!     }
+//! }
+//!
+//! async fn work(fence: Fence) -> std::io::Result<()> {
+//!     loop {
+//!         println!("working with the token {fence}");
+//!         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+//!     }
+//! }
+//!
+//! #[tokio::main(flavor = "current_thread")]
+//! async fn main() -> Result<(), Box<dyn Error>> {
+//!     // Each process has its own name, port and directory.
+//!     let mut config = Config::new("ann".parse()?);
+//!     config.port = 9001;
+//!     config.data_dir = Some("ann-data".into());
+//!     for voter in ["127.0.0.1:9001", "127.0.0.1:9002", "127.0.0.1:9003"] {
+//!         config.leaders.push(voter.parse()?);
+//!     }
+//!     serve(config).await
+//! }
+//! ```
+//!
+//! [`Node::leading`] waits for the lease, which takes a majority of the [voters](Builder::voters). A process can be
+//! paused beyond the end of its lease, so send the [`Fence`] with every write, and have your database refuse a token
+//! lower than the greatest that it has seen. The example `leading` is this service with a command line.
+//!
+//! The library has threads of its own, so it works under tokio or any other executor. Members also share
+//! [locks](Lock) and [replicated state](StateMachine).
+//!
+//! # Chat
+//!
+//! [`Node::start`] starts a member from a [`Config`] alone. Its handle sends messages and requests, and the [`Events`]
+//! deliver everything that happens. The program `folkmoot` is this library with a console or JSON in front.
 //!
 //! ```
 //! use futures::StreamExt;

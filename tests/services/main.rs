@@ -5,6 +5,7 @@
 mod decision_log;
 mod disks;
 mod doctor;
+mod examples;
 mod faults;
 mod fencing;
 mod founding;
