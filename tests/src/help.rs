@@ -19,7 +19,7 @@ pub fn usages(program: &Path) -> BTreeSet<String> {
         ["open", "dev", "run", "lock", "init", "check", "restore"].into_iter().filter(exists).map(String::from),
     );
     while let Some(command) = commands.pop() {
-        // `help` is what lists the commands for a running member.
+        // `help` is what lists the commands.
         let (command, flag) = if command == "help" { ("", "help") } else { (&*command, "--help") };
         let help = Outcome::of("help", program::clean(program).args(command.split_whitespace()).arg(flag));
         assert_eq!(help.code, 0, "`{command} {flag}`: {help:?}");
@@ -29,7 +29,7 @@ pub fn usages(program: &Path) -> BTreeSet<String> {
             let term = line.trim().split("  ").next().unwrap_or_default();
             if !line.starts_with(' ') {
                 section = line;
-            } else if section == "SUBCOMMANDS:" && term != "help" {
+            } else if section.ends_with("COMMANDS:") && section != "OTHER COMMANDS:" && term != "help" {
                 commands.push(format!("{command} {term}").trim().into());
             } else if term.starts_with('-') && section != "ENVIRONMENT:" {
                 let value = if term.contains('<') { " VALUE" } else { "" };

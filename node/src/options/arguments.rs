@@ -32,7 +32,7 @@ EXAMPLES:
 OTHER COMMANDS:
     folkmoot open GROUP                         create, join or resume a chat
     folkmoot dev                                run a throwaway group with locks
-    folkmoot status                             ask a member: see folkmoot help
+    folkmoot status                             ask a running member
     folkmoot init GROUP HOST...                 set up a service on some hosts
     folkmoot check FILE                         check a service's settings
     folkmoot restore FILE --data-dir DIR        verify and restore a backup
@@ -42,13 +42,15 @@ OTHER COMMANDS:
     folkmoot run --help                         run a command on one machine
     folkmoot lock NAME -- CMD                   run a command under a lock
     folkmoot completions bash                   print a completion script
+    folkmoot help                               list all commands
 
 On the console, your text goes to everyone; @help lists the commands, @exit
 leaves.
 
 ENVIRONMENT:
     FOLKMOOT_JOIN_TIMEOUT=3 stands for --join-timeout 3, FOLKMOOT_JSON=1 for
-    --json, and so on. The command line has precedence.
+    --json, and so on. The command line wins over the file of --config, and
+    that file over the environment.
 
 EXIT CODES:
     0  left the group: @exit, end of input, SIGINT or SIGTERM
@@ -79,6 +81,11 @@ pub(super) struct Arguments {
     /// the program asks for it; otherwise it is required
     #[structopt(long, value_name = "NAME")]
     pub(super) name: Option<String>,
+
+    /// A file of FOLKMOOT_* settings, as `folkmoot init` writes it. The name defaults to the host's. GROUP.env also
+    /// implies the group, and GROUP.data and GROUP.sock beside it, or in /etc/folkmoot the service's own
+    #[structopt(name = "config", long = "config", value_name = "FILE", parse(try_from_str = path))]
+    _config: Option<PathBuf>,
 
     #[structopt(flatten)]
     pub(super) network: NetworkOptions,

@@ -15,8 +15,8 @@ use crate::command::{COMMANDS, Handling, Report};
 use crate::display::clock;
 use crate::settings::place::{Place, Target};
 
-const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice. \
-                     `folkmoot --help` lists further commands, such as init, join and restore.";
+const ABOUT: &str = "Most commands ask a member that runs on this machine, and have the options and exit codes below. \
+                     `folkmoot help COMMAND` explains one command, and `folkmoot --help` the options of a member.";
 
 const EXIT_CODES: &str = "\
 EXIT CODES:
@@ -59,6 +59,10 @@ struct Arguments {
     #[structopt(long, global = true, value_name = "PATH")]
     control: Option<Place>,
 
+    /// The settings of the member to ask, as `folkmoot init` writes them
+    #[structopt(name = "config", long = "config", global = true, value_name = "FILE", parse(try_from_str = path))]
+    _config: Option<PathBuf>,
+
     /// Print the answer as a line of JSON
     #[structopt(long, global = true)]
     json: bool,
@@ -67,16 +71,24 @@ struct Arguments {
 /// What a shell command asks for.
 #[derive(Debug)]
 pub(crate) enum Question {
-    /// A command of the table, with its fields for JSON. `check` is the switch of `leader`, and `stdin` says that the
-    /// text comes from there.
+    /// A command of the table, with its fields for JSON. `check` is the switch of `leader`.
     Command {
         name: &'static str,
         handling: Handling,
         fields: Value,
         check: bool,
-        stdin: bool,
+        source: TextSource,
     },
     Own(Own),
+}
+
+/// Where the text of a message comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum TextSource {
+    Arguments,
+    Stdin,
+    /// The text is a lone `-`, which stands for what is piped in, and otherwise for itself.
+    PipeIfAny,
 }
 
 /// The commands for which the shell does more than print a reply.
@@ -96,7 +108,7 @@ pub(crate) enum Own {
     },
     /// Save a file that somebody sent
     Fetch {
-        /// The id of the file, which `files` lists
+        /// The id of the file, which `files` lists, or its first digits
         #[structopt(value_name = "ID")]
         file: String,
         /// Where to save it, or - for stdout. A file with other content there is never replaced
@@ -172,19 +184,23 @@ impl StructOpt for Asking {
     }
 
     fn from_clap(matches: &ArgMatches<'_>) -> Self {
-        let Arguments { member, group, control, json } = Arguments::from_clap(matches);
+        let Arguments { member, group, control, json, .. } = Arguments::from_clap(matches);
         let (name, given) = (matches.subcommand().0, matches.subcommand().1.unwrap_or(matches));
         let question = if let Some(command) =
             COMMANDS.iter().find(|command| command.shell.is_some() && command.form.name == name)
         {
             let fields = fields(command, given);
             let check = given.is_present("check");
-            let stdin = given.is_present("stdin");
+            let source = match name {
+                _ if given.is_present("stdin") => TextSource::Stdin,
+                "say" | "msg" | "edit" if fields["text"] == "-" => TextSource::PipeIfAny,
+                _ => TextSource::Arguments,
+            };
             let mut handling = command.handling;
             if given.is_present("full") {
                 handling.report = Report::History { folds_alerts: false };
             }
-            Question::Command { name: command.form.name, handling, fields, check, stdin }
+            Question::Command { name: command.form.name, handling, fields, check, source }
         } else {
             Question::Own(Own::from_clap(matches))
         };
@@ -193,12 +209,18 @@ impl StructOpt for Asking {
 }
 
 /// Adds the commands for a running member to a program.
-pub(super) fn with_commands<'a, 'b>(program: App<'a, 'b>) -> App<'a, 'b> {
+fn with_commands<'a, 'b>(program: App<'a, 'b>) -> App<'a, 'b> {
     Own::augment_clap(program.subcommands(COMMANDS.iter().filter_map(subcommand)))
 }
 
+/// Returns those commands, each with the options that choose a member.
+pub(super) fn standalone_commands() -> Vec<App<'static, 'static>> {
+    let parser = Asking::clap().p;
+    parser.subcommands.iter().map(|command| command.clone().args(&parser.global_args)).collect()
+}
+
 /// The options that may stand before a command, and take a value.
-const BEFORE: [&str; 3] = ["--control", "--member", "--group"];
+const BEFORE: [&str; 4] = ["--config", "--control", "--member", "--group"];
 
 /// Returns the position of the command, which may follow a few options. A member takes no such word.
 pub(super) fn find_command(arguments: &[OsString]) -> Option<usize> {

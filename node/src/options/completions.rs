@@ -8,7 +8,7 @@ use super::help::HELP_WIDTH;
 use super::lock::LockArguments;
 use super::open::OpenArguments;
 use super::run::JobArguments;
-use super::{CheckOptions, InitOptions, InviteOptions, RestoreOptions, SecretCommand, asking};
+use super::{CheckOptions, InitOptions, InviteOptions, RestoreOptions, SecretCommand, Version, asking};
 
 /// Prints a script with which a shell completes this program's commands and options
 #[derive(StructOpt)]
@@ -35,11 +35,13 @@ impl Completions {
             named("secret", SecretCommand::clap()),
             named("invite", InviteOptions::clap()),
             named("completions", Self::clap()),
+            named("version", Version::clap()),
             named("init", InitOptions::clap()),
             named("check", CheckOptions::clap()),
             named("restore", RestoreOptions::clap()).about("Verify a backup, and make a data directory from it"),
         ];
-        generate(asking::with_commands(Arguments::clap()).subcommands([run, join]).subcommands(others), self.shell)
+        let program = Arguments::clap().subcommands(asking::standalone_commands());
+        generate(program.subcommands([run, join]).subcommands(others), self.shell)
     }
 }
 

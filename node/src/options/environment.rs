@@ -18,8 +18,9 @@ const LISTS: [&str; 2] = ["leader", "tag"];
 /// The switches that may have a value.
 const WITH_VALUE: [&str; 1] = ["discover"];
 
-/// The options without a variable. Many systems set a variable to the version of a program.
-const TYPED_ONLY: [&str; 2] = ["help", "version"];
+/// The options without a variable. Many systems set a variable to the version of a program, and a settings file
+/// outranks the environment only because somebody has typed its name.
+const TYPED_ONLY: [&str; 3] = ["help", "version", "config"];
 
 /// The variables that are meant for other commands, for the unit of jobs, or for programs that a member starts.
 const OTHERS: [&str; 4] = ["MEMBER", "SIGNAL", "FENCE", "JOB"];
@@ -67,6 +68,9 @@ pub(super) fn complete<C: StructOpt>(
 /// Returns a warning about a variable that has the prefix but sets nothing. It omits the value, which may be a secret.
 pub(super) fn warning<C: StructOpt>((variable, value): &(OsString, OsString)) -> Option<String> {
     let name = variable.to_str()?.strip_prefix(PREFIX)?;
+    if name == "CONFIG" && !value.is_empty() {
+        return Some(format!("{PREFIX}CONFIG is ignored: give --config on the command line"));
+    }
     let is_of_a_service = ["SERVICE_HOST", "SERVICE_PORT", "_TCP", "_UDP"].iter().any(|part| name.contains(part))
         || is_of_kubernetes("port", value);
     let is_known = OTHERS.contains(&name) || kind::<C>(&name.to_lowercase().replace('_', "-")).is_some();

@@ -20,6 +20,7 @@ TRY LOCKS, JOBS AND THE CONSUL API:
 RUN A SERVICE:
     folkmoot init GROUP HOST...  write the settings for 1, 3, 5 or 7 hosts
     folkmoot check FILE          check those settings
+    folkmoot --config FILE       start a member with them
     folkmoot status              show the leader, the members and the quorum
     folkmoot doctor              find faults, and say how to fix them
     folkmoot restore --help      bring a group back from `folkmoot backup`
@@ -37,7 +38,7 @@ START A MEMBER BY HAND:
 
 MORE:
     folkmoot --help              all options of a member
-    folkmoot help                all commands for a running member
+    folkmoot help                all commands, in groups
     folkmoot COMMAND --help      the options of one command";
 
 /// The groups of options in the help, each with a heading and its first option. Clap 2 itself knows no headings.

@@ -39,6 +39,10 @@ pub(crate) struct InviteOptions {
     #[structopt(long, value_name = "NAME")]
     pub(crate) member: Option<String>,
 
+    /// The settings of the member to ask, as `folkmoot init` writes them
+    #[structopt(name = "config", long = "config", value_name = "FILE", parse(try_from_str = path), conflicts_with = "secret-file")]
+    _config: Option<PathBuf>,
+
     /// The control socket of the member to ask, if it has a --control
     #[structopt(long, value_name = "PATH")]
     pub(crate) control: Option<Place>,

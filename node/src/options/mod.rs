@@ -4,6 +4,7 @@ mod admission;
 mod arguments;
 mod asking;
 mod completions;
+mod config;
 mod consul;
 mod dev;
 mod environment;
@@ -15,6 +16,7 @@ mod member;
 mod network;
 mod open;
 mod operands;
+mod overview;
 mod page;
 mod paging;
 mod restore;
@@ -27,6 +29,7 @@ mod target;
 mod values;
 pub(crate) mod variables;
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -36,8 +39,9 @@ use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
 use self::arguments::Arguments;
-pub(crate) use self::asking::{Asking, Backup, Export, Format, Own, Question};
+pub(crate) use self::asking::{Asking, Backup, Export, Format, Own, Question, TextSource};
 use self::completions::Completions;
+use self::config::Purpose;
 use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 use self::lock::LockArguments;
@@ -81,7 +85,13 @@ pub(crate) enum Parsed {
     Restore(RestoreOptions),
 }
 
-/// Parses the command line, which begins with the program's own name. The environment has the options that it lacks.
+/// Prints the version of this program
+#[derive(StructOpt)]
+#[structopt(global_settings = &SETTINGS, help_message = "Print this help", set_term_width = HELP_WIDTH)]
+struct Version {}
+
+/// Parses the command line, which begins with the program's own name. The file of `--config` and the environment have
+/// the options that it lacks.
 pub(crate) fn parse(
     arguments: impl IntoIterator<Item = OsString>,
     environment: impl IntoIterator<Item = (OsString, OsString)>,
@@ -96,6 +106,38 @@ pub(crate) fn parse(
             "{what}: give a file, or paste an invitation when `folkmoot open GROUP` or `folkmoot join` asks"
         )));
     }
+    let mut environment: BTreeMap<_, _> = environment.into_iter().collect();
+    let warnings = read_config(&arguments, &mut environment)?;
+    let mut parsed = dispatch(arguments, command, environment)?;
+    if let Parsed::Run(options) | Parsed::Job(options, _) = &mut parsed {
+        options.warnings.extend(warnings);
+    }
+    Ok(parsed)
+}
+
+/// Adds what the command needs of the file of `--config` to the environment. Returns the warnings about that file.
+fn read_config(arguments: &[OsString], environment: &mut BTreeMap<OsString, OsString>) -> Result<Vec<String>, Failure> {
+    let Some(file) = config::find(arguments) else { return Ok(Vec::new()) };
+    let purpose = match asking::find_command(arguments).and_then(|position| arguments[position].to_str()) {
+        Some(preset @ ("open" | "dev")) => {
+            let remedy = "leave out --config, or run `folkmoot --config FILE`";
+            return Err(Failure::Arguments(format!("`{preset}` chooses its own settings: {remedy}")));
+        }
+        // `check` reads the file itself, and the others have no use for it.
+        Some("check" | "init" | "secret" | "restore" | "completions" | "version" | "help") => return Ok(Vec::new()),
+        Some("run") if !has_option(arguments, "--once") => Purpose::Start,
+        None | Some("join") => Purpose::Start,
+        Some(_) => Purpose::Ask,
+    };
+    config::apply(&file, purpose, environment)
+}
+
+/// Chooses the parser by the first argument. `command` is what stood behind `--`, for `run` and `lock`.
+fn dispatch(
+    mut arguments: Vec<OsString>,
+    command: Option<CommandLine>,
+    environment: BTreeMap<OsString, OsString>,
+) -> Result<Parsed, Failure> {
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
     let help = format!("{program} {word} --help");
@@ -113,6 +155,7 @@ pub(crate) fn parse(
             parse_command(arguments, concerning, &help, Parsed::Invite)
         }
         "completions" => parse_command(arguments, [], &help, |wanted: Completions| Parsed::Told(wanted.script())),
+        "version" => parse_command(arguments, [], &help, |_: Version| version()),
         "init" => parse_command(arguments, [], &help, Parsed::Init),
         "check" => parse_command(arguments, [], &help, Parsed::Check),
         "restore" => parse_command(arguments, [], &help, Parsed::Restore),
@@ -131,13 +174,13 @@ pub(crate) fn parse(
         option if option.is_empty() || option.starts_with('-') && asking::find_command(&arguments).is_none() => {
             parse_member(&program, arguments, environment, None)
         }
-        _ => parse_command(arguments, environment, &format!("{program} help"), Parsed::Ask),
+        _ => parse_question(arguments, environment, &format!("{program} help")),
     }
 }
 
 /// The commands that have a parser of their own.
-const SEPARATE: [&str; 11] =
-    ["open", "dev", "secret", "invite", "join", "run", "lock", "completions", "init", "check", "restore"];
+const SEPARATE: [&str; 12] =
+    ["open", "dev", "secret", "invite", "join", "run", "lock", "completions", "init", "check", "restore", "version"];
 
 /// Returns the names of all commands.
 fn commands() -> Vec<String> {
@@ -182,6 +225,31 @@ fn parse_command<C: StructOpt>(
     }
 }
 
+/// Parses a command for a running member, or `help`.
+fn parse_question(
+    arguments: Vec<OsString>,
+    environment: BTreeMap<OsString, OsString>,
+    help: &str,
+) -> Result<Parsed, Failure> {
+    // A script that passes on any text puts it behind `--`, and may need its stdin for itself.
+    let is_literal = arguments.iter().any(|argument| argument == "--");
+    let mut parsed = parse_command(arguments, environment, help, Parsed::Ask)?;
+    match &mut parsed {
+        Parsed::Told(text) => *text = overview::with_all_commands(text),
+        Parsed::Ask(Asking { question: Question::Command { source, .. }, .. })
+            if is_literal && *source == TextSource::PipeIfAny =>
+        {
+            *source = TextSource::Arguments;
+        }
+        _ => {}
+    }
+    Ok(parsed)
+}
+
+fn version() -> Parsed {
+    Parsed::Told(format!("{} {}", program::name(), env!("CARGO_PKG_VERSION")))
+}
+
 fn parse_member(
     program: &str,
     arguments: Vec<OsString>,
@@ -224,7 +292,7 @@ fn parse_preset<C: StructOpt>(
     into_options: fn(C) -> Result<Options, Failure>,
 ) -> Result<Parsed, Failure> {
     if has_option(&arguments, "--version") || has_option(&arguments, "-V") {
-        return Ok(Parsed::Told(format!("{} {}", program::name(), env!("CARGO_PKG_VERSION"))));
+        return Ok(version());
     }
     match parse_both(arguments, environment.clone()) {
         Ok(command) => checked::<C>(into_options(command)?, &environment).map(Parsed::Run),

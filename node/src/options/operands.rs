@@ -11,7 +11,8 @@ pub(super) fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
     let name = command.form.name;
     let mut subcommand = App::new(name).about(command.shell?.1);
     for (field, placeholder) in operands(command) {
-        subcommand = subcommand.arg(operand(field, placeholder).help(meaning(placeholder)));
+        let help = if field == "file" { "The id of the file, or its first digits" } else { meaning(placeholder) };
+        subcommand = subcommand.arg(operand(field, placeholder).help(help));
     }
     Some(subcommand.args(&own_arguments(name)))
 }
@@ -37,6 +38,9 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
             fields[field] = json!(text);
         }
     }
+    if let Some(last) = given.value_of("number") {
+        fields["last"] = json!(count(last).ok());
+    }
     if let Some(goal) = given.value_of("level") {
         fields["to"] = json!(level(goal).ok());
     }
@@ -48,9 +52,11 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
     for switch in flags.chain(given.value_of("switch")) {
         fields[switch] = json!(true);
     }
-    // `hook new NAME` has the field `new`.
-    if let Some(action) = given.value_of("action") {
-        fields[action] = given.value_of("name").map_or(json!(true), |name| json!(name));
+    // `hook new NAME` has the field `new`, and `hook list` has none.
+    if let Some(action) = given.value_of("action")
+        && (command.form.name != "hook" || given.is_present("name"))
+    {
+        fields[field_of(command.form.name, action)] = given.value_of("name").map_or(json!(true), |name| json!(name));
     }
     if given.is_present("no-moderator") {
         fields["moderator"] = json!(false);
@@ -62,6 +68,15 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
         fields["confirm"] = names.chain(given.is_present("all").then_some("all")).collect();
     }
     fields
+}
+
+/// Returns the JSON field of an action, which members of all releases understand.
+fn field_of<'a>(command: &str, action: &'a str) -> &'a str {
+    match (command, action) {
+        ("hook" | "room", "add") => "new",
+        ("hook", "remove") => "revoke",
+        _ => action,
+    }
 }
 
 /// Pairs each JSON field of a shell command with its placeholder.
@@ -93,6 +108,7 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
     let filter = room("Look only in this room, which may be main [default: all rooms]");
     let action = |actions: &[&'static str]| Arg::with_name("action").possible_values(actions).help("What to do");
     let name = Arg::with_name("name").value_name("NAME").help(meaning("NAME"));
+    let number = operand("number", "[N]").short("n").conflicts_with("last").help(meaning("N"));
     match command {
         "leader" => vec![option("--check 'Print nothing, and end with 0 if this member leads'")],
         "doctor" => vec![option("--cluster 'Also fail if another host has a fault, or does not answer'")],
@@ -115,7 +131,7 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
                 .validator(|text| level(&text).map(drop))
                 .help("Stop at this level [default: 3, or 2 beside a 0.1.2 member]"),
         ],
-        "history" => vec![filter, option("--full 'Do not fold alerts to their headlines in a terminal'")],
+        "history" => vec![number, filter, option("--full 'Do not fold alerts to their headlines in a terminal'")],
         "search" | "files" => vec![filter],
         "topic" => vec![room("The room whose topic is meant [default: main]")],
         "ack" => vec![
@@ -136,13 +152,14 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
             option("--no-moderator 'With renew, take that role away'").conflicts_with("moderator"),
         ],
         "hook" => vec![
-            action(&["new", "move", "revoke", "confirm"]).requires("name"),
-            name,
-            room("With new or move, the room for its alerts, which may be main").required_if("action", "move"),
+            action(&["list", "add", "remove", "move", "confirm", "new", "revoke"])
+                .help("What to do; new is the same as add, and revoke as remove"),
+            name.required_ifs(&["add", "remove", "move", "confirm", "new", "revoke"].map(|verb| ("action", verb))),
+            room("With add or move, the room for its alerts, which may be main").required_if("action", "move"),
         ],
         "room" => vec![
-            action(&["list", "new", "archive", "reopen"]),
-            name.required_ifs(&[("action", "new"), ("action", "archive"), ("action", "reopen")]),
+            action(&["list", "add", "archive", "reopen", "new"]).help("What to do; new is the same as add"),
+            name.required_ifs(&["add", "archive", "reopen", "new"].map(|verb| ("action", verb))),
             Arg::with_name("topic").value_name("TOPIC").multiple(true).help("The topic of a new room"),
         ],
         _ => Vec::new(),
@@ -156,6 +173,7 @@ fn meaning(placeholder: &str) -> &'static str {
         "COUNT" => "The number of voters",
         "NAME" => "The name",
         "NAMES" => "The names of all voters that are gone",
+        "TEXT" if placeholder == "TEXT" => "The text, or - for what is piped in; several words are joined by spaces",
         "TEXT" => "The text; several words are joined by spaces",
         "WORDS" => "The words to look for",
         "MESSAGE" => "The id, number or handle of the message",

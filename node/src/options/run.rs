@@ -39,6 +39,7 @@ OPTIONS:
     --once <KEY>      Ask the member on this machine, and run CMD unless
                       somebody in the group has had this key. Choose the member
                       with --control, --member or --group
+    --config <FILE>   The member's settings, as `folkmoot init` writes them
     --wait <TIME>     With --once, wait this long for the member and a quorum,
                       such as 10m, up to 1h [default: about 5s]
     --signal <WHOM>   With --once, pass signals on to all of CMD's processes,

@@ -47,6 +47,10 @@ pub(crate) struct InitOptions {
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     pub(crate) port: Option<u16>,
 
+    /// Serve /ready, /health, /metrics and the page on this port of each host's loopback address [default: off]
+    #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
+    pub(crate) web: Option<u16>,
+
     /// Give the group named locks, for `folkmoot lock`
     #[structopt(long)]
     pub(crate) locks: bool,
@@ -63,8 +67,12 @@ pub(crate) struct InitOptions {
 )]
 pub(crate) struct CheckOptions {
     /// The settings, such as /etc/folkmoot/oncall.env
-    #[structopt(value_name = "FILE", parse(try_from_str = path))]
-    pub(crate) file: PathBuf,
+    #[structopt(value_name = "FILE", parse(try_from_str = path), required_unless = "config")]
+    pub(crate) file: Option<PathBuf>,
+
+    /// Check this file instead, as a member with --config reads it. One in /etc/folkmoot is still checked for systemd
+    #[structopt(long, value_name = "FILE", parse(try_from_str = path), conflicts_with = "file")]
+    pub(crate) config: Option<PathBuf>,
 
     /// Check only how systemd reads the lines, and neither the values nor the files that they name
     #[structopt(long)]

@@ -8,15 +8,17 @@ use structopt::clap::{App, Error, ErrorKind};
 use crate::command::typed::{edits, is_within_one_slip};
 
 /// Our options and commands, each with the words that similar tools use for it.
-const SYNONYMS: [(&str, &[&str]); 9] = [
+const SYNONYMS: [(&str, &[&str]); 11] = [
     ("leader", &["join", "retry-join", "seed", "seeds", "peer", "peers", "connect", "server"]),
     ("name", &["nick", "user", "username", "node"]),
     ("bind", &["listen", "host", "address"]),
     ("voters", &["bootstrap-expect"]),
-    ("web", &["ui", "http"]),
+    ("web", &["ui", "http", "ready"]),
     ("new", &["create"]),
     ("open", &["create", "new", "start", "up", "chat"]),
     ("members", &["peers", "who", "list"]),
+    ("person", &["people", "user", "users", "account", "accounts"]),
+    ("config", &["config-file", "env-file", "settings"]),
     ("status", &["info"]),
 ];
 
@@ -72,10 +74,10 @@ fn closest<'a>(word: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&
     let distance = |name: &str| match edits(&letters, name) {
         0 => Some(0),
         _ if SYNONYMS.iter().any(|(ours, theirs)| *ours == name && theirs.contains(&&*word)) => Some(1),
-        _ if is_within_one_slip(&letters, name) => Some(2),
+        _ if letters.len() >= 3 && is_within_one_slip(&letters, name) => Some(2),
         _ if letters.len() >= 3 && name.starts_with(&word) => Some(3),
-        // Two edits turn many a short word into another.
-        2 if letters.len() >= 6 => Some(4),
+        // Two edits turn many a word into an unrelated one, such as `restart` into `restore`.
+        2 if letters.len() >= 8 => Some(4),
         _ => None,
     };
     names.into_iter().filter_map(|name| Some((distance(name)?, name))).min().map(|(_, name)| name)

@@ -1,7 +1,10 @@
 //! The options by which `folkmoot lock` and `folkmoot run --once` choose a running member.
 
+use std::path::PathBuf;
+
 use structopt::StructOpt;
 
+use super::values::path;
 use crate::settings::place::{Place, Target};
 
 // A doc comment here would replace the description of the command.
@@ -15,13 +18,17 @@ pub(super) struct TargetOptions {
     #[structopt(long, value_name = "NAME")]
     group: Option<String>,
 
+    /// The settings of the member to ask, as `folkmoot init` writes them
+    #[structopt(name = "config", long = "config", value_name = "FILE", parse(try_from_str = path))]
+    _config: Option<PathBuf>,
+
     /// The control socket of the member, if it has a --control
     #[structopt(long, value_name = "PATH")]
     control: Option<Place>,
 }
 
 impl From<TargetOptions> for Target {
-    fn from(TargetOptions { member, group, control }: TargetOptions) -> Self {
+    fn from(TargetOptions { member, group, control, .. }: TargetOptions) -> Self {
         Self { control: control.unwrap_or_default(), member, group }
     }
 }

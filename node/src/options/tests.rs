@@ -100,7 +100,7 @@ fn what_is_wrong_is_said_on_one_line_with_the_option_and_the_value() {
         ("status stray", "stray"),
         ("say", "TEXT"),
         ("history all", "all"),
-        ("history 0", "`0` is not a number of lines: write 1 or more"),
+        ("history 0", "`0` is not a number of messages: write 1 or more"),
         ("leader --nonsense", "--nonsense"),
     ] {
         let Err(failure) = parsed(arguments) else { panic!("{arguments} is accepted") };

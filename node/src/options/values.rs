@@ -36,7 +36,7 @@ pub(super) fn priority(text: &str) -> Result<u16, String> {
 
 pub(super) fn count(text: &str) -> Result<u64, String> {
     let count = text.parse().ok().filter(|count| *count > 0);
-    count.ok_or_else(|| format!("`{text}` is not a number of lines: write 1 or more"))
+    count.ok_or_else(|| format!("`{text}` is not a number of messages: write 1 or more"))
 }
 
 pub(super) fn ip(text: &str) -> Result<IpAddr, String> {

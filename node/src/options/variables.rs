@@ -21,6 +21,12 @@ pub(crate) fn doubt(name: &str) -> Option<String> {
         .or_else(|| (meant != name && unknown(&meant).is_none()).then(|| format!("{name} is ignored: write {meant}")))
 }
 
+/// Does the same for `--config`, which unlike systemd puts nothing into the environment.
+pub(crate) fn doubt_in_config(name: &str) -> Option<String> {
+    let foreign = || format!("{name} is ignored, because --config reads only options: set it in the environment");
+    doubt(name).or_else(|| (!name.starts_with(PREFIX)).then(foreign))
+}
+
 /// Returns a warning about a value that is valid, but easily misunderstood.
 pub(crate) fn doubt_value(name: &str, value: &str) -> Option<String> {
     match name.strip_prefix(PREFIX)? {

@@ -3,6 +3,9 @@
 /// The options whose values are commands, in which quotes, $ and % may be meant.
 pub(crate) const COMMANDS: [&str; 5] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY", "NOTIFY_PERSON"];
 
+/// How the mistake about a line that sets nothing begins.
+pub(super) const IGNORED: &str = "systemd ignores this line";
+
 /// A variable that a service gets.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Assignment {
@@ -39,6 +42,11 @@ pub(crate) fn parse(text: &str) -> (Vec<Assignment>, Vec<Mistake>) {
             Some(_) => assignments.extend(reader.assignment()),
         }
     }
+}
+
+/// Returns true for a variable whose value is the path of a file or directory.
+pub(crate) fn names_path(variable: &str) -> bool {
+    ["_FILE", "_DIR", "_CERT", "_KEY"].iter().any(|end| variable.ends_with(end))
 }
 
 fn is_blank(c: char) -> bool {
@@ -119,7 +127,7 @@ impl Reader<'_> {
             Some(_) => "a name can have only ASCII letters, digits and _",
             None => "it has no =: write NAME=VALUE",
         };
-        self.note(line, has_setting(&name), format!("systemd ignores this line, because {why}"));
+        self.note(line, has_setting(&name), format!("{IGNORED}, because {why}"));
         None
     }
 

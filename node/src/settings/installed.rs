@@ -9,7 +9,7 @@ use super::directories::{self, entries};
 use super::{place, saved};
 
 /// The directory with a settings file for each systemd unit.
-const SERVICE_SETTINGS: &str = "/etc/folkmoot";
+pub(super) const SERVICE_SETTINGS: &str = "/etc/folkmoot";
 
 /// The directory in which each of those units has its data directory.
 pub(crate) const SERVICE_DATA: &str = "/var/lib/folkmoot";

@@ -1,5 +1,6 @@
 //! What the command line asks of a member.
 
+pub(crate) mod config_file;
 pub(crate) mod directories;
 pub(crate) mod env_file;
 pub(crate) mod installed;

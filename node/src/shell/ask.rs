@@ -1,15 +1,13 @@
 //! The commands that ask a running member, such as `folkmoot status`.
 
-use std::io::{self, IsTerminal as _, Read as _};
+use std::io::{self, IsTerminal as _};
 
-use folkmoot::internal::input;
-use folkmoot::text::MAX_TEXT_BYTES;
 use serde_json::{Value, json};
 
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, pages, people, rooms, send, versions};
+use super::{fetch, file_ids, pages, people, piped, rooms, send, versions};
 use crate::command::doctor::Verdicts;
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
@@ -41,17 +39,21 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             };
             done.map(|()| 0)
         }
-        Question::Command { name, mut handling, mut fields, check, stdin } => {
+        Question::Command { name, mut handling, mut fields, check, source } => {
             rooms::check_arguments(name, &fields)?;
             if name == "person" {
                 people::check_arguments(&fields)?;
             }
-            if stdin {
-                fields["text"] = json!(read_text()?);
+            if let Some(text) = piped::text(source)? {
+                fields["text"] = json!(text);
             }
             fields["do"] = json!(name);
             fields["shown"] = json!(!json);
             let mut member = find(&target)?;
+            if let Some(given) = fields["file"].as_str() {
+                let whole = file_ids::complete(&mut member, given, json)?;
+                fields["file"] = json!(whole);
+            }
             if rooms::are_needed(name, &fields) {
                 rooms::require(&mut member, json)?;
             }
@@ -131,24 +133,6 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
 
 fn may_be_lost(sent: &Sent) -> bool {
     !sent.delivered && sent.state != Some(SentState::Waiting)
-}
-
-/// Reads the text of a message from stdin, without the line break that ends it.
-fn read_text() -> Result<String, Failure> {
-    // UTF-16 takes twice the room, and a byte order mark and a line break some more.
-    let limit = 2 * MAX_TEXT_BYTES + 8;
-    let mut bytes = Vec::new();
-    let read = io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes);
-    read.map_err(Failure::stdin)?;
-    let refuse = |why: &str| Failure::Arguments(format!("stdin {why}, so nothing was sent: `send` takes it as a file"));
-    let too_long = || refuse(&format!("has more than the {MAX_TEXT_BYTES} bytes of a message"));
-    if bytes.len() > limit {
-        return Err(too_long());
-    }
-    let text = input::decode(&bytes).ok_or_else(|| refuse("is not UTF-8 or UTF-16 text"))?;
-    let text = input::without_colours(&text);
-    let text = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text);
-    (text.len() <= MAX_TEXT_BYTES).then(|| text.into()).ok_or_else(too_long)
 }
 
 /// Returns the exit code that says if the member leads. A leader without a quorum may have a successor, and not know

@@ -10,6 +10,7 @@ use folkmoot::{FileError, FileId};
 use serde_json::json;
 
 use super::answer::Answer;
+use super::file_ids;
 use super::find::find;
 use super::member::Member;
 use super::streams::{self, REFERENCE};
@@ -23,6 +24,7 @@ use crate::stdio::stdout;
 pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
     let is_stdout = streams::means_stdout(output, json)?;
     let mut member = find(target)?.for_transfer()?;
+    let file = file_ids::complete(&mut member, file, json)?;
     let answer = match file.trim().parse() {
         Ok(id) if is_stdout => streams::unless_too_old(download(&mut member, id, 0, streams::to_stdout)?)?,
         Ok(id) => save(&mut member, id, output)?,

@@ -24,13 +24,19 @@ struct Plan {
     group: String,
     hosts: Vec<String>,
     port: u16,
+    web: Option<u16>,
     locks: bool,
 }
 
-pub(crate) fn run(InitOptions { group, hosts, dir, port, locks }: InitOptions) -> Result<(), Failure> {
+pub(crate) fn run(InitOptions { group, hosts, dir, port, web, locks }: InitOptions) -> Result<(), Failure> {
     let port = port.unwrap_or(USUAL_PORT);
     if port < 1024 {
         return Err(Failure::Arguments("the service runs without privileges: choose a --port from 1024 up".into()));
+    }
+    if web.is_some_and(|web| web < 1024 || web == port) {
+        return Err(Failure::Arguments(format!(
+            "choose a port for --web from 1024 up, other than the members' {port}"
+        )));
     }
     let group = given_or_asked(group, "the group, such as oncall", parse_group)?;
     let directory = dir.unwrap_or_default();
@@ -44,7 +50,7 @@ pub(crate) fn run(InitOptions { group, hosts, dir, port, locks }: InitOptions) -
     }
     let hosts = (!hosts.is_empty()).then(|| hosts.join(" "));
     let hosts = given_or_asked(hosts, "the hosts, such as alpha beta gamma", parse_hosts)?;
-    let plan = Plan { group, hosts, port, locks };
+    let plan = Plan { group, hosts, port, web, locks };
     write(&paths, &plan)?;
     stdout::print(&plan.instructions(&directory))?;
     // This is no error, because a host may call itself something other than its name in the DNS.
@@ -124,8 +130,9 @@ impl Plan {
     }
 
     fn settings(&self) -> String {
-        let Self { group, hosts, port, locks } = self;
+        let Self { group, hosts, port, web, locks } = self;
         let locks = if *locks { "FOLKMOOT_LOCKS=1\n" } else { "" };
+        let web = web.map(|web| format!("FOLKMOOT_WEB={web}\n")).unwrap_or_default();
         let leaders = hosts.iter().map(|host| format!("{host}:{port}")).collect::<Vec<_>>().join(",");
         let everywhere = if hosts.iter().any(|host| host.starts_with('[')) { "::" } else { "0.0.0.0" };
         format!(
@@ -135,7 +142,7 @@ impl Plan {
              FOLKMOOT_SECRET_FILE=/etc/folkmoot/{group}.secret\n\
              FOLKMOOT_LEADER={leaders}\n\
              FOLKMOOT_VOTERS={}\n\
-             {locks}",
+             {web}{locks}",
             hosts.len()
         )
     }
@@ -144,6 +151,14 @@ impl Plan {
         let Self { group, hosts, port, .. } = self;
         let (files, is_here) = (format!("{group}.env {group}.secret"), directory.as_os_str().is_empty());
         let place = if is_here { "here".into() } else { format!("in {}", escape(&directory.to_string_lossy())) };
+        let readiness = match self.web {
+            Some(web) => format!(
+                "Either way, this succeeds on a host once its member is ready:\n    curl -fsS localhost:{web}/ready"
+            ),
+            None => {
+                format!("For /ready, /metrics and the page, add FOLKMOOT_WEB=PORT to {group}.env, as --web PORT does.")
+            }
+        };
         let copies: String = hosts.iter().map(|host| format!("    scp -p {files} {host}:\n")).collect();
         format!(
             "{group}.env and {group}.secret are {place}. Anybody who has the secret can join and read.\n\
@@ -159,9 +174,10 @@ impl Plan {
              Once `sudo folkmoot status` shows a leader, delete the copies outside /etc/folkmoot.\n\
              \n\
              Without the package, run this on every host instead, in the directory with both files:\n    \
-             (set -a; . ./{group}.env; exec folkmoot --headless --name \"${{FOLKMOOT_NAME:-$(uname -n | cut -d. -f1 | cut -c-32)}}\" \
-             --group {group} --secret-file {group}.secret --data-dir {group}.data --control {group}.sock)\n\
-             In another terminal there, `folkmoot status --control {group}.sock` shows the leader."
+             folkmoot --config {group}.env --headless\n\
+             In another terminal there, `folkmoot status --config {group}.env` shows the leader.\n\
+             \n\
+             {readiness}"
         )
     }
 }

@@ -58,7 +58,7 @@ pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown, folds_aler
     if !io::stdout().is_terminal() {
         return Ok(format(entries, more).to_string());
     }
-    // `folkmoot fetch` needs a file's whole id.
+    // A file's whole id spares `folkmoot fetch` a search of the history.
     let has_folded = history::condense(&mut entries, &[], View { folds_alerts, ids: Ids::Whole });
     let has_colours = allows_colours() && env::var_os("TERM").is_some_and(|term| term != "dumb");
     let text =

@@ -27,9 +27,10 @@ pub(super) fn are_needed(name: &str, fields: &Value) -> bool {
 pub(super) fn check_arguments(name: &str, fields: &Value) -> Result<(), Failure> {
     let has = |field| fields.get(field).is_some();
     let why = match name {
-        "hook" if has("room") && !has("new") && !has("move") => "only `hook new` and `hook move` take --room",
+        "hook" if has("room") && !has("new") && !has("move") => "only `hook add` and `hook move` take --room",
+        "hook" if has("list") => "`hook list` takes no name",
         "room" if fields["list"].is_string() => "`room list` takes no name",
-        "room" if has("topic") && !has("new") => "name one room at a time; only `room new` takes a topic",
+        "room" if has("topic") && !has("new") => "name one room at a time; only `room add` takes a topic",
         _ => return Ok(()),
     };
     Err(Failure::Arguments(why.into()))

@@ -23,6 +23,8 @@ fn completes(shell: &str, options: &[&str], setup: &str) -> Result<(), rexpect::
         ("step", "[step-down]"),
         ("--vot", "[--voters]"),
         ("run --on-", "[run][--on-leader]"),
+        ("vers", "[version]"),
+        ("status --config rep", "[status][--config][report.txt]"),
         ("send ", "[send][report.txt]"),
         ("check rep", "[check][report.txt]"),
         ("--secret-file rep", "[--secret-file][report.txt]"),

@@ -2,6 +2,8 @@
 
 mod backing_up;
 mod completing;
+mod configuring;
+mod conventions;
 mod reporting;
 mod restoring;
 mod setting_up;

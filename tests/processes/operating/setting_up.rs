@@ -57,6 +57,7 @@ fn init_refuses_what_could_not_work_and_writes_nothing() {
         ("init example a", "package"),
         ("init ops a:9000", "--port"),
         ("init ops a --port 80", "1024"),
+        ("init ops a --web 8000", "--web"),
         ("init ops a --dir missing", "No such file"),
     ] {
         let outcome = run(&home, arguments);

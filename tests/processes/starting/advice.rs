@@ -20,6 +20,8 @@ fn a_mistyped_word_gets_a_suggestion() {
         ("stauts", "`status`"),
         ("--group a Doctor", "`doctor`"),
         ("help stauts", "`status`"),
+        ("verison", "`version`"),
+        ("people list", "`person`"),
         ("opne crew", "`open`"),
         ("open crew --invite x", "--invite-file"),
         ("leader --chekc", "--check"),
@@ -29,7 +31,7 @@ fn a_mistyped_word_gets_a_suggestion() {
     ] {
         assert_says(&user.run(typed), 2, &format!("did you mean {meant}"));
     }
-    for typed in ["xyzzy", "--xyzzy", "status --nmae"] {
+    for typed in ["xyzzy", "restart", "revoke", "import", "--xyzzy", "status --nmae"] {
         let outcome = user.run(typed);
         assert!(outcome.code == 2 && !outcome.stderr.concat().contains("did you mean"), "{outcome:?}");
     }
@@ -89,9 +91,7 @@ fn the_steps_of_init_give_a_group_with_locks_without_the_package() {
     let settings = user.home().join("ops.env");
     fs::write(&settings, fs::read_to_string(&settings).unwrap().replace("0.0.0.0", "127.0.0.1")).unwrap();
     symlink(program::node(), user.home().join("folkmoot")).unwrap();
-    // Without its subshell, the member is the process that the test ends.
-    let step = step.trim().strip_prefix('(').and_then(|step| step.strip_suffix(')')).unwrap();
-    let _member = start(user.program("sh").args(["-c", &format!("PATH=$HOME:$PATH; {step}")]));
-    eventually("it leads", || user.run("leader --check --control ops.sock").code == 0);
-    assert_says(&user.run("lock a --control ops.sock -- echo held"), 0, "held");
+    let _member = start(user.program("sh").args(["-c", &format!("PATH=$HOME:$PATH; exec {step}")]));
+    eventually("it leads", || user.run("leader --check --config ops.env").code == 0);
+    assert_says(&user.run("lock a --config ops.env -- echo held"), 0, "held");
 }

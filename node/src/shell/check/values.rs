@@ -5,10 +5,11 @@ use std::path::Path;
 
 use folkmoot::{Address, AllowFile, GatewayToken, PrivateFile, SecretFile};
 
+use super::Reader;
 use crate::options::variables;
 use crate::platform;
-use crate::settings::env_file::{Assignment, COMMANDS, Mistake};
-use crate::settings::{TlsFiles, Wanted};
+use crate::settings::env_file::{Assignment, COMMANDS, Mistake, names_path};
+use crate::settings::{TlsFiles, Wanted, config_file};
 
 /// The directories that the units hide from a member, or replace with empty ones.
 const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
@@ -20,18 +21,18 @@ const STATE: &str = "/var/lib/folkmoot";
 pub(crate) type CheckTls = fn(&TlsFiles) -> Result<Option<String>, String>;
 
 /// Checks each value by itself and then, if all are valid, whether they fit each other.
-pub(super) fn check(file: &Path, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
+pub(super) fn check(file: &Path, reader: Reader, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
     for Assignment { line, name, value } in assignments {
         let Some(option) = name.strip_prefix("FOLKMOOT_").filter(|_| !value.is_empty()) else { continue };
         let invalid = variables::check_value(name, value).and_then(|()| check_file(option, value)).err();
-        let found = invalid.map(|text| (true, text)).or_else(|| doubt(option, value).map(|text| (false, text)));
+        let warning = || doubt(option, value).filter(|_| reader == Reader::Systemd);
+        let found = invalid.map(|text| (true, text)).or_else(|| warning().map(|text| (false, text)));
         mistakes.extend(found.map(|(is_error, text)| Mistake { line: Some(*line), is_error, text }));
     }
     if mistakes.iter().all(|mistake| !mistake.is_error) {
-        let group = file.file_stem().unwrap_or_default().to_string_lossy();
-        let of_unit = [("NAME", "host".into()), ("GROUP", group.to_string()), ("DATA_DIR", format!("{STATE}/{group}"))];
-        let mut all: BTreeMap<_, _> = of_unit.map(|(option, value)| (format!("FOLKMOOT_{option}"), value)).into();
+        let mut all: BTreeMap<_, _> = implied(file, reader).into_iter().collect();
+        all.insert("FOLKMOOT_NAME".into(), "host".into());
         all.extend(assignments.iter().map(|found| (found.name.clone(), found.value.clone())));
         let has_job = all.get("FOLKMOOT_JOB").is_some_and(|job| !job.is_empty());
         let wanted = variables::member(all.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
@@ -41,6 +42,15 @@ pub(super) fn check(file: &Path, assignments: &[&Assignment], check_tls: CheckTl
         mistakes.extend(fit.unwrap_or_else(Some).map(|text| Mistake { line: None, is_error, text }));
     }
     mistakes
+}
+
+/// Returns the variables that a file need not set.
+fn implied(file: &Path, reader: Reader) -> Vec<(String, String)> {
+    if reader == Reader::Member {
+        return config_file::implied(file);
+    }
+    let group = file.file_stem().unwrap_or_default().to_string_lossy();
+    vec![("FOLKMOOT_GROUP".into(), group.to_string()), ("FOLKMOOT_DATA_DIR".into(), format!("{STATE}/{group}"))]
 }
 
 fn check_file(option: &str, path: &str) -> Result<(), String> {
@@ -61,7 +71,7 @@ fn check_file(option: &str, path: &str) -> Result<(), String> {
 
 /// Returns a warning about a value that means something else to the service than to a person's shell.
 fn doubt(option: &str, value: &str) -> Option<String> {
-    let is_path = ["_FILE", "_DIR", "_CERT", "_KEY"].iter().any(|end| option.ends_with(end));
+    let is_path = names_path(option);
     let is_privileged =
         ["PORT", "WEB", "GATEWAY", "CONSUL"].contains(&option) && matches!(value.parse(), Ok(1..1024u16));
     let hidden = HIDDEN.iter().find(|directory| is_path && Path::new(value).starts_with(directory));

@@ -1,0 +1,82 @@
+//! `--config FILE`.
+
+#![cfg(test)]
+
+use std::fs;
+use std::process::Command;
+use std::sync::Arc;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, Process, http, ports, program};
+use tempfile::TempDir;
+
+#[test]
+fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
+    let home = tempfile::tempdir().unwrap();
+    let web = ports::free();
+    fs::create_dir(home.path().join("etc")).unwrap();
+    let steps = run(&home, &format!("init ops localhost --dir etc --port {} --web {web}", ports::free())).stdout;
+    assert!(steps.concat().contains(&format!("localhost:{web}/ready")), "{steps:?}");
+    let file = home.path().join("etc/ops.env");
+    let written = fs::read_to_string(&file).unwrap().replace("0.0.0.0", "127.0.0.1");
+    let saved = format!("\u{feff}FOLKMOOT_LOG_DIR=\"my logs\"\n{written}").replace('\n', "\r\n");
+    for bytes in [saved.clone().into_bytes(), saved.encode_utf16().flat_map(u16::to_le_bytes).collect()] {
+        fs::write(&file, bytes).unwrap();
+        let checked = run(&home, "check --config etc/ops.env");
+        assert_eq!(checked.code, 0, "{checked:?}");
+    }
+
+    let mut job = command(&home, "run --on-leader --config etc/ops.env -- sh -c");
+    let job = Process::start("job", job.arg("echo in $FOLKMOOT_GROUP; exec sleep 60"), Arc::default(), |_| ());
+    job.line("the job", |line| line == "in ops");
+    let request = b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    eventually("it is ready", || http::attempt(web, request).is_ok_and(|answer| answer.status == 200));
+    assert!(home.path().join("etc/ops.data").is_dir() && home.path().join("etc/my logs").is_dir());
+    assert_eq!(run(&home, "run --once key --config=etc/ops.env -- echo once").stdout, ["once"]);
+
+    let mut in_other_job = command(&home, "--config etc/ops.env leader --check");
+    in_other_job.envs([("FOLKMOOT_GROUP", "other"), ("FOLKMOOT_CONTROL", "other.sock")]);
+    assert_eq!(Outcome::of("leader", &mut in_other_job).code, 0);
+}
+
+#[test]
+fn a_flag_wins_over_the_file_and_the_file_over_the_environment() {
+    let home = tempfile::tempdir().unwrap();
+    for (setting, flag, name) in
+        [("", "", "inherited"), ("FOLKMOOT_NAME=filed", "", "filed"), ("FOLKMOOT_NAME=filed", "--name typed", "typed")]
+    {
+        fs::write(home.path().join("settings"), format!("FOLKMOOT_PORT=0\nFOLKMOOT_VOTER=3\n{setting}")).unwrap();
+        let mut member = command(&home, &format!("{flag} --config settings --json"));
+        let member = Process::start(name, member.env("FOLKMOOT_NAME", "inherited"), Arc::default(), |_| ());
+        member.line("its name", |line| line.contains(&format!(r#""name":"{name}""#)));
+        member.complaint("the typing mistake", |line| line.contains("settings:2: FOLKMOOT_VOTER is ignored"));
+    }
+}
+
+#[test]
+fn a_missing_or_malformed_file_is_named_with_its_line() {
+    let home = tempfile::tempdir().unwrap();
+    let assert_refused = |words: &str, says: &str| {
+        let outcome = run(&home, &format!("{words} --config ops.env"));
+        assert!(outcome.code == 2 && outcome.stderr.concat().contains(says), "{words}: {outcome:?}");
+    };
+    for words in ["--headless", "status", "invite", "check"] {
+        assert_refused(words, "cannot read ops.env");
+    }
+    assert_refused("dev", "leave out --config");
+    for line in [&b"port: 0"[..], b"FOLKMOOT_PORT=eighty", b"FOLKMOOT_NAME=\"al", b"FOLKMOOT_NAME=caf\xe9"] {
+        fs::write(home.path().join("ops.env"), [&b"# Settings\r\n"[..], line].concat()).unwrap();
+        assert_refused("--headless", "ops.env:2: ");
+        assert_refused("check", "ops.env:2: error");
+    }
+}
+
+fn command(home: &TempDir, arguments: &str) -> Command {
+    let mut command = program::clean(program::node());
+    command.args(arguments.split_whitespace()).current_dir(home).env_remove("RUST_LOG");
+    command
+}
+
+fn run(home: &TempDir, arguments: &str) -> Outcome {
+    Outcome::of(arguments, &mut command(home, arguments))
+}
