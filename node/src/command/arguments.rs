@@ -97,6 +97,14 @@ impl FromStr for Target {
     }
 }
 
+/// Where a fetched file goes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Destination {
+    Path(PathBuf),
+    /// Under its own name into this folder. An empty path means the current one.
+    Folder(PathBuf),
+}
+
 /// What a member does with the group's hooks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum HookCommand {

@@ -59,6 +59,8 @@ pub(crate) enum CommandError {
     NoReceiver,
     #[error("this member has no copy of the file {0}: @files lists those that it has")]
     NoCopy(FileId),
+    #[error("no file's id begins with {0}: `history` and `files` show the ids")]
+    NoFile(String),
     #[error("nobody was removed: a gateway's client has that name now; the absent member's id is {0}")]
     NameInUse(PeerId),
     #[error("nobody was removed: the leader is too old to tell that member from another {0}: upgrade the leader")]

@@ -13,7 +13,6 @@ use transport::runtime;
 use super::error::CommandError;
 use super::paging::{self, MAX_FILES};
 use super::reply::{Outcome, Reply};
-use super::wire::Fetched;
 
 /// Sends a private message that does not wait, for a user or for the member.
 pub(super) async fn msg(
@@ -90,11 +89,6 @@ pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since
         _ => Query::From(from, most),
     };
     Ok(Reply::History { posts: paging::keep_first(posts(node, room, query).await?), first })
-}
-
-pub(super) async fn fetch(node: &Node, file: folkmoot::FileId, output: PathBuf) -> Outcome {
-    let size = node.archive().save(file, output.clone()).await?;
-    Ok(Reply::Fetched(Fetched { size, output: output.display().to_string() }))
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {

@@ -10,6 +10,8 @@ pub(crate) mod chosen_name;
 pub(crate) mod doctor;
 mod error;
 mod fields;
+mod file_names;
+mod files;
 mod handles;
 mod held;
 mod hooks;
@@ -34,18 +36,20 @@ pub(crate) mod wire;
 use std::path::PathBuf;
 
 use folkmoot::{
-    AccountError, FileId, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
+    AccountError, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
 };
 use group::AwaitedVoter;
 
 pub(crate) use self::arguments::level;
-pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
+pub(crate) use self::arguments::{Arguments, Destination, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
+pub(crate) use self::files::resolve_file;
 pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal};
 pub(crate) use self::reply::{Outcome, Reply};
+pub(crate) use self::rooms::without_oldest;
 pub(crate) use self::rules::Permission;
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
 use crate::admission::following::reread_secrets;
@@ -109,11 +113,12 @@ pub(crate) enum Command {
         path: PathBuf,
     },
     Fetch {
-        file: FileId,
-        output: PathBuf,
+        /// Its id, or the start of it: see [`resolve_file`].
+        file: String,
+        output: Destination,
     },
     Files,
-    Discard(FileId),
+    Discard(String),
     Nick {
         name: String,
     },
@@ -188,7 +193,7 @@ pub(crate) enum Command {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Streamed {
     Upload { name: String, size: u64, room: Option<String> },
-    Download { file: FileId, offset: u64 },
+    Download { file: String, offset: u64 },
     Backup,
 }
 
@@ -269,7 +274,7 @@ impl Command {
             Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,
-            Self::Fetch { file, output } => messages::fetch(node, file, output).await?,
+            Self::Fetch { file, output } => files::fetch(node, &file, output).await?,
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
@@ -285,8 +290,7 @@ impl Command {
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
             Self::History(query) => messages::history(node, room, query, None).await?,
             Self::Since(time, query) => messages::history(node, room, query, Some(time)).await?,
-            Self::Discard(file) if node.archive().discard(file) => Reply::Discarded {},
-            Self::Discard(file) => return Err(CommandError::NoCopy(file)),
+            Self::Discard(file) => files::discard(node, &file).await?,
             Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,
             Self::Search(query) => Reply::Found(paging::keep_last_hits(messages::posts(node, room, query).await?)),

@@ -46,7 +46,7 @@ pub(super) async fn topic(node: &Node, room: Option<&str>, text: Option<String>,
     Ok(Reply::Topic { topic, unreached })
 }
 
-fn without_oldest(mut rooms: Vec<Room>) -> Vec<Room> {
+pub(crate) fn without_oldest(mut rooms: Vec<Room>) -> Vec<Room> {
     let mut times: Vec<_> = rooms.iter().filter(|room| room.is_archived).map(|room| Reverse(room.at)).collect();
     times.sort();
     if let Some(Reverse(too_old)) = times.get(MAX_ARCHIVED) {

@@ -5,10 +5,10 @@ mod readers;
 use group::service::VoterCount;
 
 use self::readers::{history, hook, key, person, react, room, say, search, web};
-use super::arguments::{Arguments, level, parse};
+use super::arguments::{Arguments, level};
 use super::error::BadCommand;
 use super::held::{self, Held};
-use super::{Command, Streamed};
+use super::{Command, Destination, Streamed};
 
 /// The definition of a command.
 pub(crate) struct Definition {
@@ -151,12 +151,12 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Send { path: given.path("path")? })
     }),
     define("fetch", "ID PATH", "saves a file that somebody sent", |given| {
-        Ok(Command::Fetch { file: parse(&given.name("file")?, "the id of a file")?, output: given.path("output")? })
+        Ok(Command::Fetch { file: given.name("file")?, output: Destination::Path(given.path("output")?) })
     }),
     define("files", "", "the files that take this member's space, the largest first", |_| Ok(Command::Files))
         .in_shell(&[], "List the files that take this member's space"),
     define("discard", "ID", "deletes this member's copy of a file, and no other", |given| {
-        Ok(Command::Discard(parse(&given.name("file")?, "the id of a file")?))
+        Ok(Command::Discard(given.name("file")?))
     })
     .in_shell(&["file"], "Delete this member's copy of a file, by the id that `files` shows"),
     define("nick", "NAME", "asks for another name, which everybody sees", |given| {
@@ -194,11 +194,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
     .in_shell(&["name"], "Revoke the holder of a named lock, which stops its command"),
     define("runs", "", "the once-keys, each with its host, start, state and exit code", |_| Ok(Command::Runs))
         .in_shell(&[], "List the once-keys, with their hosts, states and exit codes"),
-    define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
-        .in_shell(&["last"], "Show the last N lines [default: 20]")
+    define("history", "[N]", "the last N messages (20) with their numbers and times", history)
+        .in_shell(&["last"], "Show the last N messages [default: 20]")
         .reports(Report::History { folds_alerts: true }),
-    define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)
-        .in_shell(&["query"], "Show the last 20 lines with all the words, \"phrases\", prefix* and from:NAME")
+    define("search", "WORDS", "the last 20 messages with all the words, \"phrases\", prefix* and from:NAME", search)
+        .in_shell(&["query"], "Show the last 20 messages with all the words, \"phrases\", prefix* and from:NAME")
         .reports(Report::Matches),
     define("topic", "[TEXT]", "shows the topic, or sets it for everyone; - clears it", |given| {
         Ok(Command::Topic(given.text_if_any("text")?.map(|text| if text.trim() == "-" { String::new() } else { text })))
@@ -300,8 +300,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Streamed(Streamed::Upload { name: given.text("name")?, size, room: given.option("room")? }))
     }),
     define("download", "ID", "writes a file to this connection", |given| {
-        let (file, offset) = (parse(&given.name("file")?, "the id of a file")?, given.number("offset")?);
-        Ok(Command::Streamed(Streamed::Download { file, offset: offset.unwrap_or(0) }))
+        let file = given.name("file")?;
+        Ok(Command::Streamed(Streamed::Download { file, offset: given.number("offset")?.unwrap_or(0) }))
     }),
     define("backup", "", "writes a backup to this connection", |_| Ok(Command::Streamed(Streamed::Backup))),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),

@@ -34,7 +34,7 @@ static OWN: [Form; 5] = [
     Form {
         name: "invite",
         arguments: "[once]",
-        does: "prints a line with which newcomers join; once: one, within a day",
+        does: "prints an invitation for newcomers; once: for one, within a day",
     },
     Form { name: "help", arguments: "", does: "this table" },
     Form { name: "exit", arguments: "", does: "leaves the group and ends the program; Ctrl-C and Ctrl-D do the same" },
@@ -57,6 +57,11 @@ pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
     shared.flat_map(|form| once(form).chain((form.name == "search").then_some(&TAKEOVER))).chain(&OWN)
 }
 
+/// Returns true if a word after an `@` is a command even where somebody has that name.
+pub(crate) fn is_command(word: &str) -> bool {
+    forms().any(|form| form.name.eq_ignore_ascii_case(word) && !ALSO_NAMES.contains(&form.name))
+}
+
 /// Returns the form of a command as the person types it.
 pub(crate) fn usage(form: &Form) -> String {
     format!("@{} {}", form.name, form.arguments).trim_end().to_owned()
@@ -64,6 +69,10 @@ pub(crate) fn usage(form: &Form) -> String {
 
 /// The names that other chats have for `@msg`.
 const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query", "privmsg", "private", "message"];
+
+/// The names that other chats have for further commands. Only a terminal takes them.
+const KNOWN_ELSEWHERE: [(&str, &str); 4] =
+    [("quit", "exit"), ("who", "members"), ("names", "members"), ("join", "room")];
 
 /// The signs as East Asian input methods write them. They begin no command but those that may be private.
 const FULL_WIDTH: [char; 2] = ['＠', '／'];
@@ -97,8 +106,6 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
         names.iter().any(|name| forms.contains(&name.key()))
     };
     let (word, rest) = first_word(draft);
-    let is_command =
-        |word: &str| forms().any(|form| form.name.eq_ignore_ascii_case(word) && !ALSO_NAMES.contains(&form.name));
     let is_person = |word: &str| is_name(word) && !is_command(word);
     let is_call = |start: &str| is_person(start) || call_of(&format!("@{start}")).is_some();
     let mentions = word
@@ -199,7 +206,7 @@ pub(crate) fn parse(line: &str) -> Result<Typed, String> {
             Err(format!("nothing was sent: type `{word} TEXT`"))
         };
     }
-    let Some(form) = forms().find(|form| form.name == name) else { return Err(unknown(word, sign)) };
+    let Some(form) = forms().find(|form| form.name == name) else { return Err(unknown(word, '@', forms())) };
     let mut words = Words { rest: rest.trim_start(), form };
     let typed = match form.name {
         "help" => Typed::Help,
@@ -294,8 +301,7 @@ impl Arguments for Words<'_> {
         let typed = typed.trim();
         let quoted = ['\'', '"'].into_iter().find_map(|quote| typed.strip_prefix(quote)?.strip_suffix(quote));
         let path = quoted.map_or_else(|| typed.replace("\\ ", " "), str::to_owned);
-        let in_home = path.strip_prefix("~/").zip(std::env::home_dir());
-        Ok(in_home.map_or_else(|| path.as_str().into(), |(rest, home)| home.join(rest)))
+        Ok(expand_home(&path))
     }
 
     fn message(&mut self, _: &str) -> Result<Target, String> {
@@ -346,28 +352,48 @@ impl Arguments for Words<'_> {
     }
 }
 
-/// Returns the complaint about a command that does not exist. It names the most similar one, if one is similar enough.
-fn unknown(word: &str, sign: char) -> String {
-    let (nearest, distance) = nearest(&word[1..].to_lowercase());
-    let hint = if distance * 2 <= nearest.len() + 1 { format!(": did you mean @{nearest}?") } else { String::new() };
+/// Replaces a leading `~/` with the home directory.
+pub(crate) fn expand_home(path: &str) -> PathBuf {
+    let in_home = path.strip_prefix("~/").zip(std::env::home_dir());
+    in_home.map_or_else(|| path.into(), |(rest, home)| home.join(rest))
+}
+
+/// The start of the complaint about an [`unknown`] command.
+pub(crate) const NO_COMMAND: &str = "there is no command";
+
+/// Returns the complaint about a word that begins with `@` or `/` and is no command. It names commands with `sign`.
+pub(crate) fn unknown(word: &str, sign: char, known: impl Iterator<Item = &'static Form>) -> String {
+    let (typed, name) = word.split_at(1);
+    let hint = nearest(name, known).map(|meant| format!(": did you mean {sign}{meant}?")).unwrap_or_default();
     format!(
-        "there is no command `{}`, nothing was sent{hint} (@help lists the commands; a text that begins with {sign} is \
-         typed with {sign}{sign})",
+        "{NO_COMMAND} `{}`, nothing was sent{hint} ({sign}help lists the commands; a text that begins with {typed} is \
+         typed with {typed}{typed})",
         text::escape(word)
     )
 }
 
-/// Returns the command that `typed` begins, or else the most similar one, and their distance in edits.
-fn nearest(typed: &str) -> (&'static str, usize) {
-    let typed: Vec<char> = typed.chars().take(MAX_COMPARED).collect();
-    let distance = |name: &str| {
-        let begun = !typed.is_empty() && name.chars().take(typed.len()).eq(typed.iter().copied());
-        if begun { 0 } else { edits(&typed, name) }
+/// Returns the command that a word stands for in other chats, begins or misspells, if there is one.
+pub(crate) fn nearest(word: &str, known: impl Iterator<Item = &'static Form>) -> Option<&'static str> {
+    let word = word.to_lowercase();
+    let mut synonyms = KNOWN_ELSEWHERE.into_iter().chain(PRIVATE_ELSEWHERE.map(|other| (other, "msg")));
+    if let Some((_, meant)) = synonyms.find(|(other, _)| *other == word) {
+        return Some(meant);
+    }
+    let letters: Vec<char> = word.chars().take(MAX_COMPARED).collect();
+    let closeness = |name: &str| {
+        let is_begun = letters.len() > 1 && name.starts_with(&word);
+        let has_one_slip = letters.len() >= MIN_FOR_ONE_SLIP && is_within_one_slip(&letters, name);
+        let has_two_slips = letters.len() >= MIN_FOR_TWO_SLIPS && edits(&letters, name) <= 2;
+        [is_begun, has_one_slip, has_two_slips].into_iter().position(|is_close| is_close)
     };
-    let distances = forms().map(|form| (form.name, distance(form.name)));
-    // `quit` is as near to `edit` as to `exit`.
-    distances.min_by_key(|(name, distance)| (*distance, *name == "edit")).unwrap_or_default()
+    known.filter_map(|form| Some((closeness(form.name)?, form.name))).min().map(|(_, name)| name)
 }
+
+/// The shortest word that is still recognisable with one wrong character.
+const MIN_FOR_ONE_SLIP: usize = 3;
+
+/// The same with two.
+const MIN_FOR_TWO_SLIPS: usize = 7;
 
 /// The longest part of a word that is compared, in characters. No command is nearly as long.
 const MAX_COMPARED: usize = 32;

@@ -195,7 +195,7 @@ fn an_unknown_command_is_answered_with_the_nearest_one() {
         let error = parse(line).unwrap_err();
         assert!(error.contains(&format!("nothing was sent: did you mean {nearest}? (")), "{line}: {error}");
     }
-    for line in ["@", "/vmlinuz is gone"] {
+    for line in ["@", "/clear", "/vmlinuz is gone"] {
         let error = parse(line).unwrap_err();
         assert!(error.contains("nothing was sent (@help"), "{line}: {error}");
     }

@@ -1,27 +1,29 @@
 //! What the console does only for a person at a terminal: it lists missed calls, and asks before a likely mistake.
 
-use std::pin::pin;
 use std::time::Instant;
 
 use folkmoot::mention::Callee;
 use folkmoot::{Event, Name, Node, Update, text};
 use futures::FutureExt as _;
-use futures::future::{self, Either, LocalBoxFuture, select};
+use futures::future::{self, Either, LocalBoxFuture};
 
+use super::habits;
 use super::missed::MissedCalls;
 use super::privacy::{Doubt, Privacy};
+use super::reading::Reading;
 use super::shorthand::{self, Expanded};
 use super::terminal::Terminal;
 use super::undelivered::Undelivered;
 use super::unread::{self, Unread};
-use crate::command::Command;
 use crate::command::plain::known_names;
 use crate::command::text::shown::Shown;
 use crate::command::typed::{self, Typed};
+use crate::command::{Command, Destination};
 
 pub(super) struct Attendant {
     pub(super) terminal: Terminal,
     pub(super) missed: MissedCalls,
+    pub(super) reading: Reading,
     pub(super) undelivered: Undelivered,
     pub(super) unread: Unread,
     node: Node,
@@ -48,6 +50,7 @@ impl Attendant {
     pub(super) async fn new(node: Node, terminal: Terminal) -> Self {
         let data_dir = node.details().await.ok().and_then(|details| details.disk).map(|disk| disk.path);
         let missed = MissedCalls::open(node.clone(), data_dir.as_deref(), Instant::now()).await;
+        let reading = Reading::open(node.clone(), data_dir.as_deref()).await;
         let undelivered = Undelivered::new(data_dir.is_some());
         undelivered.refresh(&node).await;
         terminal.present.begin(node.admitted_with(), node.id());
@@ -56,7 +59,7 @@ impl Attendant {
         terminal.keys.on_read(node.read_marker());
         let earlier = node.unseen_of_earlier_runs().await.unwrap_or_default();
         let unread = Unread::new(earlier, terminal.keys.clone(), Instant::now());
-        Self { terminal, missed, undelivered, unread, node, privacy, warned: None, away: None }
+        Self { terminal, missed, reading, undelivered, unread, node, privacy, warned: None, away: None }
     }
 
     /// Follows an update, and returns a hint to show below it.
@@ -93,9 +96,10 @@ impl Attendant {
     /// Waits for a result of the work in the background, and returns its lines. Cancelling this loses nothing.
     pub(super) async fn next(&mut self) -> Vec<Shown> {
         let away = self.away.as_mut().map_or(Either::Right(future::pending()), Either::Left);
-        let names = match select(pin!(self.missed.next()), away).await {
-            Either::Left((lines, _)) => return lines,
-            Either::Right((names, _)) => names,
+        let names = futures::select_biased! {
+            lines = self.reading.next().fuse() => return lines,
+            lines = self.missed.next().fuse() => return lines,
+            names = away.fuse() => names,
         };
         self.away = None;
         self.terminal.present.set_away(names);
@@ -124,7 +128,7 @@ impl Attendant {
             },
         };
         if let Some(doubt) = doubt {
-            let again = if self.terminal.moves_cursor { "press Enter again" } else { "enter the same line again" };
+            let again = if self.terminal.moves_cursor { "press Enter again" } else { "enter it again" };
             let reason = format!("{}\nnothing was sent: {again} to send it as it is", doubt.warning);
             let warning = Some(Warned::Sending { draft: draft.into(), doubt });
             if warning != warned {
@@ -166,7 +170,14 @@ impl Attendant {
     async fn parse(&self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
         let expanded = shorthand::expand(draft, names, &self.node).await;
         let Expanded { line, room } = expanded.map_err(|reason| self.hold(reason))?;
-        match typed::parse_among(&line, self.terminal.began_command(), names) {
+        if let Some(command) = shorthand::fetch_here(&line) {
+            return Ok(Typed::Command(command));
+        }
+        let parsed = typed::parse_among(&line, self.terminal.began_command(), names);
+        match parsed.map_err(|complaint| habits::reword(draft, complaint)) {
+            Ok(Typed::Command(Command::Fetch { file, output: Destination::Path(path) })) if path.is_dir() => {
+                Ok(Typed::Command(Command::Fetch { file, output: Destination::Folder(path) }))
+            }
             // A person's message waits for somebody who is away. Scripts must ask for that.
             Ok(Typed::Command(Command::Msg { to, text })) => {
                 if known_names("@", &self.node).await.iter().all(|name| name.key() != Name::key_of(&to)) {

@@ -3,34 +3,58 @@
 use folkmoot::internal::MessageHandle;
 use folkmoot::{Name, RoomName};
 
-use crate::command::Form;
-use crate::command::typed::forms;
+use super::help::{form, forms};
+use crate::command::{Form, typed};
 
 /// The most names that a completion lists. If more names match, it lists none: another letter leaves fewer.
 const MAX_LISTED: usize = 40;
 
-/// A command that only terminals have.
-static SHOW: Form = Form { name: "show", arguments: "[MESSAGE]", does: "shows a message in full" };
+/// The commands whose text everyone reads, so that a name in it is a mention.
+const PUBLIC: [&str; 5] = ["me", "reply", "edit", "all", "here"];
 
 /// Returns the completions of the last word of `typed`, and the position where that word begins. In the first column, a
-/// word with a sign is a command or a mention. Any other word is a name.
+/// word with a sign is a command or a mention. Any other word is a name, which becomes a mention in a message.
 pub(super) fn candidates(typed: &str, names: &[Name]) -> (usize, Vec<String>) {
     let blank = typed.char_indices().rfind(|(_, c)| c.is_whitespace());
     let start = blank.map_or(0, |(blank, c)| blank + c.len_utf8());
     let (before, word) = typed.split_at(start);
     if start == 0 && word.starts_with(['@', '/']) {
         let people = word.strip_prefix('@').filter(|name| !name.is_empty()).map(|name| begun(names, name));
-        let mentions = people.into_iter().flatten().map(|name| format!("@{name} "));
-        return (0, commands(word).into_iter().chain(mentions).collect());
+        let mentions = people.into_iter().flatten().map(|name| first_mention(&name));
+        let mut found: Vec<_> = mentions.collect();
+        let mut commands = commands(word);
+        commands
+            .retain(|command| found.iter().all(|mention| !mention.trim_end().eq_ignore_ascii_case(command.trim_end())));
+        found.extend(commands);
+        return (0, found);
     }
     if before.trim_end().eq_ignore_ascii_case("@msg") || before.trim_end().eq_ignore_ascii_case("/msg") {
         // The blank leaves room for the text.
         return (start, begun(names, word).into_iter().map(|name| format!("{name} ")).collect());
     }
+    if before.trim_end().eq_ignore_ascii_case("@help") || before.trim_end().eq_ignore_ascii_case("/help") {
+        return (start, forms().map(|form| form.name.to_owned()).filter(|name| name.starts_with(word)).collect());
+    }
     // In a text, `@carol` means carol too.
     let bare = word.trim_start_matches('@');
     let found = if bare.is_empty() { Vec::new() } else { begun(names, bare) };
-    (typed.len() - bare.len(), found)
+    if !is_message(before, names) {
+        return (typed.len() - bare.len(), found);
+    }
+    (start, found.iter().map(|name| if start == 0 { first_mention(name) } else { format!("@{name} ") }).collect())
+}
+
+/// Returns true if a draft that begins like this is a message to everyone.
+fn is_message(draft: &str, names: &[Name]) -> bool {
+    let word = draft.split_whitespace().next().unwrap_or_default();
+    let Some(command) = word.strip_prefix(['@', '/']).and_then(form) else { return true };
+    let is_name = word.starts_with('@') && names.iter().any(|name| name.key() == command.name);
+    PUBLIC.contains(&command.name) || is_name && !typed::is_command(command.name)
+}
+
+/// Returns a mention for the first column, where that of somebody named `exit` must not become the command.
+fn first_mention(name: &str) -> String {
+    if typed::is_command(name) { format!("@@{name} ") } else { format!("@{name} ") }
 }
 
 /// Does the same if the last word is a room: it has a `#`, or stands where a command takes a room.
@@ -42,7 +66,7 @@ pub(super) fn rooms(typed: &str, rooms: &[RoomName]) -> Option<(usize, Vec<Strin
         ["room", "archive" | "reopen"] => &[],
         _ if word.starts_with('#') && !rooms.is_empty() => &[RoomName::MAIN],
         ["room"] => &[RoomName::MAIN, "new ", "archive ", "reopen "],
-        ["hook", _, _, "room"] => &[RoomName::MAIN],
+        ["join"] | ["hook", _, _, "room"] => &[RoomName::MAIN],
         _ => return None,
     };
     let bare = word.strip_prefix('#').unwrap_or(word);
@@ -55,7 +79,7 @@ pub(super) fn rooms(typed: &str, rooms: &[RoomName]) -> Option<(usize, Vec<Strin
 /// Does the same if the last word begins a handle, where a command takes a message.
 pub(super) fn handles(typed: &str, handles: &[MessageHandle]) -> Option<(usize, Vec<String>)> {
     let (command, word) = typed.strip_prefix(['@', '/'])?.rsplit_once(' ')?;
-    let form = forms().chain([&SHOW]).find(|form| form.name.eq_ignore_ascii_case(command.trim_end()))?;
+    let form = form(command.trim_end())?;
     if !form.arguments.contains("MESSAGE") || !word.starts_with(MessageHandle::SIGN) {
         return None;
     }
@@ -69,7 +93,7 @@ pub(super) fn handles(typed: &str, handles: &[MessageHandle]) -> Option<(usize, 
 fn commands(word: &str) -> Vec<String> {
     let (sign, begun) = word.split_at(1);
     let begun = begun.to_lowercase();
-    let named = forms().chain([&SHOW]).filter(|form| form.name.starts_with(&begun));
+    let named = forms().filter(|form| form.name.starts_with(&begun));
     let whole = |form: &Form| {
         let blank = if form.arguments.is_empty() { "" } else { " " };
         format!("{sign}{}{blank}", form.name)
@@ -100,23 +124,26 @@ mod tests {
 
     #[test]
     fn a_command_is_completed_in_the_first_column_with_the_sign_that_was_typed() {
-        assert_eq!(found("@me"), one(0, "@members"));
+        assert_eq!(found("@mem"), one(0, "@members"));
         assert_eq!(found("/MS"), one(0, "/msg "));
         assert_eq!(found("@pro").1, ["@propose ", "@proposals"]);
-        assert_eq!(found("@").1.len(), forms().count() + 1);
+        assert_eq!(found("@").1.len(), forms().count());
         assert_eq!(found("/sh"), one(0, "/show "));
         assert!(found("@nothing").1.is_empty() && found("@@me").1.is_empty() && found("Hi @me").1.is_empty());
     }
 
     #[test]
     fn a_name_is_completed_wherever_a_word_begins() {
-        assert_eq!(found("d"), one(0, "dave"));
+        assert_eq!(found("d"), one(0, "@dave "));
         assert_eq!(found("@DA"), one(0, "@dave "));
-        assert_eq!(found("ask D"), one(4, "dave"));
-        assert_eq!(found("ask @d"), one(5, "dave"));
-        assert_eq!(found("c").1, ["Carol", "carl"]);
+        assert_eq!(found("ask D"), one(4, "@dave "));
+        assert_eq!(found("ask @d"), one(4, "@dave "));
+        assert_eq!(found("/remove d"), one(8, "dave"));
+        assert_eq!(candidates("ex", &["exit".parse().unwrap()]), one(0, "@@exit "));
+        assert_eq!(candidates("@wh", &["who".parse().unwrap()]), one(0, "@who "));
+        assert_eq!(found("c").1, ["@Carol ", "@carl "]);
         assert!(found("").1.is_empty() && found("Hi ").1.is_empty() && found("xd").1.is_empty());
-        assert_eq!(found("漢\u{3000}d"), one(6, "dave"));
+        assert_eq!(found("漢\u{3000}d"), one(6, "@dave "));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use folkmoot::{Event, Name, PeerId};
 
 use super::confirmations::WaitingLines;
 use super::quorum::Quorum;
+use super::vocabulary::Vocabulary;
 use crate::command::text::format;
 use crate::command::text::proposals::Read;
 use crate::command::text::shown::Shown;
@@ -24,6 +25,7 @@ pub(super) struct Conversation {
     /// False if the terminal has [calmer notices](super::awaited) about the quorum.
     reports_quorum: bool,
     proposals: Read,
+    words: Vocabulary,
     /// The end of the lines from before this member joined, while the console shows them.
     earlier: Option<Instant>,
 }
@@ -31,7 +33,7 @@ pub(super) struct Conversation {
 impl Conversation {
     pub(super) fn new(me: PeerId, callee: Callee) -> Self {
         let (ticks, quorum, proposals) = (WaitingLines::default(), Quorum::default(), Read::default());
-        Self { me, callee, ticks, quorum, reports_quorum: true, proposals, earlier: None }
+        Self { me, callee, ticks, quorum, reports_quorum: true, proposals, words: Vocabulary::Pipe, earlier: None }
     }
 
     /// Returns the member's own name.
@@ -41,6 +43,12 @@ impl Conversation {
 
     pub(super) fn callee(&self) -> &Callee {
         &self.callee
+    }
+
+    pub(super) fn use_words(&mut self, words: Vocabulary) {
+        self.words = words;
+        self.ticks.words = words;
+        self.quorum.words = words;
     }
 
     /// Stops the notices about the quorum and about [waiting lines](WaitingLines::expect_delays).
@@ -63,6 +71,9 @@ impl Conversation {
             _ => {
                 let line = match event {
                     Event::Proposal(proposal) => Some(Shown::News(self.proposals.event(proposal))),
+                    Event::Disk { trouble: None } if self.words == Vocabulary::Terminal => {
+                        Some(Shown::News("**the disk works again: messages are kept**".into()))
+                    }
                     _ => self.heed(event),
                 };
                 if line.is_some() {

@@ -31,7 +31,7 @@ impl Draft {
     }
 
     /// Returns the row and column of an offset in the text.
-    fn position(&self, offset: usize, columns: usize) -> (usize, usize) {
+    pub(super) fn position(&self, offset: usize, columns: usize) -> (usize, usize) {
         // Terminals differ on the width of joined emoji. This is the editor's own guess.
         let mode = GraphemeClusterMode::from_env();
         let drawn = self.prompt.graphemes(true).chain(self.text[..offset].graphemes(true));

@@ -2,14 +2,16 @@
 
 use std::time::Instant;
 
-use folkmoot::text;
+use folkmoot::{Name, RoomError, text};
 
 use super::answers::{self, Answers, Next};
 use super::attendant::Refusal;
+use super::habits::{self, Habit, Local};
 use super::question::{Question, means_guest};
-use super::{Console, lost, shorthand, takeover};
+use super::{Console, help, lost, shorthand, takeover};
 use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
+use crate::command::text::phrases::list;
 use crate::command::text::shown::Shown;
 use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::{Command, Outcome, RoomCommand, reply};
@@ -38,10 +40,16 @@ impl Console {
             return None;
         }
         let refuse = |reason| Refusal { reason, keeps_draft: false };
-        let read = match &mut self.attendant {
-            Some(attendant) => attendant.read(&draft, &names).await,
-            None if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
-            None => parse_piped(&draft, &names).map_err(refuse),
+        let read = match (self.habit(&draft, &names), &mut self.attendant) {
+            (Some(Habit::Run(command)), _) => Ok(Typed::Command(command)),
+            (Some(Habit::Misused(reason)), _) => Err(Refusal { reason, keeps_draft: draft.trim_end().contains('\n') }),
+            (Some(Habit::Local(request)), _) => {
+                self.serve(request).await;
+                return None;
+            }
+            (None, Some(attendant)) => attendant.read(&draft, &names).await,
+            (None, None) if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
+            (None, None) => parse_piped(&draft, &names).map_err(refuse),
         };
         let is_private = matches!(read, Ok(Typed::Command(Command::Keep { .. } | Command::Msg { .. })));
         // A private draft that is held back keeps its own warning.
@@ -69,16 +77,35 @@ impl Console {
         }
     }
 
+    fn habit(&mut self, draft: &str, names: &[Name]) -> Option<Habit> {
+        let attendant = self.attendant.as_mut()?;
+        let habit = habits::parse(draft, attendant.terminal.began_command(), self.conversation.name(), names)?;
+        // A second `/quit` overrules the warning that the first got.
+        if habit != Habit::Run(Command::Leave) {
+            attendant.forget_warning();
+        }
+        Some(habit)
+    }
+
+    async fn serve(&self, request: Local) {
+        match request {
+            Local::Clear => self.printer.clear(),
+            Local::Help(name) => self.printer.show(&help::explain(&name).map_or_else(Shown::Complaint, Shown::Answer)),
+            Local::Names => {
+                let present = self.node.present().await.unwrap_or_default();
+                let mut names: Vec<_> = present.into_iter().map(|member| member.name).collect();
+                names.sort_by_cached_key(Name::key);
+                self.printer.answer(format!("{} here: {}", names.len(), list(&names)));
+            }
+        }
+    }
+
     /// Carries out a typed line. Replies from other members appear when they arrive.
     async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Next {
         match typed {
             Typed::Nothing => {}
-            Typed::Help => {
-                self.printer.answer(format::help());
-                if self.attendant.is_some() {
-                    self.printer.answer(shorthand::HELP);
-                }
-            }
+            Typed::Help if self.attendant.is_some() => self.printer.answer(help::overview()),
+            Typed::Help => self.printer.answer(format::help()),
             Typed::Invite => invitation(&self.node).iter().for_each(|shown| self.printer.show(shown)),
             Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
             Typed::Command(Command::Takeover { lost }) => {
@@ -108,6 +135,13 @@ impl Console {
         let node = self.node.clone();
         let printer = self.printer.clone();
         if let Some(attendant) = &self.attendant {
+            if command == Command::Room(RoomCommand::List) {
+                match tasks.run_until(attendant.reading.list_rooms()).await {
+                    Ok(rooms) => printer.answer(rooms),
+                    Err(error) => printer.complain(text::escape(&error.to_string())),
+                }
+                return Next::Prompt;
+            }
             let answers = Answers { node, printer, undelivered: attendant.undelivered.clone() };
             return answers.carry_out(command, tasks).await;
         }
@@ -120,9 +154,15 @@ impl Console {
     /// The next line is read only after this, so it goes to the chosen room however soon it was typed.
     async fn choose_room(&mut self, name: String) -> Next {
         match self.rooms.choose(&name, &self.node).await {
-            Ok(answer) => self.printer.answer(answer),
+            Ok(answer) => {
+                self.printer.answer(answer);
+                self.show_latest().await;
+            }
             Err(error) => {
                 self.printer.complain(text::escape(&error.to_string()));
+                if self.attendant.is_some() && matches!(error, RoomError::Unknown(_)) {
+                    self.printer.complain("/room new NAME creates a room for everyone");
+                }
                 if self.can_keep_draft() {
                     return Next::KeepDraft;
                 }
@@ -130,6 +170,14 @@ impl Console {
             }
         }
         Next::Prompt
+    }
+
+    async fn show_latest(&mut self) {
+        let Some(attendant) = &mut self.attendant else { return };
+        match attendant.reading.enter(self.rooms.current()).await {
+            Ok(lines) => self.print(None, lines, Instant::now()),
+            Err(error) => self.printer.complain(text::escape(&error.to_string())),
+        }
     }
 
     fn can_keep_draft(&self) -> bool {

@@ -9,7 +9,10 @@ mod awaited;
 mod complete;
 mod confirmations;
 mod conversation;
+mod days;
 mod draft;
+mod habits;
+mod help;
 mod holders;
 mod input;
 mod keys;
@@ -17,13 +20,17 @@ mod lost;
 mod missed;
 mod numbering;
 mod opening;
+mod paths;
 mod present;
 mod printer;
 mod privacy;
 mod prompt;
 mod question;
 mod quorum;
+mod reading;
+mod receipts;
 mod recent;
+mod record_file;
 mod rooms;
 mod screen;
 pub(crate) mod secrets;
@@ -34,6 +41,7 @@ mod thread;
 mod transcript;
 mod undelivered;
 mod unread;
+mod vocabulary;
 
 use std::io::{self, IsTerminal as _};
 use std::time::Instant;
@@ -52,6 +60,7 @@ use secrets::SecretGuard;
 use terminal::Terminal;
 use thread::Thread;
 use transcript::Transcript;
+use vocabulary::Vocabulary;
 
 use crate::command::text::notices;
 use crate::command::text::paint::Paint;
@@ -105,6 +114,7 @@ async fn on_terminal(
     let mut console = Console::new(&member, printer, Some(attendant));
     console.awaited = AwaitedNotices::new(member.node.clone()).await;
     opening::greet(&member, &console.printer, true);
+    console.conversation.use_words(Vocabulary::Terminal);
     if console.awaited.is_some() {
         console.conversation.expect_delays();
     }
@@ -157,6 +167,10 @@ impl FrontEnd for Console {
         let (line, event) = self.thread.handle(update, now);
         shown.extend(line);
         shown.extend(event.iter().flat_map(|event| self.conversation.handle(event, now)));
+        if let Some((attendant, event)) = self.attendant.as_mut().zip(event.as_ref()) {
+            let above = shown.len() - usize::from(matches!(shown.last(), Some(Shown::Said(_))));
+            shown.splice(above..above, attendant.reading.handle(event, &annotation, now));
+        }
         if let Some(Event::Message(message)) = &event {
             // A message's line comes last, below any heading.
             let said = if let Some(Shown::Said(said)) = shown.pop_if(|last| matches!(last, Shown::Said(_))) {
@@ -180,7 +194,11 @@ impl FrontEnd for Console {
         let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
         let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
         let unread = self.attendant.as_ref().and_then(|attendant| attendant.unread.poll_timeout());
-        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread].into_iter().flatten().min()
+        let save = self.attendant.as_ref().and_then(|attendant| attendant.reading.poll_timeout());
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread, save]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     fn handle_timeout(&mut self, now: Instant) {
@@ -189,6 +207,7 @@ impl FrontEnd for Console {
         shown.extend(self.attendant.iter_mut().flat_map(|attendant| attendant.list_unread(now)));
         self.print(None, shown, now);
         if let Some(attendant) = &mut self.attendant {
+            attendant.reading.handle_timeout(now);
             attendant.missed.handle_timeout(self.conversation.callee(), now);
         }
     }
@@ -227,7 +246,8 @@ impl FrontEnd for Console {
 
     async fn prepare_to_leave(&mut self) {
         if let Some(attendant) = &mut self.attendant {
-            future::join(attendant.undelivered.refresh(&self.node), attendant.missed.finish()).await;
+            let undelivered = attendant.undelivered.refresh(&self.node);
+            future::join3(undelivered, attendant.missed.finish(), attendant.reading.finish()).await;
         }
     }
 

@@ -1,7 +1,7 @@
 //! Holds a terminal's messages back for the moment that their confirmation takes, so that each shows its index (pure).
 //!
 //! A message that gets no index in that time shows its handle. The person's own messages already stand at their prompt,
-//! so they are shown again only without a quorum, for the sake of their handles.
+//! so they hold up nothing: each comes out once it has its index, or with its handle if the quorum is gone.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -77,8 +77,11 @@ impl Numbering {
     }
 
     fn confirm(&mut self, id: MessageId, index: Index) {
-        if let Some(position) = self.own.iter().position(|(own, _)| *own == id) {
-            self.own.remove(position);
+        if let Some(position) = self.own.iter().position(|(own, _)| *own == id)
+            && let Some((_, Shown::Said(mut said))) = self.own.remove(position)
+        {
+            said.reference = Some(Reference::Index(index));
+            self.held.push_back((Shown::Sent(said), None));
         }
         let waiting = self.held.iter_mut().find(|(_, wait)| wait.is_some_and(|(awaited, _)| awaited == id));
         if let Some((Shown::Said(said), wait)) = waiting {
@@ -139,12 +142,13 @@ mod tests {
     }
 
     #[test]
-    fn an_own_message_is_shown_only_if_the_quorum_goes_before_it_is_confirmed() {
+    fn an_own_message_gets_its_number_or_else_its_handle_once_the_quorum_goes() {
         let mut numbering = Numbering::new(author());
         let now = Instant::now();
         assert!(say(&mut numbering, 0, now).is_empty() && say(&mut numbering, 1, now).is_empty());
         let confirmed = Event::Confirmed { id: id(0), index: Index::FIRST };
-        assert_eq!(numbering.handle(Some(&confirmed), Vec::new(), now + MAX_WAIT), []);
+        let lines = numbering.handle(Some(&confirmed), Vec::new(), now + MAX_WAIT);
+        assert!(matches!(&lines[..], [Shown::Sent(said)] if said.reference == Some(Reference::Index(Index::FIRST))));
         let lost = Event::Quorum { held: false, missing: Vec::new() };
         assert_eq!(references(&numbering.handle(Some(&lost), Vec::new(), now + MAX_WAIT)), [handle(1)]);
     }

@@ -1,10 +1,14 @@
 //! The output for a person: plain lines through pipes, painted lines on a terminal.
 
+use super::receipts;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
 use crate::display::clock::now;
 use crate::stdio::stderr;
 use crate::stdio::stdout::{Output, columns};
+
+/// Moves the cursor to the top and erases the screen, but not the scrollback.
+const CLEAR: &str = "\x1b[H\x1b[2J";
 
 /// A printer for a person. Clones print to the same place.
 #[derive(Clone)]
@@ -34,14 +38,27 @@ impl Printer {
 
     /// Prints lines. If the output fails, the session sees it and ends.
     pub(super) fn show(&self, shown: &Shown) {
-        let text = match &self.paint {
+        let mut text = match &self.paint {
             Some(paint) => paint.lines(shown, columns(), now()),
             None => shown.to_string(),
         };
+        if let Shown::Sent(said) = shown
+            && let Some((column, label)) = self.paint.as_ref().and_then(|paint| paint.label(said, columns()))
+        {
+            text = receipts::encode(&said.body.text, column, &label, &text);
+        }
         if self.complains_on_stderr && matches!(shown, Shown::Complaint(_)) {
             stderr::write(&text);
         } else {
             self.output.line(&text);
+        }
+    }
+
+    pub(super) fn clear(&self) {
+        if self.paint.is_some() {
+            self.output.line(CLEAR);
+        } else {
+            self.complain("this terminal cannot clear its screen");
         }
     }
 

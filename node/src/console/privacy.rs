@@ -144,7 +144,7 @@ impl Privacy {
             self.turns.pop_front();
         }
         Some(Shown::News(match pinned {
-            Some(to) => format!("**in the line that you are typing, /r still answers {}**", to.name),
+            Some(to) => format!("**in the message that you are typing, /r still answers {}**", to.name),
             None => format!("**/r TEXT answers {} privately**", private.from),
         }))
     }

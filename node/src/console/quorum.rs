@@ -5,11 +5,13 @@ use std::time::Instant;
 use folkmoot::Name;
 
 use super::confirmations::DELAYED_AFTER;
+use super::vocabulary::Vocabulary;
 use crate::command::text::phrases::list;
 
 /// The quorum, as far as a person knows of it.
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
+    pub(super) words: Vocabulary,
     /// The time when the group lost its quorum, and the missing voters.
     lost: Option<(Instant, Vec<Name>)>,
     /// The missing voters in the last notice.
@@ -21,7 +23,7 @@ impl Quorum {
     pub(super) fn changed(&mut self, held: bool, missing: &[Name], now: Instant) -> Option<String> {
         if held {
             self.lost = None;
-            return self.told.take().map(|_| "**quorum again: lines are confirmed**".into());
+            return self.told.take().map(|_| format!("**quorum again: {}s are confirmed**", self.words.message()));
         }
         let since = self.lost.as_ref().map_or(now, |(since, _)| *since);
         self.lost = Some((since, missing.to_vec()));
@@ -44,7 +46,7 @@ impl Quorum {
         let (_, missing) = self.lost.as_ref().filter(|(_, missing)| self.told.as_ref() != Some(missing))?;
         self.told = Some(missing.clone());
         let who = if missing.is_empty() { String::new() } else { format!(" (no vote from {})", list(missing)) };
-        Some(format!("**no quorum: lines are shown but not confirmed{who}**"))
+        Some(format!("**no quorum: {}s are shown but not confirmed{who}**", self.words.message()))
     }
 }
 

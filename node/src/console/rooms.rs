@@ -76,6 +76,10 @@ impl Rooms {
         self.chosen.as_ref().map(|name| format!(" #{}", quote(name.trim_start_matches('#')))).unwrap_or_default()
     }
 
+    pub(super) fn current(&self) -> &str {
+        self.chosen.as_deref().unwrap_or(RoomName::MAIN)
+    }
+
     pub(super) fn names(&self) -> Vec<RoomName> {
         self.known.keys().cloned().collect()
     }

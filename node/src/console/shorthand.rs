@@ -1,19 +1,11 @@
-//! What only a terminal understands: `/show`, short file ids, and a `#room` after a command that reads.
+//! What only a terminal understands: `/show`, `/fetch` without a path, and a `#room` after a command that reads.
 
-use folkmoot::text::{escape, quote};
-use folkmoot::{FileId, Name, Node};
+use std::path::PathBuf;
 
-/// The fewest digits of a file's id. With fewer, a slip would too easily discard another file.
-const MIN_DIGITS: usize = 4;
+use folkmoot::text::escape;
+use folkmoot::{Name, Node};
 
-/// The most files that an error lists.
-const MAX_CANDIDATES: usize = 10;
-
-/// The end of a terminal's help.
-pub(super) const HELP: &str = "\
-/r TEXT answers the last private message, and reaches its sender alone.
-/show [MESSAGE] shows a message in full, by default the latest folded alert.
-/history, /search, /files and /ack take a #ROOM as their first argument.";
+use crate::command::{Command, Destination, resolve_file};
 
 /// A draft in the form that all front ends share.
 pub(super) struct Expanded {
@@ -38,9 +30,10 @@ pub(super) async fn expand(draft: &str, names: &[Name], node: &Node) -> Result<E
     let command = first_word(draft).0;
     if let Some((start, rest)) = arguments(draft, &["fetch", "discard"], &[]).map(first_word)
         && !start.is_empty()
-        && start.parse::<FileId>().is_err()
     {
-        return Ok(Expanded { line: format!("{command} {} {rest}", find_file(start, node).await?), room: None });
+        // The command would do this itself, but too late to keep the draft.
+        let file = resolve_file(node, start).await.map_err(|error| escape(&error.to_string()).into_owned())?;
+        return Ok(Expanded { line: format!("{command} {file} {rest}"), room: None });
     }
     let is_room = |word: &str| word.strip_prefix('#').is_some_and(|name| name.starts_with(char::is_alphabetic));
     // A search may well be for `#include`.
@@ -53,25 +46,11 @@ pub(super) async fn expand(draft: &str, names: &[Name], node: &Node) -> Result<E
     })
 }
 
-async fn find_file(start: &str, node: &Node) -> Result<FileId, String> {
-    if start.len() < MIN_DIGITS || !start.chars().all(|c| c.is_ascii_hexdigit()) {
-        return Err(format!("`{}` is not the id of a file: give at least its first {MIN_DIGITS} digits", quote(start)));
-    }
-    let start = start.to_ascii_lowercase();
-    let known = node.archive().file_ids().await.map_err(|error| error.to_string())?;
-    let found: Vec<_> = known.into_iter().filter(|id| id.to_string().starts_with(&start)).collect();
-    match found[..] {
-        [] => Err(format!("no file's id begins with {}: @history and @files show the ids", quote(&start))),
-        [only] => Ok(only),
-        _ => {
-            let mut error = format!("{} files' ids begin with {start}, so give more digits:", found.len());
-            for id in found.into_iter().take(MAX_CANDIDATES) {
-                let file = node.archive().attachment(id).await.ok().flatten();
-                error += &format!("\n{id}  {}", escape(file.as_ref().map_or("", |file| file.name.as_str())));
-            }
-            Err(error)
-        }
-    }
+/// Returns the command for `/fetch ID`, which saves into the current folder.
+pub(super) fn fetch_here(line: &str) -> Option<Command> {
+    let (file, path) = first_word(arguments(line, &["fetch"], &[])?);
+    let output = Destination::Folder(PathBuf::new());
+    (!file.is_empty() && path.is_empty()).then(|| Command::Fetch { file: file.into(), output })
 }
 
 fn first_word(text: &str) -> (&str, &str) {

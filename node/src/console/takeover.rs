@@ -31,7 +31,7 @@ pub(super) fn ask(
     now: Instant,
 ) -> Result<(Asked, String), String> {
     if status.quorum {
-        return Err("there is nothing to take over: lines can be confirmed".into());
+        return Err("there is nothing to take over: messages can be confirmed".into());
     }
     match &status.leader {
         _ if awaited.is_some() => {}
@@ -51,7 +51,7 @@ pub(super) fn ask(
     };
     let waiting = match status.unconfirmed {
         0 => String::new(),
-        1 => ", and the line that waits here is confirmed".into(),
+        1 => ", and the message that waits here is confirmed".into(),
         lines => format!(", and the {} that wait here are confirmed", count(lines as u64)),
     };
     let question = format!(
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn who_asks_reads_who_is_missing_and_what_may_be_lost() {
         let (_, question) = ask(&status(false, Some(("Al", true))), None, Instant::now()).unwrap();
-        for part in ["Bob, Carol", "the 2 lines that wait here", "lost", "`@takeover yes`", "60 s"] {
+        for part in ["Bob, Carol", "the 2 messages that wait here", "lost", "`@takeover yes`", "60 s"] {
             assert!(question.contains(part), "{part}: {question}");
         }
     }

@@ -20,11 +20,11 @@ use rustyline::{
     EventHandler, Helper, KeyCode, KeyEvent, Modifiers, Movement, RepeatCount,
 };
 
-use super::complete;
 use super::draft::Draft;
 use super::keys::Keys;
 use super::present::Present;
 use super::screen::Screen;
+use super::{complete, paths};
 use crate::command::typed;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 use crate::stdio::stdin::{Input, MAX_LINES_WAITING};
@@ -187,6 +187,7 @@ fn edit(
         }
         let typed = editor.readline_with_initial(&prompt, (&(std::mem::take(&mut kept) + &draft), ""));
         if let Some(screen) = &screen {
+            screen.handle_entered(&prompt, typed.as_deref().unwrap_or_default());
             screen.gate.closed();
         }
         let input = match typed {
@@ -222,7 +223,7 @@ struct Binding {
 }
 
 impl ConditionalEventHandler for Binding {
-    fn handle(&self, event: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
+    fn handle(&self, event: &Event, _: RepeatCount, _: bool, context: &EventContext<'_>) -> Option<Cmd> {
         match event.get(0) {
             // Some cursor reports look like F3, and the strings with which a terminal answers begin like Alt and a key.
             Some(
@@ -230,6 +231,9 @@ impl ConditionalEventHandler for Binding {
                 | KeyEvent(KeyCode::Char(']' | 'P' | '_'), Modifiers::ALT),
             ) => self.keys.handle_report(Instant::now()),
             _ => self.keys.handle_key(Instant::now()),
+        }
+        if event.get(0) == Some(&KeyEvent::ctrl('C')) && !context.line().is_empty() {
+            return Some(Cmd::Kill(Movement::WholeBuffer));
         }
         self.command.clone()
     }
@@ -261,6 +265,10 @@ impl Completer for Watch {
 
     /// Completes the word before the cursor. The editor calls this when the person presses Tab.
     fn complete(&self, line: &str, cursor: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
+        self.screen.handle_scrolled();
+        if let Some(found) = paths::complete(&line[..cursor], paths::entries) {
+            return Ok(found);
+        }
         if let Some(found) = complete::rooms(&line[..cursor], &self.present.rooms()) {
             return Ok(found);
         }

@@ -8,7 +8,7 @@ use futures::stream::FuturesOrdered;
 use futures::{FutureExt as _, StreamExt as _};
 
 use super::recent::Recent;
-use crate::command::text::message::{Quote, Row, View};
+use crate::command::text::message::{Quote, Row};
 use crate::command::text::notices;
 use crate::command::text::shown::{Body, Said, Shown};
 
@@ -69,17 +69,8 @@ impl Transcript {
         let is_answer = annotation.reply_to.and_then(|target| self.recent.author(target)) == Some(self.node.id());
         let has_called = self.recent.add(message, annotation, row.quote(), is_answer || callee.is_addressed(message));
         let calls = said.as_ref().is_some_and(|said| said.calls || is_answer) && !message.earlier && !has_called;
-        // The reader's own message gets a line too, which is printed only if they need its handle.
-        lines.push(Shown::Said(Said {
-            room: row.room_mark(),
-            before: "",
-            name: message.from.to_string(),
-            after: row.edit_mark(),
-            body: row.body(View::BRIEF),
-            at: message.sent_at,
-            calls,
-            reference: None,
-        }));
+        // The reader's own message gets a line too, which waits for its number or handle.
+        lines.push(Shown::Said(Said { calls, ..row.said(message.sent_at) }));
         let adopted = self.orphans.extract_if(.., |(target, _)| annotation.replaces.contains(target));
         lines.extend(adopted.filter_map(|(_, reaction)| reaction_line(&reaction, Some(row.quote()), true)));
         if row.has_details() && self.last_folded.replace(message.id).is_none() {

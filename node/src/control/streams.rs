@@ -6,13 +6,13 @@ use std::time::Duration;
 use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
 use chat::file::CHUNK_BYTES;
-use folkmoot::{FileError, FileId, Node, SentFile};
+use folkmoot::{FileError, Node, SentFile};
 use futures::{AsyncBufRead, AsyncBufReadExt as _, StreamExt as _};
 use transport::runtime;
 
 use crate::command::json::{Object, Wishes, answer, failure, outcome};
 use crate::command::wire::{BackedUp, Chunk, Kind, Progress, Transferred};
-use crate::command::{CommandError, Reply, Streamed, backup};
+use crate::command::{CommandError, Reply, Streamed, backup, resolve_file};
 
 /// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -66,7 +66,7 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
                 return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
             }
             Streamed::Download { file, offset } => {
-                download(node, file, offset, &sender).await.map(|done| answer(Kind::Reply, &wishes, done))
+                download(node, &file, offset, &sender).await.map(|done| answer(Kind::Reply, &wishes, done))
             }
             Streamed::Backup => back_up(node, sender).await.map(|done| answer(Kind::Reply, &wishes, done)),
         };
@@ -75,7 +75,8 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
     (transfer, answered)
 }
 
-async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
+async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
+    let file = resolve_file(node, given).await?;
     let mut download = node.archive().fetch_range(file, move |size| offset.min(size)..size).await?;
     let size = download.size();
     while let Some(chunk) = download.next().await {

@@ -22,10 +22,18 @@ impl Clock {
 
     /// Returns the time of day at a moment, such as `09:05`.
     pub(crate) fn at(&self, moment: Timestamp) -> String {
-        let ms = i64::try_from(moment.as_millis()).unwrap_or(i64::MAX);
-        let moment = jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX);
-        let time = self.0.to_datetime(moment);
+        let time = self.civil(moment);
         format!("{:02}:{:02}", time.hour(), time.minute())
+    }
+
+    /// Returns the day of a moment, such as `Sunday, 1 February 2026`.
+    pub(crate) fn day(&self, moment: Timestamp) -> String {
+        self.civil(moment).strftime("%A, %-d %B %Y").to_string()
+    }
+
+    fn civil(&self, moment: Timestamp) -> DateTime {
+        let ms = i64::try_from(moment.as_millis()).unwrap_or(i64::MAX);
+        self.0.to_datetime(jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX))
     }
 
     /// Returns a clock so many hours east of Greenwich.

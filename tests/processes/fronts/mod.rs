@@ -11,6 +11,7 @@ mod platforms;
 mod script;
 mod streams;
 mod terminal;
+mod terminal_habits;
 mod terminal_messages;
 mod terminal_rooms;
 mod terminal_without_quorum;

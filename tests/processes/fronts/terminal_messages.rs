@@ -152,7 +152,7 @@ fn a_short_file_id_works_unless_it_is_unknown_or_ambiguous() {
     let [other, id] = ALIKE.map(|content| send(mesh.peer("Alice"), home.path(), content));
     assert_eq!(id[..4], other[..4]);
     let short = &id[..8];
-    expect(&mut bob, &[&format!("@fetch {short} PATH")]);
+    expect(&mut bob, &[&format!("@fetch {short} ")]);
     let copy = home.path().join("copy");
     for (line, answer) in [
         (format!("/discard {}", &id[..4]), "2 files' ids begin with"),

@@ -55,7 +55,7 @@ impl CommandError {
             Self::Vote(error) => vote_code(error),
             Self::NoAlert(_) => "unknown_alert",
             Self::PagingFailed(_) => "paging_failed",
-            Self::NoCopy(_) => "unknown_file",
+            Self::NoCopy(_) | Self::NoFile(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Handle(_) => "unknown_message",
             Self::Post(error) => post_code(error),

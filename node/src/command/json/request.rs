@@ -167,7 +167,7 @@ impl Arguments for Fields {
     }
 
     fn place(&mut self, field: &str) -> Result<Option<Index>, String> {
-        let place = |number| Index::new(number).ok_or_else(|| format!("the first place in the field {field:?} is 1"));
+        let place = |number| Index::new(number).ok_or_else(|| format!("the first number in the field {field:?} is 1"));
         self.number(field)?.map(place).transpose()
     }
 

@@ -31,15 +31,15 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
         Event::Message(message) => Some(said(&message.from, "", &message.text, message.sent_at)),
         Event::Private(private) => Some(said(&private.from, " -> you", &private.text, private.sent_at)),
         Event::Skipped { lines } => {
-            complaint(format!("{lines} lines are lost from the live chat: @history may still have them"))
+            complaint(format!("{lines} messages are lost from the live chat: @history may still have them"))
         }
         Event::Lagged { events } => {
-            complaint(format!("{events} lines are lost: they came faster than they could be shown"))
+            complaint(format!("{events} messages are lost: they came faster than they could be shown"))
         }
         Event::Disk { trouble: None } => news("**the disk works again: lines are kept**".into()),
         Event::Disk { trouble: Some(trouble) } => complaint(super::notices::disk_trouble(trouble)),
         Event::Alarm(detail) => {
-            complaint(format!("the history is not as it must be, somebody should look: {}", escape(detail)))
+            complaint(format!("the history is inconsistent, so run `folkmoot doctor`: {}", escape(detail)))
         }
         // The lines of these depend on earlier events: see the conversation.
         Event::Proposal(_) | Event::Confirmed { .. } | Event::Unconfirmed { .. } | Event::Quorum { .. } => None,
@@ -50,7 +50,17 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
 fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
     let name = from.to_string();
     let body = Body::new(text);
-    Shown::Said(Said { room: String::new(), before: "", name, after, body, at, calls: false, reference: None })
+    Shown::Said(Said {
+        room: String::new(),
+        before: "",
+        name,
+        after,
+        body,
+        at,
+        calls: false,
+        is_action: false,
+        reference: None,
+    })
 }
 
 /// Formats a private message that this member sent, after its delivery.
@@ -65,6 +75,7 @@ pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
         body,
         at,
         calls: false,
+        is_action: false,
         reference: None,
     })
 }
@@ -279,7 +290,7 @@ fn matrix_row((own, row): (usize, &Row)) -> [String; 2] {
     [format!("  {}", row.name), marks.join(" ")]
 }
 
-/// Formats the answer to `@help`.
+/// Formats the answer to `@help` for pipes and the page.
 pub(crate) fn help() -> String {
     let text = [
         "any text".to_owned(),
@@ -287,13 +298,13 @@ pub(crate) fn help() -> String {
     ];
     let commands = typed::forms().map(|form| [typed::usage(form), form.does.to_owned()]);
     let table = table(&[text].into_iter().chain(commands).collect::<Vec<_>>());
-    format!("{table}\n{PLACES}")
+    format!("{table}\n{NUMBERS}")
 }
 
-/// The explanation of places, for a person.
-const PLACES: &str = "\
-Everybody sees a line at once. Soon it also has a place in the history, the same for everybody.
-@history shows the places, such as #812, or · for a line that still waits.";
+/// The explanation of numbers, for a person.
+const NUMBERS: &str = "\
+Everybody sees a message at once. Soon it also has a number in the history, the same for everybody.
+@history shows the numbers, such as #812, or · for a message that still waits.";
 
 /// Aligns the columns of rows, with two spaces between them. There is no newline at the end.
 pub(super) fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String {

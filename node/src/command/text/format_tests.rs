@@ -95,7 +95,7 @@ fn nobody_forges_a_line_or_moves_a_cursor() {
 fn what_is_lost_is_complained_of() {
     for lost in [Event::Skipped { lines: 3 }, Event::Lagged { events: 3 }] {
         let Some(Shown::Complaint(line)) = event(&lost, id('0')) else { panic!() };
-        assert!(line.starts_with("3 lines are lost"), "{line}");
+        assert!(line.starts_with("3 messages are lost"), "{line}");
     }
 }
 
@@ -199,7 +199,7 @@ leader     Carol
 epoch      3
 members    5, you included
 confirmed  up to #812
-waiting    0 lines
+waiting    0 messages
 voters     3
 quorum     yes
 secret     aaaa-aaaa, which all members accept
@@ -248,7 +248,7 @@ fn a_status_says_whether_lines_are_confirmed() {
         super::status(&status, &WorkStatus::default(), None, "ops", None, None)
     };
     let shown = stands(0, 1, false, &["Bob", "Carol"]);
-    for row in ["confirmed  nothing yet", "waiting    1 line\n", "quorum     no: Bob, Carol cannot be reached"] {
+    for row in ["confirmed  nothing yet", "waiting    1 message\n", "quorum     no: Bob, Carol cannot be reached"] {
         assert!(shown.contains(row), "{row}: {shown}");
     }
     let in_reach = stands(7, 0, false, &["Alice"]);

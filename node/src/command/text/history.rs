@@ -45,7 +45,13 @@ pub(crate) fn whole(post: &Post) -> Shown {
 
 /// Formats the answer to `@history`.
 pub(crate) fn last(rows: Vec<Row>, more: bool) -> Shown {
-    let note = more.then_some("earlier lines: @history N shows the last N");
+    // Scripts may depend on a pipe's words.
+    let is_on_terminal = rows.iter().any(|row| row.condensed.is_some());
+    let note = more.then_some(if is_on_terminal {
+        "earlier messages: @history N shows the last N"
+    } else {
+        "earlier lines: @history N shows the last N"
+    });
     Shown::Messages(rows.is_empty().then_some("nothing has been said").or(note), table(rows))
 }
 

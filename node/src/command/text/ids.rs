@@ -19,7 +19,7 @@ impl Ids {
         if self == Self::Short { id.chars().skip(id.len().saturating_sub(SHORT_ID)).collect() } else { id }
     }
 
-    /// The short form is the start, which only a terminal's console accepts.
+    /// The short form is the start.
     pub(super) fn of_file(self, id: impl ToString) -> String {
         let id = id.to_string();
         if self == Self::Short { id.chars().take(SHORT_ID).collect() } else { id }

@@ -4,11 +4,11 @@ use std::iter::once;
 
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
-use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, mention};
+use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, Timestamp, mention};
 use serde::{Deserialize, Deserializer};
 
 use super::format::Ids;
-use super::shown::Body;
+use super::shown::{Body, Said};
 use super::{emphasis, notices};
 use crate::command::wire::File;
 
@@ -116,6 +116,22 @@ impl Row {
         if self.replaces.is_empty() { "" } else { ", edited" }
     }
 
+    /// Returns its line in a terminal's conversation.
+    pub(crate) fn said(&self, at: Timestamp) -> Said {
+        let action = self.action();
+        Said {
+            room: self.room_mark(),
+            before: "",
+            name: self.from.clone(),
+            after: self.edit_mark(),
+            body: action.map_or_else(|| self.body(View::BRIEF), Body::new),
+            at,
+            calls: false,
+            is_action: action.is_some(),
+            reference: None,
+        }
+    }
+
     pub(crate) fn body(&self, view: View) -> Body {
         match &self.alert {
             Some(alert) if view.folds_alerts && (alert.state.is_some() || self.has_details()) => {
@@ -169,6 +185,9 @@ impl Row {
     }
 
     pub(super) fn for_terminal(&self, view: View) -> Cells {
+        if let Some(action) = self.action() {
+            return Cells { author: format!(" {}* {}", self.room_mark(), self.from), body: Body::new(action) };
+        }
         Cells { author: format!(" {}[{}{}]", self.room_mark(), self.from, self.edit_mark()), body: self.body(view) }
     }
 
@@ -178,9 +197,19 @@ impl Row {
 
     fn with_file(&self, text: &str, ids: Ids) -> Body {
         match &self.file {
+            // Only a terminal has short ids, and it needs no path.
+            Some(file) if ids == Ids::Short => {
+                Body::verbatim(format!("{text}: @fetch {}", ids.of_file(escape(&file.id))))
+            }
             Some(file) => Body::verbatim(notices::with_fetch(text, ids.of_file(escape(&file.id)))),
             None => Body::new(text),
         }
+    }
+
+    /// Returns the words after `/me`. The text must name its own author, so nobody can act as somebody else.
+    fn action(&self) -> Option<&str> {
+        let is_plain = self.file.is_none() && self.alert.is_none() && self.replaces.is_empty();
+        self.unlabelled().strip_prefix(&action_prefix(&self.from)).filter(|words| is_plain && !words.trim().is_empty())
     }
 
     fn unlabelled(&self) -> &str {
@@ -208,6 +237,11 @@ impl From<&Post> for Row {
         let index = post.line.index.map(Index::number);
         Self { index, ..Self::new(&post.line.message, &post.annotation, post.parts()) }
     }
+}
+
+/// Returns how `/me` begins a message. It is plain text, which the page and older members show as it is.
+pub(crate) fn action_prefix(author: &str) -> String {
+    format!("* {author} ")
 }
 
 fn cut(text: &str, most: usize) -> String {

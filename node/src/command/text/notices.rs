@@ -121,7 +121,7 @@ pub(crate) const DISK_WORKS: &str = "the disk works again";
 
 pub(crate) fn disk_trouble(trouble: &str) -> String {
     format!(
-        "the disk takes nothing, so this member stops voting, and holds new lines in memory until it can write: {}",
+        "the disk takes nothing, so this member stops voting, and holds new messages in memory until it can write: {}",
         escape(trouble)
     )
 }

@@ -46,16 +46,28 @@ impl Paint {
         let text = shown.to_string();
         match (shown, &self.clock) {
             (Shown::Command(_), _) => text,
-            (Shown::Said(said), Some(clock)) => Timed::new(columns, said.reference, clock.at(said.at)).said(said),
-            (Shown::Said(said), None) => numbered(said, columns),
+            (Shown::Said(said) | Shown::Sent(said), Some(clock)) => {
+                Timed::new(columns, said.reference, clock.at(said.at)).said(said)
+            }
+            (Shown::Said(said) | Shown::Sent(said), None) => numbered(said, columns),
             (Shown::Messages(note, messages), _) => {
                 let rows = messages.iter().map(|(head, body)| self.message(head, body, columns));
                 note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n")
             }
             (Shown::News(_), Some(clock)) => Timed::new(columns, None, clock.at(now)).news(&text),
-            (Shown::Heading(_), Some(_)) => format!("{DIM}{text}{PLAIN}"),
+            (Shown::Heading(_) | Shown::Rule(_), Some(_)) => format!("{DIM}{text}{PLAIN}"),
             _ => text.lines().map(|line| untimed(line, columns)).collect::<Vec<_>>().join("\n"),
         }
+    }
+
+    /// Returns the column at which a message's number and time begin, and their painted text.
+    pub(crate) fn label(&self, said: &Said, columns: usize) -> Option<(usize, String)> {
+        let label = match &self.clock {
+            Some(clock) => Timed::new(columns, said.reference, clock.at(said.at)).label?,
+            None => said.reference?.to_string(),
+        };
+        let column = columns.checked_sub(label.len())? + 1;
+        Some((column, if self.clock.is_some() { format!("{DIM}{label}{PLAIN}") } else { label }))
     }
 
     /// Returns a message in a table.
@@ -160,8 +172,7 @@ impl Timed {
 
 /// Returns the name in its brackets, in colour.
 fn coloured_head(said: &Said) -> String {
-    let Said { room, before, name, after, .. } = said;
-    format!("{room}[{before}\x1b[38;5;{}m{name}{PLAIN}{after}]", colour(name))
+    said.head_with(&format!("\x1b[38;5;{}m{}{PLAIN}", colour(&said.name), said.name))
 }
 
 /// Returns a name's colour, which is the same on every terminal.

@@ -13,6 +13,7 @@ fn said(name: &str, text: &str, calls: bool) -> Shown {
         body: Body::new(text),
         at: NOON,
         calls,
+        is_action: false,
         reference: None,
     })
 }

@@ -3,9 +3,9 @@
 use folkmoot::Address;
 use secure::Invitation;
 
-/// Returns a number of lines, in words.
-pub(crate) fn count(lines: u64) -> String {
-    if lines == 1 { "1 line".into() } else { format!("{lines} lines") }
+/// Returns a number of messages, in words.
+pub(crate) fn count(messages: u64) -> String {
+    if messages == 1 { "1 message".into() } else { format!("{messages} messages") }
 }
 
 /// Joins names with commas.

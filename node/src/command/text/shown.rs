@@ -12,6 +12,10 @@ use folkmoot::{AlertState, Index, Timestamp};
 pub(crate) enum Shown {
     /// A line of the conversation.
     Said(Said),
+    /// The reader's own message, once it has its number.
+    Sent(Said),
+    /// A divider between messages: a date, or the start of the unread.
+    Rule(String),
     /// Messages from the history below an optional note. Each is a head, which is a row of a table, and a text.
     Messages(Option<&'static str>, Vec<(String, Body)>),
     /// News of the chat: a line between asterisks.
@@ -43,6 +47,8 @@ pub(crate) struct Said {
     pub(crate) at: Timestamp,
     /// True if the text calls the reader by name.
     pub(crate) calls: bool,
+    /// True for `/me`, whose text continues the name.
+    pub(crate) is_action: bool,
     /// Only a terminal shows this.
     pub(crate) reference: Option<Reference>,
 }
@@ -67,7 +73,7 @@ pub(crate) struct Body {
 impl fmt::Display for Shown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Said(said) => {
+            Self::Said(said) | Self::Sent(said) => {
                 write!(f, "{} {}", said.head(), escape(&said.body.plain()))?;
                 said.reference.map_or(Ok(()), |reference| write!(f, "  {reference}"))
             }
@@ -75,6 +81,7 @@ impl fmt::Display for Shown {
                 let rows = messages.iter().map(|(head, body)| format!("{head} {}", escape(&body.plain())));
                 f.write_str(&note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n"))
             }
+            Self::Rule(text) => write!(f, "-- {text} --"),
             Self::Heading(text) => f.write_str(text),
             Self::News(text) | Self::Answer(text) | Self::Command(text) | Self::Complaint(text) => f.write_str(text),
         }
@@ -93,7 +100,13 @@ impl fmt::Display for Reference {
 impl Said {
     /// Returns the room, and the name in its brackets.
     pub(crate) fn head(&self) -> String {
-        format!("{}[{}{}{}]", self.room, self.before, self.name, self.after)
+        self.head_with(&self.name)
+    }
+
+    /// Does the same with a painted name.
+    pub(super) fn head_with(&self, name: &str) -> String {
+        let Self { room, before, after, .. } = self;
+        if self.is_action { format!("{room}* {name}") } else { format!("{room}[{before}{name}{after}]") }
     }
 }
 

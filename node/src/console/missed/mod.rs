@@ -18,9 +18,11 @@ use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Reaction, T
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
 
-use self::record::{Position, Record, RecordFile};
+use self::record::{FILE, Position, Record};
 use self::schedule::{MAX_DELAY, Schedule};
+pub(super) use self::search::catch_up;
 use self::search::{Findings, Search};
+use super::record_file::RecordFile;
 use crate::command::text::history;
 use crate::command::text::shown::Shown;
 use crate::display::clock;
@@ -40,7 +42,7 @@ pub(super) struct MissedCalls {
     record: Record,
     /// True if no earlier run has left a record.
     is_first_run: bool,
-    file: Option<RecordFile>,
+    file: Option<RecordFile<Record>>,
     /// The last messages of the present burst. Those that may be calls have their id.
     burst: VecDeque<Option<MessageId>>,
     /// The last confirmation that the console has seen. Later messages may still be on their way to it.
@@ -57,9 +59,9 @@ pub(super) struct MissedCalls {
 
 impl MissedCalls {
     pub(super) async fn open(node: Node, data_dir: Option<&Path>, now: Instant) -> Self {
-        let file = data_dir.map(RecordFile::new);
+        let file = data_dir.map(|folder| RecordFile::<Record>::new(folder.join(FILE)));
         let record = match &file {
-            Some(file) => file.read().await,
+            Some(file) => file.read().await.unwrap_or_default(),
             None => Record::default(),
         };
         Self {

@@ -84,7 +84,7 @@ impl Search {
     pub(super) async fn run(self) -> Result<Findings, HistoryError> {
         let end = match self.through {
             Some(index) => index.number(),
-            None => self.catch_up().await?,
+            None => catch_up(&self.node).await?,
         };
         let start = self.start(end).await?;
         let pool = self.pool().await?;
@@ -111,18 +111,6 @@ impl Search {
         }
         findings.calls.reverse();
         Ok(findings)
-    }
-
-    /// Waits until this member has the history, and returns its length.
-    async fn catch_up(&self) -> Result<u64, HistoryError> {
-        // This waits for the retractions, as the latest messages do before the console gets them.
-        self.node.archive().posts(Query::Last(1)).await?;
-        loop {
-            runtime::sleep(PAUSE).await;
-            if !self.node.archive().is_catching_up().await {
-                return Ok(self.node.status().await?.confirmed);
-            }
-        }
     }
 
     /// Returns the end of the last search, or the beginning if that search was in another history.
@@ -263,5 +251,17 @@ impl Search {
     fn is_own(&self, message: &Message) -> bool {
         message.from_id == self.node.id()
             || Person::of(message.from_id) != Person::HOOK && message.from.key() == self.callee.name().key()
+    }
+}
+
+/// Waits until this member has the history, and returns its length.
+pub(crate) async fn catch_up(node: &Node) -> Result<u64, HistoryError> {
+    // This waits for the retractions, as the latest messages do before the console gets them.
+    node.archive().posts(Query::Last(1)).await?;
+    loop {
+        runtime::sleep(PAUSE).await;
+        if !node.archive().is_catching_up().await {
+            return Ok(node.status().await?.confirmed);
+        }
     }
 }
