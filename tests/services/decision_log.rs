@@ -33,6 +33,20 @@ fn the_log_tells_who_was_paged_and_who_may_post_without_private_text_or_tokens()
 }
 
 #[test]
+fn the_detailed_log_of_a_headless_member_has_no_private_text() {
+    let trio = Trio::new();
+    let start = |at| spawn("member", &mut trio.command(at, &["--headless", "-vv", "--web", "0", "--voters", "3"]));
+    let members = [0, 1, 2].map(start);
+    trio.until_leads(0);
+    eventually("bob is here", || trio.status(0)["members"] == 3);
+    ask(&trio, &json!({"do": "msg", "to": "bob", "text": "between ourselves", "keep": true}));
+    logs(&members[1], &["a private message"]);
+    for member in &members {
+        omits(member, &["between ourselves"]);
+    }
+}
+
+#[test]
 fn the_log_tells_who_held_a_lock_and_a_restart_does_not_tell_it_again() {
     let trio = Trio::new();
     let api = Api(ports::free());

@@ -83,7 +83,9 @@ fn silent(host: &Name) -> HostFinding {
     HostFinding {
         kind: "no_answer".into(),
         problem: format!("{host} did not answer, so nothing is known about its host"),
-        remedy: "check that it runs and is not hung; if it is gone for good, run `folkmoot remove NAME`".into(),
+        remedy: "check that it runs and is not hung; if it is gone for good, run `folkmoot remove NAME`, or wait ten \
+                 minutes if it had no data directory"
+            .into(),
         advice: false,
     }
 }

@@ -82,7 +82,10 @@ impl Inquiries {
     /// Asks every member but the observers for the findings about its host.
     pub(crate) fn ask_hosts(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
         self.absentees.review(group, |peer| self.rpc.reaches(peer), now);
-        let expected = self.absentees.names(group).chain(group.missing_voters());
+        let mut voters = group.history().log().missing_voters();
+        // Nobody expects an answer from a closed laptop or a removed member. The findings about the quorum name them.
+        voters.retain(|voter| !group.is_among_laptops() && !group.register().is_barred(*voter));
+        let expected = self.absentees.names(group).chain(voters.into_iter().map(|voter| group.name_of(voter)));
         // A voter whose disk has failed counts as missing. Its answer replaces this entry.
         let mut answers: BTreeMap<_, _> = expected.map(|name| (name, HostAnswer::Silent)).collect();
         answers.remove(group.name());

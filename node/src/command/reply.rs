@@ -285,7 +285,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Fetched(Fetched { output, size })) => {
             format!("saved {} ({})", escape(output), chat::file::size(*size))
         }
-        Ok(Reply::Discarded {}) => "this member's copy is deleted; other members keep theirs".into(),
+        Ok(Reply::Discarded {}) => {
+            "this member's copy is deleted; the file is gone unless another member has one".into()
+        }
         Ok(Reply::Files(space)) => files::space(space, format::Ids::Whole),
         Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
             format!("{} is removed; {notice}{}", escape(name), notices::unreached(unreached))

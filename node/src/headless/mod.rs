@@ -86,6 +86,13 @@ impl FrontEnd for Silent {
             }
             Update::Event(Event::Leader(_) | Event::Quorum { .. } | Event::Joined { .. } | Event::Left { .. })
             | Update::Lease { .. } => _ = self.changes.try_send(()),
+            // A log must not get their text.
+            Update::Event(Event::Private(private)) => {
+                tracing::debug!(target: LOG_TARGET, id = %private.id, "a private message")
+            }
+            Update::Kept(kept) => {
+                tracing::debug!(target: LOG_TARGET, id = %kept.id, state = ?kept.state, "a waiting message")
+            }
             update => tracing::debug!(target: LOG_TARGET, ?update, "event"),
         }
     }

@@ -90,8 +90,9 @@ async fn serve(tasks: Receiver<PagerTask>, commands: Arc<Commands>, record: Opti
                 troubles().handle_own_call(news);
                 record.iter().for_each(|record| record.note(news));
             }
-            None => troubles().report(),
+            None => {}
         }
+        troubles().review(&node.lobby().guests());
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use folkmoot::{FindingKind, MessageId, Person};
+use folkmoot::{FindingKind, Guests, MessageId, Person};
 use member::{Call, OwnCall};
 
 use crate::display::concerns;
@@ -73,7 +73,15 @@ impl Troubles {
         }
     }
 
-    pub(super) fn report(&mut self) {
+    /// Ends the troubles that are over. No later page can show that for somebody who was removed or renewed.
+    pub(super) fn review(&mut self, guests: &Guests) {
+        let failures = std::mem::take(&mut self.accounts.failures).into_iter();
+        let remaining = failures.filter(|(person, _)| !guests.is_removed(*person));
+        self.accounts.failures = remaining.map(|(person, failed)| (guests.current(person), failed)).collect();
+        self.report();
+    }
+
+    fn report(&mut self) {
         // The owner's command has recovered only once none of their calls is left.
         self.owner.failures.retain(|_, failed| !failed.has_recovered || !self.unfinished.is_empty());
         self.accounts.failures.retain(|_, failed| !failed.has_recovered);

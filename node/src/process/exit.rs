@@ -331,7 +331,7 @@ pub(crate) enum AskError {
     #[error("several members run here: {0}: choose one with --member and --group")]
     Several(String),
     /// A member that stopped or ended before its answer.
-    #[error("the member does not answer: {0}: look if its process is stopped")]
+    #[error("the member does not answer: {0}: check whether it is still joining, or its process is stopped")]
     Silent(#[from] io::Error),
     /// A stream of events that ended without the member's goodbye.
     #[error("the events have ended unexpectedly: the member was killed, or they were read too slowly")]

@@ -249,6 +249,11 @@ impl Pager {
                 || versions.any(|version| self.calls.is_closed_for(version, &identities))
         };
         for id in self.calls.select(|open| is_due(open) && is_void(open.call.id)) {
+            // A restart finds a renewed account's calls again, and the log has already told their end.
+            if self.calls.is_closed_for(id.message, &cx.chat.guests().identities(id.person)) {
+                self.calls.close(id, cx.now.wall);
+                continue;
+            }
             let is_gone = !self.calls.is_owners && cx.chat.guests().is_gone(id.person);
             let reason = if is_gone { "the account is gone" } else { "another version of it was paged or read" };
             self.calls.skip(id, reason, cx.now.wall);

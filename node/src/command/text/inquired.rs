@@ -28,7 +28,8 @@ impl Inquired {
     /// Says why the highest rank does not lead.
     pub(crate) fn remark(&self, now: Timestamp) -> Option<String> {
         let PassedOver { name, reason, until } = self.passed_over.as_ref()?;
-        let until = until.map(|end| format!(" until {end} (in {})", span(between(now, end)))).unwrap_or_default();
+        let until =
+            until.map(|end| format!(" at least until {end} (in {})", span(between(now, end)))).unwrap_or_default();
         Some(format!("{name} ranks higher, but waits{until}: {}", escape(reason)))
     }
 }
