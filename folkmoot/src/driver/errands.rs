@@ -50,7 +50,7 @@ pub(super) fn run(output: Output, mut cx: Context<'_>, inputs: &mut Inputs) {
         Output::FindLacking(request, shared) => {
             cx.member.handle_lacking(request, &files.lacking(shared), files.has_small_quota())
         }
-        Output::ExamineHost => inputs.add(Examination::begin(&mut cx).map(Input::Examined)),
+        Output::ExamineHost => inputs.add(Examination::begin_for_peer(&mut cx).map(Input::Examined)),
         _ => {}
     }
 }

@@ -33,19 +33,23 @@ impl Examination {
         let storage = cx.outputs.storage.as_ref();
         let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));
-        // The first audit is not due until a while after the start.
-        let unaudited = storage.filter(|storage| storage.audit_report().passed_at.is_none());
-        let audit = OptionFuture::from(unaudited.map(Storage::audit));
         let free = async move {
             let path = path?;
             timeout(DISK_TIMEOUT, spawn_blocking(move || (free_space(&path), free_inodes(&path)))).await?.ok()
         };
         async move {
-            let (free, base, missing, _) =
-                futures::join!(free, timeout(DISK_TIMEOUT, base), missing, timeout(DISK_TIMEOUT, audit));
+            let (free, base, missing) = futures::join!(free, timeout(DISK_TIMEOUT, base), missing);
             let (free_bytes, free_inodes) = free.unwrap_or_default();
             Self { free_bytes, free_inodes, log_base: base.flatten().flatten(), missing_files: missing.unwrap_or(None) }
         }
+    }
+
+    /// Also runs the first audit, which is not due until a while after the start. This host's own `doctor` always runs one.
+    pub(super) fn begin_for_peer(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
+        let unaudited = cx.outputs.storage.as_ref().filter(|storage| storage.audit_report().passed_at.is_none());
+        let audit = OptionFuture::from(unaudited.map(Storage::audit));
+        let examination = Self::begin(cx);
+        async move { futures::join!(examination, timeout(DISK_TIMEOUT, audit)).0 }
     }
 
     /// Returns the findings that the monitor's regular diagnosis lacks.
