@@ -38,13 +38,11 @@ class Manual:
 
     def write(self) -> None:
         member, control = parse(self._ask("--help")), parse(self._ask("help"))
-        commands = dict(listed(control)) | {"help": "list the subcommands that ask a running member"}
-        for entry in member["OTHER COMMANDS"]:
-            if example := re.match(r"(?:sudo )?folkmoot ([a-z][a-z-]*)", entry.term):
-                commands.setdefault(example[1], " ".join(entry.lines))
+        commands = dict(listed(control)) | {"help": "list all subcommands"}
         for name, summary in commands.items():
             sections = control if name == "help" else parse(self._ask(name, "--help"))
-            if name in dict(listed(control)):
+            # The commands that have both options ask a running member, and share their exit codes.
+            if {"--member <NAME>", "--json"} <= {entry.term for entry in sections.get("OPTIONS", [])}:
                 sections.setdefault("EXIT CODES", control["EXIT CODES"])
             self._write_subcommand([name], summary, sections)
         self._write_page([], SUMMARY, member, [[name] for name in sorted(commands)], APPENDIX.read_text())
@@ -84,9 +82,9 @@ def page_name(words: list[str]) -> str:
 
 def listed(sections: Sections) -> Iterator[tuple[str, str]]:
     """Yields each subcommand but `help`, with its description."""
-    for entry in sections.get("SUBCOMMANDS", []):
-        if entry.term not in ("", "help"):
-            yield entry.term, " ".join(entry.lines)
+    for title, entries in sections.items():
+        if title.endswith("COMMANDS") and title != "OTHER COMMANDS":
+            yield from ((entry.term, " ".join(entry.lines)) for entry in entries if entry.term not in ("", "help"))
 
 
 def parse(text: str) -> Sections:

@@ -114,7 +114,7 @@ pub enum AppendError {
     #[error(transparent)]
     BacklogFull(#[from] BacklogFull),
     /// The group confirmed the entry while this member was away, and this member does not know its place.
-    #[error("the entry is confirmed, but this member got a snapshot instead of its place: do not append it again")]
+    #[error("the entry is confirmed, but this member got a snapshot instead of its number: do not append it again")]
     Unplaced,
     /// See [`Ended`]. The group may still confirm the entry later, if another member has it.
     #[error(transparent)]

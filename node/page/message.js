@@ -203,7 +203,7 @@ export function offerTakedown(line) {
  */
 export function place(line, value) {
   const isIndex = typeof value === 'number';
-  const title = isIndex ? 'Its place in the history, the same for everybody' : value ? '' : 'It waits for its place';
+  const title = isIndex ? 'Its number in the history, the same for everybody' : value ? '' : 'It waits for its number';
   Object.assign(line.querySelector('.place') ?? {}, { textContent: isIndex ? `#${value}` : `· ${value ?? ''}`.trim(), title });
   line.querySelector('.place')?.classList.toggle('blank', !value);
 }

@@ -36,7 +36,7 @@ function display() {
   const way = mayTakeOver ? button('Go on without them', () => takeOver(awaited), '') : '';
   const lost = awaited.length > 0 && me.isOwner ? button('Lost a laptop?', () => giveUp(awaited), '') : '';
   const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
-  warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: lines are shown but not confirmed${votes}`, way] : []));
+  warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: messages are shown but not confirmed${votes}`, way] : []));
   $('#awaited').hidden = !isRoutine;
   $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, present().length ? way : ''] : []));
   document.body.classList.toggle('awaiting', isRoutine);

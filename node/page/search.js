@@ -27,7 +27,7 @@ async function search(query, room, before) {
   if (!page) return close();
   const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction), count = entries.length;
   const hasOlder = page.truncated || (page.more && page.entries.some(({ index }) => index));
-  const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'line' : 'lines'}`;
+  const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'message' : 'messages'}`;
   const where = room ? ` in #${room}` : '';
   $('#found h2').textContent = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
   Object.assign($('#everywhere'), { hidden: !room, onclick: () => search(query) });

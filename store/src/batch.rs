@@ -52,7 +52,7 @@ pub enum Refusal {
         weight: usize,
     },
     /// An entry does not follow the last one, or a snapshot lies beyond it.
-    #[error("place {given} does not follow entry {last}: append entries in order, or truncate first")]
+    #[error("number {given} does not follow entry {last}: append entries in order, or truncate first")]
     Gap {
         /// The place of the entry or the snapshot.
         given: u64,
@@ -60,10 +60,10 @@ pub enum Refusal {
         last: u64,
     },
     /// The store cannot hold this place.
-    #[error("place {0} cannot be stored: from 1 to {max}", max = i64::MAX)]
+    #[error("number {0} cannot be stored: from 1 to {max}", max = i64::MAX)]
     Place(u64),
     /// The change concerns entries before the snapshot with which the log begins.
-    #[error("the log begins after the snapshot at {0}: change only later places, or remove the whole log")]
+    #[error("the log begins after the snapshot at {0}: change only later entries, or remove the whole log")]
     Baseless(u64),
     /// The ticket is lower than the last one.
     #[error("ticket {given} does not follow ticket {last}: number batches upwards")]

@@ -228,7 +228,7 @@ pub(super) fn entries(
 
 /// Reads the place of an entry from its first column.
 pub(super) fn index(row: &SqlRow<'_>) -> Result<Index> {
-    Index::new(unsigned(row, 0)?).ok_or_else(|| Unread::Damaged("an entry at place 0".into()))
+    Index::new(unsigned(row, 0)?).ok_or_else(|| Unread::Damaged("an entry with number 0".into()))
 }
 
 pub(super) fn write_snapshot(connection: &Connection, snapshot: &Snapshot<PeerId>) -> rusqlite::Result<()> {
@@ -331,8 +331,8 @@ pub(super) fn line(row: &SqlRow<'_>) -> Result<Say> {
     let session = Session::new(Uuid::from_bytes(row.get(0)?));
     let id = MessageId { session, number: unsigned(row, 1)? };
     let line: Vec<u8> = row.get(2)?;
-    pool_sum(id, &line).check(row.get(3)?, || format!("the waiting line {id}"))?;
-    decode_said(&line).map_err(|error| Unread::Damaged(format!("a waiting line: {error}")))
+    pool_sum(id, &line).check(row.get(3)?, || format!("the waiting message {id}"))?;
+    decode_said(&line).map_err(|error| Unread::Damaged(format!("a waiting message: {error}")))
 }
 
 fn pool_sum(id: MessageId, line: &[u8]) -> Sum {

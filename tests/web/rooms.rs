@@ -53,9 +53,9 @@ fn each_room_has_its_own_messages_topic_draft_link_files_and_search() {
     browser.run(&format!("document.querySelector('{AGREE}').click(); document.querySelector('#everyone').click()"));
     assert_eq!(alice.wait("the file", |event| event["file"].is_object())["room"], "db");
     browser.types("#search input", "tea\n");
-    browser.shows("1 line with “tea” in #main");
+    browser.shows("1 message with “tea” in #main");
     click(&browser, "#everywhere");
-    browser.shows("2 lines with “tea”");
+    browser.shows("2 messages with “tea”");
     click(&browser, "#found [name=context]");
     browser.until("location.search === '?room=db' && document.activeElement.matches('.line')");
 }

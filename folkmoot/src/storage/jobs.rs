@@ -104,7 +104,7 @@ impl Job {
         match self {
             Self::ReadForPeer(read) => then(upkeep.continuation(read.from), move |next| {
                 let next = next.inspect_err(
-                    |error| warn!(target: LOG_TARGET, %error, "cannot read the lines that another member lacks"),
+                    |error| warn!(target: LOG_TARGET, %error, "cannot read the messages that another member lacks"),
                 );
                 Done::ReadForPeer(read, next.unwrap_or_else(|_| Continuation::Entries(Entries::default())))
             }),

@@ -70,7 +70,7 @@ async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index
     let from = base.max(confirmed.saturating_sub(LOOK_BACK));
     let entries = store.entries_after(from, LOOK_BACK as usize, MAX_MESSAGE_BYTES).await;
     let entries = entries
-        .inspect_err(|error| warn!(target: LOG_TARGET, %error, "the last lines are not shown again"))
+        .inspect_err(|error| warn!(target: LOG_TARGET, %error, "the last messages are not shown again"))
         .unwrap_or_default();
     let indexed = (from + 1..=confirmed).filter_map(Index::new).zip(entries.iter());
     let messages = indexed.filter_map(|(index, entry)| match &*entry {

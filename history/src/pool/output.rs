@@ -47,10 +47,10 @@ pub enum Event {
 #[non_exhaustive]
 pub enum SayError {
     /// The body is longer than [`MAX_BODY_BYTES`]. The error returns it.
-    #[error("a line of {} bytes is longer than {MAX_BODY_BYTES}", .0.len())]
+    #[error("a message of {} bytes is longer than {MAX_BODY_BYTES}", .0.len())]
     TooLong(Bytes),
     /// The backlog of unconfirmed lines is full: see [`Limits`](crate::Limits). The error returns the body.
-    #[error("too many lines wait to be confirmed")]
+    #[error("too many messages wait to be confirmed")]
     BacklogFull(Bytes),
 }
 

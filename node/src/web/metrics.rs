@@ -116,9 +116,9 @@ impl Metrics {
         let elections = self.elections.clone();
         sums.register_with_unit("election_duration", "Time from a leader's end to the next", Unit::Seconds, elections);
         let confirmations = self.confirmations.clone();
-        let what = "Time from a line of this member to its place in the history";
+        let what = "Time from a message of this member to its number in the history";
         sums.register_with_unit("confirm_duration", what, Unit::Seconds, confirmations);
-        sums.register("lines", "Lines of chat that this member said or heard", self.lines.clone());
+        sums.register("lines", "Chat messages that this member said or heard", self.lines.clone());
         sums.register("events_lagged", "Events that the page missed, because they came too fast", self.lagged.clone());
         self
     }
@@ -196,11 +196,11 @@ impl Scrape<'_> {
         one("is_leader", "1 if this member leads with a quorum", f64::from(leads));
         one("has_leader", "1 if this member knows a leader", f64::from(status.leader.is_some()));
         one("epoch", "The greatest epoch that this member knows", status.epoch as f64);
-        one("quorum_held", "1 if the group can confirm lines", f64::from(status.quorum));
+        one("quorum_held", "1 if the group can confirm messages", f64::from(status.quorum));
         one("voters", "Members that vote on confirmations, lost ones included", status.voters as f64);
         one("voters_missing", "Voters that this member cannot reach", status.missing.len() as f64);
-        one("confirmed_index", "The last confirmed place in the history", status.confirmed as f64);
-        one("unconfirmed_lines", "Lines that wait to be confirmed", status.unconfirmed as f64);
+        one("confirmed_index", "The last confirmed number in the history", status.confirmed as f64);
+        one("unconfirmed_lines", "Messages that wait to be confirmed", status.unconfirmed as f64);
         let member = self.label(&status.name, status.id);
         let info =
             vec![("version", env!("CARGO_PKG_VERSION").to_owned()), ("member", member), ("id", status.id.to_string())];

@@ -468,7 +468,7 @@ fn describe(alarm: Alarm<PeerId>, peers: &Peers) -> String {
         Alarm::Diverged { peer, index } => {
             format!("{} has another history than this member, at or before #{index}", peers.name_of(peer))
         }
-        Alarm::Altered { index } => format!("the line #{index} is not what its author said"),
+        Alarm::Altered { index } => format!("the message #{index} is not what its author said"),
     }
 }
 
