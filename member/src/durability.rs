@@ -1,7 +1,7 @@
 //! The verdict on a change beside the log, such as a revocation: who has it, and whether it survives a restart.
 //!
 //! A change takes effect at once, because locking somebody out cannot wait for a repair. It counts as stored when this
-//! member's disk has it. Without a working disk here, a peer that has got the change must vouch for its own.
+//! member's disk has it. If that is slow, broken or absent, a peer that has got the change can vouch for its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -47,23 +47,30 @@ pub(crate) enum Caller {
 #[derive(Clone, Debug)]
 struct Wait {
     caller: Caller,
-    phase: Phase,
-    /// `None` once the change has spread, or has had its time.
-    spreads_until: Option<Instant>,
+    own: Write,
+    peers: Witnesses,
+    /// Until then it waits for the change to spread, and for this member's disk alone. `None` afterwards.
+    patience: Option<Instant>,
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Phase {
+/// The state of a change on this member's disk.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Write {
     /// The chat may not have handed out its records yet.
-    New,
-    /// This needs no deadline, because a disk that hangs soon counts as failed.
-    Writing,
-    /// This member has no disk that works.
-    Unwritten,
-    Asking {
-        unanswered: usize,
-    },
-    Done(Storage),
+    Unsent,
+    /// This needs no deadline, because a disk that hangs comes to count as failed.
+    Pending,
+    Done,
+    /// There is no disk, or it has failed.
+    Impossible,
+}
+
+/// The same for the disks of its peers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Witnesses {
+    Unasked,
+    Asked { unanswered: usize },
+    Answered(Storage),
 }
 
 impl Durability {
@@ -73,7 +80,7 @@ impl Durability {
 
     pub(crate) fn watch(&mut self, caller: Caller, now: Instant) {
         self.last_ticket += 1;
-        let wait = Wait { caller, phase: Phase::New, spreads_until: Some(now + SPREAD_TIMEOUT) };
+        let wait = Wait { caller, own: Write::Unsent, peers: Witnesses::Unasked, patience: Some(now + SPREAD_TIMEOUT) };
         self.waits.insert(self.last_ticket, wait);
     }
 
@@ -89,10 +96,8 @@ impl Durability {
     }
 
     pub(crate) fn handle_flushed(&mut self, ticket: u64, is_written: bool) {
-        match self.waits.get_mut(&ticket).map(|wait| &mut wait.phase) {
-            Some(phase) if is_written => *phase = Phase::Done(Storage::Disk),
-            Some(phase @ Phase::Writing) => *phase = Phase::Unwritten,
-            _ => {}
+        if let Some(wait) = self.waits.get_mut(&ticket) {
+            wait.own = if is_written { Write::Done } else { Write::Impossible };
         }
     }
 
@@ -100,37 +105,50 @@ impl Durability {
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         self.take_answers(now.instant);
         for (ticket, mut wait) in std::mem::take(&mut self.waits) {
-            self.advance(ticket, &mut wait, chat, group, outbox, now.instant);
-            match (wait.phase, wait.spreads_until) {
-                (Phase::Done(storage), None) => self.finish(&wait.caller, storage, chat, outbox, now),
-                _ => _ = self.waits.insert(ticket, wait),
+            match self.advance(ticket, &mut wait, chat, group, outbox, now.instant) {
+                Some(storage) => self.finish(&wait.caller, storage, chat, outbox, now),
+                None => _ = self.waits.insert(ticket, wait),
             }
         }
         !outbox.is_empty()
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.waits.values().filter_map(|wait| wait.spreads_until).chain(self.rpc.poll_timeout()).min()
+        self.waits.values().filter_map(|wait| wait.patience).chain(self.rpc.poll_timeout()).min()
     }
 
-    fn advance(&mut self, ticket: u64, wait: &mut Wait, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) {
-        let receipts = wait.caller.receipts();
-        wait.spreads_until.take_if(|until| *until <= now || receipts.iter().all(|receipt| chat.has_spread(*receipt)));
-        match wait.phase {
-            Phase::New | Phase::Writing if !self.has_disk || group.disk_trouble().is_some() => {
-                wait.phase = Phase::Unwritten;
-            }
-            Phase::New => {
-                outbox.push_back(Output::FlushRecords(ticket));
-                wait.phase = Phase::Writing;
-            }
-            _ => {}
+    /// Returns the verdict once there is one.
+    fn advance(
+        &mut self,
+        ticket: u64,
+        wait: &mut Wait,
+        chat: &Chat,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) -> Option<Storage> {
+        if wait.own != Write::Done && (!self.has_disk || group.disk_trouble().is_some()) {
+            wait.own = Write::Impossible;
+        } else if wait.own == Write::Unsent {
+            outbox.push_back(Output::FlushRecords(ticket));
+            wait.own = Write::Pending;
         }
-        if let (Phase::Unwritten, None) = (wait.phase, wait.spreads_until) {
-            wait.phase = match wait.caller {
+        let receipts = wait.caller.receipts();
+        let is_ready = wait.own != Write::Pending && receipts.iter().all(|receipt| chat.has_spread(*receipt));
+        wait.patience.take_if(|until| is_ready || *until <= now);
+        if wait.patience.is_some() {
+            return None;
+        }
+        if wait.own != Write::Done && wait.peers == Witnesses::Unasked {
+            wait.peers = match wait.caller {
                 Caller::Shared(..) => self.ask_holders(ticket, receipts, chat, group, outbox, now),
-                _ => Phase::Done(if self.has_disk { Storage::Failed } else { Storage::Memory }),
+                _ => Witnesses::Answered(if self.has_disk { Storage::Failed } else { Storage::Memory }),
             };
+        }
+        match (wait.own, wait.peers) {
+            (Write::Done, _) | (_, Witnesses::Answered(Storage::Disk)) => Some(Storage::Disk),
+            (Write::Impossible, Witnesses::Answered(storage)) => Some(storage),
+            _ => None,
         }
     }
 
@@ -143,7 +161,7 @@ impl Durability {
         group: &Group,
         outbox: &mut Outbox,
         now: Instant,
-    ) -> Phase {
+    ) -> Witnesses {
         let receipts = if receipts.is_empty() { &self.unstored } else { receipts };
         let holders: Vec<_> = (group.reachable())
             .filter(|peer| self.rpc.reaches(*peer) && group.has_working_disk(*peer))
@@ -151,26 +169,26 @@ impl Durability {
             .collect();
         if holders.is_empty() {
             let has_failed = self.has_disk || group.have_all_disks_failed();
-            return Phase::Done(if has_failed { Storage::Failed } else { Storage::Memory });
+            return Witnesses::Answered(if has_failed { Storage::Failed } else { Storage::Memory });
         }
         // An older member cannot be asked, so its report of a working disk has to do.
         if holders.iter().any(|peer| group.predates_inquiries(*peer)) {
-            return Phase::Done(Storage::Disk);
+            return Witnesses::Answered(Storage::Disk);
         }
         for peer in &holders {
             self.rpc.ask(*peer, &(), ticket, now + FLUSH_TIMEOUT, outbox);
         }
-        Phase::Asking { unanswered: holders.len() }
+        Witnesses::Asked { unanswered: holders.len() }
     }
 
     fn take_answers(&mut self, now: Instant) {
         while let Some(question) = self.rpc.poll(now) {
             let Some(wait) = self.waits.get_mut(&question.purpose) else { continue };
-            let Phase::Asking { unanswered } = wait.phase else { continue };
-            wait.phase = match question.answer() {
-                Some(true) => Phase::Done(Storage::Disk),
-                _ if unanswered > 1 => Phase::Asking { unanswered: unanswered - 1 },
-                _ => Phase::Done(Storage::Failed),
+            let Witnesses::Asked { unanswered } = wait.peers else { continue };
+            wait.peers = match question.answer() {
+                Some(true) => Witnesses::Answered(Storage::Disk),
+                _ if unanswered > 1 => Witnesses::Asked { unanswered: unanswered - 1 },
+                _ => Witnesses::Answered(Storage::Failed),
             };
         }
     }

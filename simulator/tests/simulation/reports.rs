@@ -30,6 +30,12 @@ fn a_revocation_is_stored_as_long_as_any_disk_works() {
     });
 }
 
+/// A member waited for its own disk to count as hung before it asked the others.
+#[test]
+fn rare_schedules_get_their_verdicts() {
+    play_all(&[1_798_797_000_871, 1_798_797_001_077], play);
+}
+
 #[test]
 fn a_hung_spare_is_silent_until_it_returns_and_one_that_leaves_is_forgotten() {
     let (mut world, hosts) = group(1, 7, 1.0);
