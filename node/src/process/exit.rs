@@ -301,7 +301,7 @@ fn owner(address: SocketAddr, by: Option<&str>) -> String {
 #[derive(Debug, Error)]
 pub(crate) enum AskError {
     /// A path where no member listens.
-    #[error("no member listens at {}: {source}: start one with this --control", path.display())]
+    #[error("no member listens at {}: {source}: start one with this --control or --config", path.display())]
     Unserved { path: PathBuf, source: io::Error },
     /// A path where the member of another user listens.
     #[error("cannot ask the member at {}: {source}: run this as the user who started it", path.display())]
@@ -310,10 +310,10 @@ pub(crate) enum AskError {
     #[error("you have no member here, and only root may ask the service at {}: run this with sudo", .0.display())]
     OfService(PathBuf),
     /// A machine with services, none of which is the wanted one.
-    #[error("no such member or service runs here: see systemctl status 'folkmoot*', or give a member's --control")]
+    #[error("no such member or service runs here: see systemctl status 'folkmoot*', or give its --control or --config")]
     NoService,
     /// No member, or none of the wanted name.
-    #[error("no such member runs here: start one, or give the --control that it has")]
+    #[error("no such member runs here: start one, or give the --control or --config that it has")]
     Nobody,
     /// A `folkmoot dev` that was not chosen, because this file belongs to a member that may be meant instead.
     #[error(

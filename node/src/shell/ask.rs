@@ -43,6 +43,7 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             rooms::check_arguments(name, &fields)?;
             if name == "person" {
                 people::check_arguments(&fields)?;
+                people::check_list(&fields, json)?;
             }
             if let Some(text) = piped::text(source)? {
                 fields["text"] = json!(text);

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::answer::Answer;
 use super::cursor::{Cursor, unreadable};
 use super::member::Member;
-use crate::command::BadCommand;
+use crate::command::CommandError;
 use crate::command::json::{Wishes, failure};
 use crate::process::exit::Failure;
 
@@ -32,17 +32,20 @@ pub(super) fn complete(member: &mut Member, given: &str, json: bool) -> Result<S
     if start.parse::<FileId>().is_ok() || !start.chars().all(|c| c.is_ascii_hexdigit()) {
         return Ok(given.into());
     }
-    let why = if start.len() < MIN_DIGITS {
-        format!("`{start}` is not the id of a file: give at least its first {MIN_DIGITS} digits")
+    let refusal = if start.len() < MIN_DIGITS {
+        CommandError::Invalid(format!("`{start}` is not the id of a file: give at least its first {MIN_DIGITS} digits"))
     } else {
         match matching(member, &start)?.as_slice() {
             [only] => return Ok(only.clone()),
-            [] => format!("no file's id begins with {start}: `folkmoot history` and `folkmoot files` show the ids"),
-            several => format!("the ids of {} files begin with {start}: give more digits", several.len()),
+            [] => CommandError::NoFile(start.clone()),
+            several => {
+                let why = format!("the ids of {} files begin with {start}: give more digits", several.len());
+                CommandError::Invalid(why)
+            }
         }
     };
     let wishes = Wishes { reference: None, shown: false };
-    Answer::of(failure(&wishes, &BadCommand::Invalid(why).into())).require(json).map(|()| start)
+    Answer::of(failure(&wishes, &refusal)).require(json).map(|()| start)
 }
 
 /// Searches both the member's files and its history, since either may have an id that the other lacks.

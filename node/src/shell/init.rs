@@ -151,6 +151,7 @@ impl Plan {
         let Self { group, hosts, port, .. } = self;
         let (files, is_here) = (format!("{group}.env {group}.secret"), directory.as_os_str().is_empty());
         let place = if is_here { "here".into() } else { format!("in {}", escape(&directory.to_string_lossy())) };
+        let first_step = if is_here { "Copy" } else { "Change to that directory, and copy" };
         let readiness = match self.web {
             Some(web) => format!(
                 "Either way, this succeeds on a host once its member is ready:\n    curl -fsS localhost:{web}/ready"
@@ -163,7 +164,7 @@ impl Plan {
         format!(
             "{group}.env and {group}.secret are {place}. Anybody who has the secret can join and read.\n\
              \n\
-             Copy both to each host that is not this machine:\n\
+             {first_step} both to each host that is not this machine:\n\
              {copies}\
              \n\
              The hosts must reach each other on TCP port {port}. The group is founded once all have started.\n\

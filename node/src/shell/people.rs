@@ -2,6 +2,9 @@
 
 use serde_json::Value;
 
+use super::answer::Answer;
+use crate::command::CommandError;
+use crate::command::json::{Wishes, failure};
 use crate::process::exit::Failure;
 
 pub(super) fn check_arguments(fields: &Value) -> Result<(), Failure> {
@@ -13,6 +16,15 @@ pub(super) fn check_arguments(fields: &Value) -> Result<(), Failure> {
     } else {
         Ok(())
     }
+}
+
+/// Refuses `person list NAME` with the member's code, but without the words of its JSON parser.
+pub(super) fn check_list(fields: &Value, json: bool) -> Result<(), Failure> {
+    if !fields["list"].is_string() {
+        return Ok(());
+    }
+    let refusal = CommandError::Invalid("`person list` takes no name".into());
+    Answer::of(failure(&Wishes { reference: None, shown: false }, &refusal)).require(json)
 }
 
 /// Returns the action, if a member before 0.1.4 would take it for `list`.

@@ -17,6 +17,9 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     fs::create_dir(home.path().join("etc")).unwrap();
     let steps = run(&home, &format!("init ops localhost --dir etc --port {} --web {web}", ports::free())).stdout;
     assert!(steps.concat().contains(&format!("localhost:{web}/ready")), "{steps:?}");
+    assert!(steps.concat().contains("Change to that directory"), "{steps:?}");
+    let early = run(&home, "status --config etc/ops.env");
+    assert!(early.code == 4 && early.stderr.concat().contains("--config"), "{early:?}");
     let file = home.path().join("etc/ops.env");
     let written = fs::read_to_string(&file).unwrap().replace("0.0.0.0", "127.0.0.1");
     let saved = format!("\u{feff}FOLKMOOT_LOG_DIR=\"my logs\"\n{written}").replace('\n', "\r\n");
@@ -33,6 +36,10 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     eventually("it is ready", || http::attempt(web, request).is_ok_and(|answer| answer.status == 200));
     assert!(home.path().join("etc/ops.data").is_dir() && home.path().join("etc/my logs").is_dir());
     assert_eq!(run(&home, "run --once key --config=etc/ops.env -- echo once").stdout, ["once"]);
+
+    let mut without_file = command(&home, "status --group ops");
+    let unfound = Outcome::of("status", without_file.env("XDG_RUNTIME_DIR", home.path()).env("HOME", home.path()));
+    assert!(unfound.code == 4 && unfound.stderr.concat().contains("--config"), "{unfound:?}");
 
     let mut in_other_job = command(&home, "--config etc/ops.env leader --check");
     in_other_job.envs([("FOLKMOOT_GROUP", "other"), ("FOLKMOOT_CONTROL", "other.sock")]);

@@ -24,6 +24,8 @@ fn hooks_people_and_rooms_have_the_usual_verbs() {
         }
     }
     assert_eq!(shell.run("folkmoot hook list grafana").code, 2);
+    let refused = shell.run("folkmoot person list dorothy");
+    assert!(refused.code == 1 && refused.stderr.concat().contains("takes no name"), "{refused:?}");
 }
 
 #[test]
@@ -55,7 +57,9 @@ fn the_first_digits_of_an_id_name_a_file_unless_two_share_them() {
     assert_eq!(&id[..4], &other[..4], "these contents are chosen for their ids");
     shell.output(&format!("folkmoot fetch {id:.8} --output saved"));
     assert_eq!(fs::read_to_string(shell.home.path().join("saved")).unwrap(), "304");
-    for (start, why) in [(&id[..4], "2 files"), (&id[..2], "at least"), ("''", "at least"), ("00000000", "no file")] {
+    for (start, why) in
+        [(&id[..4], "2 files"), (&id[..2], "at least"), ("''", "at least"), ("00000000", "unknown_file")]
+    {
         let refused = shell.run(&format!("folkmoot discard {start} --json"));
         assert!(refused.code != 0 && refused.stdout.concat().contains(why), "{refused:?}");
     }
