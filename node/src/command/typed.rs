@@ -70,9 +70,17 @@ pub(crate) fn usage(form: &Form) -> String {
 /// The names that other chats have for `@msg`.
 const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query", "privmsg", "private", "message"];
 
-/// The names that other chats have for further commands. Only a terminal takes them.
-const KNOWN_ELSEWHERE: [(&str, &str); 4] =
-    [("quit", "exit"), ("who", "members"), ("names", "members"), ("join", "room")];
+/// The names that other chats have for further commands. A terminal takes the first four as they are.
+const KNOWN_ELSEWHERE: [(&str, &str); 8] = [
+    ("quit", "exit"),
+    ("who", "members"),
+    ("names", "members"),
+    ("join", "room"),
+    ("j", "room"),
+    ("list", "room"),
+    ("kick", "remove"),
+    ("lastlog", "search"),
+];
 
 /// The signs as East Asian input methods write them. They begin no command but those that may be private.
 const FULL_WIDTH: [char; 2] = ['＠', '／'];

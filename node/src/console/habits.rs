@@ -48,11 +48,20 @@ pub(super) fn parse(draft: &str, began_command: bool, me: &Name, names: &[Name])
         "me" if !rest.is_empty() => Habit::Run(Command::Say { text: action_prefix(me.as_str()) + rest }),
         "clear" if rest.is_empty() => Habit::Local(Local::Clear),
         "help" if is_one_word => Habit::Local(Local::Help(rest.into())),
-        "quit" | "who" | "names" | "join" | "me" | "clear" => {
-            Habit::Misused(format!("nothing was sent: type `{}`", help::usage(help::form(&command)?)))
+        // The help for `/room` covers `/room new` too.
+        "help" if word.starts_with('/') && !is_block => {
+            let name = rest.split_whitespace().next()?;
+            Habit::Local(Local::Help(name.into()))
         }
+        // The shared parser would demand a path, which a terminal does not need.
+        "fetch" if rest.is_empty() => misused(&command)?,
+        "quit" | "who" | "names" | "join" | "me" | "clear" => misused(&command)?,
         _ => return None,
     })
+}
+
+fn misused(command: &str) -> Option<Habit> {
+    Some(Habit::Misused(format!("nothing was sent: type `{}`", help::usage(help::form(command)?))))
 }
 
 /// Rewords the parser's complaint about an unknown command, so that it can suggest the terminal's own too.

@@ -71,6 +71,12 @@ fn irc_habits_work_and_members_named_like_them_can_be_mentioned() {
         ("/quti", "did you mean /quit?"),
         ("/xyzzy", "nothing was sent (/help"),
         ("/help reply", "example: /reply #12"),
+        ("/help room new", "example: /room new db"),
+        ("/fetch", "type `/fetch ID [PATH]`"),
+        ("/kick who", "did you mean /remove?"),
+        ("/j db", "did you mean /room?"),
+        ("/list", "did you mean /room?"),
+        ("/lastlog disk", "did you mean /search?"),
     ] {
         bob.send_line(line).unwrap();
         expect(&mut bob, &[answer]);
