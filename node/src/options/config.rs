@@ -9,11 +9,12 @@ use crate::process::exit::Failure;
 use crate::settings::config_file;
 use crate::settings::env_file::{Assignment, Mistake};
 
+const CONTROL: &str = "FOLKMOOT_CONTROL";
 const GROUP: &str = "FOLKMOOT_GROUP";
 const NAME: &str = "FOLKMOOT_NAME";
 
 /// The variables that say which member is meant.
-const IDENTIFYING: [&str; 5] = [GROUP, NAME, "FOLKMOOT_MEMBER", "FOLKMOOT_CONTROL", "FOLKMOOT_DATA_DIR"];
+const IDENTIFYING: [&str; 5] = [GROUP, NAME, "FOLKMOOT_MEMBER", CONTROL, "FOLKMOOT_DATA_DIR"];
 
 /// What a command takes from the file.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,6 +63,10 @@ pub(super) fn apply(
         && environment.get(&OsString::from(GROUP)).is_some_and(|inherited| inherited != group.as_str())
     {
         environment.retain(|name, _| IDENTIFYING.iter().all(|identifying| name != *identifying));
+    }
+    // Without its group, an inherited socket may be anybody's.
+    if implied.contains_key(CONTROL) && !environment.contains_key(&OsString::from(GROUP)) {
+        environment.remove(&OsString::from(CONTROL));
     }
     for (name, value) in implied {
         environment.entry(name.into()).or_insert(value.into());

@@ -44,6 +44,7 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     let mut in_other_job = command(&home, "--config etc/ops.env leader --check");
     in_other_job.envs([("FOLKMOOT_GROUP", "other"), ("FOLKMOOT_CONTROL", "other.sock")]);
     assert_eq!(Outcome::of("leader", &mut in_other_job).code, 0);
+    assert_eq!(Outcome::of("leader", in_other_job.env_remove("FOLKMOOT_GROUP")).code, 0);
 }
 
 #[test]

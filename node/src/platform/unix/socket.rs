@@ -15,7 +15,7 @@ const MAX_TMPDIR_BYTES: usize = 60;
 
 /// Why there is no [`directory`], and the remedy.
 pub(crate) const NO_DIRECTORY: &str = "no such member was found: start `folkmoot open GROUP` or `folkmoot dev`; since \
-    XDG_RUNTIME_DIR names no directory, any other member needs --control PATH, both at its start and here";
+    XDG_RUNTIME_DIR names no directory, any other member needs --config FILE or --control PATH, both at its start and here";
 
 /// Returns this user's private directory for sockets, if the system has one. On macOS the temporary one is that.
 pub(crate) fn directory() -> Option<PathBuf> {
