@@ -132,8 +132,10 @@ mod tests {
     fn run(shell: &str, code: &str) -> Option<String> {
         let no_programs = if shell == "fish" { "set PATH /nonexistent" } else { "PATH=/nonexistent" };
         let no_settings = if shell == "fish" { "--no-config" } else { "-f" };
-        let Ok(output) = Command::new(shell).args([no_settings, "-c", &format!("{no_programs}\n{code}")]).output()
-        else {
+        // The code is too long for an argument.
+        let script = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&script, format!("{no_programs}\n{code}")).unwrap();
+        let Ok(output) = Command::new(shell).arg(no_settings).arg(script.path()).output() else {
             testkit::skip(format!("{shell} is missing (apt-get install {shell})"));
             return None;
         };
