@@ -23,14 +23,16 @@ fn a_revocation_is_stored_as_long_as_any_disk_works() {
             world.mutate(mutation);
         }
         world.hang_disk(hosts[0], secs(60));
+        let asked_at = world.elapsed();
         assert_eq!(world.revoke_durably(hosts[0]), Some(Storage::Disk));
+        assert!(world.elapsed() - asked_at < secs(3), "the peers are asked before the disk counts as hung");
         // Nobody knows yet that these hang too.
         hosts.iter().for_each(|host| world.hang_disk(*host, secs(60)));
         assert_eq!(world.revoke_durably(hosts[0]), Some(Storage::Failed));
     });
 }
 
-/// A member waited for its own disk to count as hung before it asked the others.
+/// A disk hangs while a peer dies: first as the only disk, and then beside one that works.
 #[test]
 fn rare_schedules_get_their_verdicts() {
     play_all(&[1_798_797_000_871, 1_798_797_001_077], play);

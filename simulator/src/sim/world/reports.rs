@@ -12,10 +12,24 @@ use crate::sim::HostId;
 /// How long the shell waits for a reply.
 const PATIENCE: Duration = Duration::from_secs(7);
 
+/// The longest that a member lets a write take before its disk counts as hung.
+const LONGEST_WRITE: Duration = Duration::from_secs(20);
+
+const STEP: Duration = Duration::from_millis(5);
+
 impl World {
     /// Revokes some guest, if the process is an unpaused member that admits one, and runs until the verdict.
     pub fn revoke_durably(&mut self, host: HostId) -> Option<Storage> {
         let request = self.command(host, |client| client.revoke_durably())??;
+        // If no peer can vouch, the verdict rightly waits for a slow disk that has not been given up yet.
+        let is_writing = |world: &Self| {
+            let is_trusted = world.group(host).is_some_and(|group| group.disk_trouble().is_none());
+            is_trusted
+                && world.has_disk(host)
+                && !world.has_idle_disk(host)
+                && world.invariants().verdicts.answer(request).is_none()
+        };
+        self.run_until(LONGEST_WRITE, STEP, |world| !is_writing(world));
         let Output::Settled(_, settlement) = self.await_answer(host, request)? else { unreachable!("it has one kind") };
         Some(settlement.storage)
     }
@@ -30,7 +44,7 @@ impl World {
     fn await_answer(&mut self, host: HostId, request: u64) -> Option<Output> {
         let is_over =
             |world: &Self| world.invariants().verdicts.answer(request).is_some() || world.group(host).is_none();
-        if self.run_until(PATIENCE, Duration::from_millis(5), is_over).is_none() {
+        if self.run_until(PATIENCE, STEP, is_over).is_none() {
             self.fail(&format!("{host} has not answered request {request}"));
         }
         self.invariants().verdicts.answer(request).cloned()
