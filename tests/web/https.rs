@@ -51,7 +51,7 @@ fn a_certificate_that_expires_soon_is_reported_and_serves_until_both_files_are_r
     fs::copy(old.chain(), installed.chain()).unwrap();
     fs::copy(old.key(), installed.key()).unwrap();
     mesh.start(installed.serve(mesh.launch("alice"))).ready();
-    let bob = mesh.start(mesh.launch("bob"));
+    let bob = mesh.start(mesh.through_first("bob"));
     bob.ready();
     eventually("another host's doctor names it", || {
         let found = bob.ask(json!({"do": "doctor"}))["elsewhere"][0].clone();

@@ -52,7 +52,7 @@ fn a_message_with_an_untaken_alert_does_not_look_taken() {
     until_count(&browser, "2 open");
     assert_eq!(browser.run("return document.querySelector('#log').innerText.includes('Taken')"), false);
     click(&browser, "#open-alerts");
-    click(&browser, "#board [aria-label='Take Lag']");
+    click(&browser, "#board [name=take][aria-label*=Lag]");
     until_all(&browser, "#board .firing bdi", "textContent", &["Load"]);
 }
 

@@ -44,7 +44,7 @@ fn a_body_may_be_as_long_as_stated_and_comes_back_if_it_is_longer() {
     let long = Bytes::from(vec![7; MAX_BODY_BYTES + 1]);
     let now = cluster.now;
     let error = cluster.pools[0].say(None, long.clone(), now).unwrap_err();
-    assert_eq!(error.to_string(), "a line of 70001 bytes is longer than 70000");
+    assert_eq!(error.to_string(), "a message of 70001 bytes is longer than 70000");
     assert_eq!(error, SayError::TooLong(long));
     assert_eq!(cluster.say(0, "next").number, 1);
 }

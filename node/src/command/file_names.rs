@@ -24,7 +24,7 @@ pub(super) fn candidates(name: &FileName) -> Vec<String> {
     let mut name = name.as_str().replace(FORBIDDEN, "_");
     let base = name.split('.').next().unwrap_or_default().trim_end().trim_end_matches(char::is_numeric).to_lowercase();
     // After `rm *`, a leading dash would make the name an option.
-    if name.starts_with('-') || cfg!(windows) && DEVICES.contains(&base.as_str()) {
+    if name.starts_with('-') || DEVICES.contains(&base.as_str()) {
         name.insert(0, '_');
     }
     let dot = name.match_indices('.').map(|(at, _)| at).find(|at| name.len() - at <= MAX_EXTENSION_BYTES);
