@@ -127,7 +127,6 @@ mod register;
 mod reply;
 mod roster;
 pub mod service;
-#[doc(hidden)]
 pub mod tags;
 pub mod text;
 mod timestamp;
