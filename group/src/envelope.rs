@@ -69,6 +69,9 @@ pub(crate) const LASTING_RECORDS: u64 = 32_768;
 /// The bit of a member whose layers answer tags 270 and 271.
 pub(crate) const INQUIRIES: u64 = 65_536;
 
+/// The bit of a member that understands batches which are named by their running hashes.
+pub(crate) const CHAINED_NAMES: u64 = 131_072;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

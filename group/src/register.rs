@@ -9,9 +9,9 @@
 
 use std::collections::BTreeMap;
 
+use history::sha256;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use crate::name::Name;
 
@@ -65,7 +65,7 @@ struct Holder {
 
 impl NameHash {
     fn of(name: &str) -> Self {
-        let hash = Sha256::digest(Name::key_of(name));
+        let hash = sha256(&[Name::key_of(name).as_bytes()]);
         Self(hash.iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte)))
     }
 }

@@ -1,10 +1,9 @@
 //! The authors of lines, and the ids that follow from them.
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use uuid::{Builder, Uuid};
 
-use crate::Session;
+use crate::{Session, sha256};
 
 /// The author of a line: one run of a peer, or a user that takes part through this run.
 ///
@@ -99,8 +98,7 @@ impl Author {
 
 /// Returns the first 16 bytes of a hash. The input fits one block, because each line of another peer is checked so.
 fn name(domain: &[u8], peer: Uuid, number: u64, last: u8) -> [u64; 2] {
-    let hash = Sha256::new().chain_update(domain).chain_update(peer).chain_update(number.to_be_bytes());
-    let hash: [u8; 32] = hash.chain_update([last]).finalize().into();
+    let hash = sha256(&[domain, peer.as_bytes(), &number.to_be_bytes(), &[last]]);
     let part = |at: usize| hash[at..at + 8].iter().fold(0, |part, byte| part << 8 | u64::from(*byte));
     [part(0), part(8)]
 }

@@ -5,20 +5,21 @@
 //! alone: the receiver completes the message from its pool before its log sees it. If it cannot, the log asks for the
 //! entries, as after any loss.
 
+#[cfg(test)]
+mod cost_tests;
 mod inbox;
 mod lesson;
 mod naming;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 pub(crate) use self::inbox::Inbox;
 pub use self::lesson::CompactLesson;
 pub(crate) use self::naming::Naming;
 use crate::batch::Stamp;
 use crate::early::Early;
-use crate::log::{Entries, Log, LogMessage, Peer, Piece, within_message};
-use crate::{Ballot, Batch, Pool, Session};
+use crate::log::{Chain, Entries, Log, LogMessage, Peer, Piece, within_message};
+use crate::{Ballot, Batch, Pool, Session, sha256};
 
 /// The fewest bytes of lines that are worth a name, which takes about 130 bytes and a hash at both ends.
 const MIN_KNOWN_BYTES: usize = 512;
@@ -47,7 +48,10 @@ struct CompactEntries<P>(Vec<CompactPiece<P>>);
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum CompactPiece<P> {
     Whole(Piece<P>),
+    /// Its digest covers the bodies, each behind its length.
     Known(KnownLines),
+    /// Its digest is the log's running hash after it, which both ends need anyway. Releases up to 0.1.3 lack this.
+    Chained(KnownLines),
 }
 
 /// The name of a batch that the receiver has.
@@ -55,8 +59,8 @@ enum CompactPiece<P> {
 struct KnownLines {
     stamp: Stamp,
     len: u32,
-    /// The SHA-256 digest of the bodies, each behind its length. A checksum would do against errors. But any member may
-    /// give a follower the leader's lines, and could forge some of the same checksum.
+    /// A SHA-256 digest. A checksum would do against errors, but any member may give a follower the leader's lines, and
+    /// could forge some with the same checksum.
     digest: [u8; 32],
 }
 
@@ -64,13 +68,13 @@ impl<P: Peer> CompactAccept<P> {
     /// Leaves the lines of a session out of a message, because most receivers have them. Returns `None` if there are
     /// too few of them.
     pub fn new(message: &LogMessage<P>, session: Session) -> Option<Self> {
-        Self::naming(message, |lines| lines.session() == session && is_worth_a_name(lines))
+        Self::naming(message, |lines| lines.session() == session && is_worth_a_name(lines), None)
     }
 
     /// Leaves the chosen lines out of a message. Returns `None` if there are none.
-    fn naming(message: &LogMessage<P>, is_known: impl Fn(&Batch) -> bool) -> Option<Self> {
+    fn naming(message: &LogMessage<P>, is_known: impl Fn(&Batch) -> bool, log: Option<&mut Log<P>>) -> Option<Self> {
         let LogMessage::Accept { ballot, prev_len, entries, decided } = message else { return None };
-        let pieces = CompactEntries::new(entries, is_known)?;
+        let pieces = CompactEntries::new(entries, is_known, || log?.chain_at(*prev_len))?;
         Some(Self { ballot: *ballot, prev_len: *prev_len, pieces, decided: *decided })
     }
 
@@ -83,21 +87,34 @@ impl<P: Peer> CompactAccept<P> {
 
     /// Completes the message with received lines. Without them, or if they are not exactly the named ones, the
     /// result has no entries, and the log asks for them.
-    fn complete(self, received: Option<Received<'_, P>>) -> LogMessage<P> {
+    fn complete(self, received: Option<Received<'_, P>>, log: &mut Log<P>) -> LogMessage<P> {
         let Self { ballot, prev_len, pieces, decided } = self;
-        LogMessage::Accept { ballot, prev_len, entries: pieces.complete(received).unwrap_or_default(), decided }
+        let entries = pieces.complete(received, prev_len, log).unwrap_or_default();
+        LogMessage::Accept { ballot, prev_len, entries, decided }
     }
 }
 
 impl<P: Peer> CompactEntries<P> {
-    /// Names the chosen batches. Returns `None` if there are none.
-    fn new(entries: &Entries<P>, is_known: impl Fn(&Batch) -> bool) -> Option<Self> {
+    /// Names the chosen batches, by their running hashes if there is a `chain`. Returns `None` if none is chosen.
+    fn new<'a>(
+        entries: &Entries<P>,
+        is_known: impl Fn(&Batch) -> bool,
+        chain: impl FnOnce() -> Option<Chain<'a, P>>,
+    ) -> Option<Self>
+    where
+        P: 'a,
+    {
         if !entries.batches().any(&is_known) {
             return None;
         }
-        let compact = |piece: &Piece<P>| match piece.lines().filter(|lines| is_known(lines)) {
-            Some(lines) => CompactPiece::Known(KnownLines::new(lines)),
-            None => CompactPiece::Whole(piece.clone()),
+        let mut chain = chain();
+        let compact = |piece: &Piece<P>| {
+            let hash = chain.as_mut().map(|chain| chain.push(piece));
+            match (piece.lines().filter(|lines| is_known(lines)), hash) {
+                (Some(lines), Some(hash)) => CompactPiece::Chained(KnownLines::new(lines, *hash.bytes())),
+                (Some(lines), None) => CompactPiece::Known(KnownLines::new(lines, digest_of(lines))),
+                (None, _) => CompactPiece::Whole(piece.clone()),
+            }
         };
         Some(Self(entries.pieces().map(compact).collect()))
     }
@@ -106,7 +123,7 @@ impl<P: Peer> CompactEntries<P> {
     fn awaits_author(&self, leader: P, received: Received<'_, P>, log: &Log<P>) -> bool {
         let is_under_way = |piece: &CompactPiece<P>| match piece {
             CompactPiece::Whole(_) => false,
-            CompactPiece::Known(known) => {
+            CompactPiece::Known(known) | CompactPiece::Chained(known) => {
                 !known.has_arrived(received) && log.reachable().any(|peer| peer != leader && known.stamp.is_from(peer))
             }
         };
@@ -117,27 +134,42 @@ impl<P: Peer> CompactEntries<P> {
     fn weight(&self) -> usize {
         let weight = |piece: &CompactPiece<P>| match piece {
             CompactPiece::Whole(piece) => piece.weight(),
-            CompactPiece::Known(_) => MIN_KNOWN_BYTES,
+            CompactPiece::Known(_) | CompactPiece::Chained(_) => MIN_KNOWN_BYTES,
         };
         self.0.iter().map(weight).sum()
     }
 
-    /// Returns the whole entries, if exactly the named lines were received.
-    fn complete(self, received: Option<Received<'_, P>>) -> Option<Entries<P>> {
+    /// Returns the whole entries, which follow the index `after`, if exactly the named lines were received.
+    fn complete(self, received: Option<Received<'_, P>>, after: u64, log: &mut Log<P>) -> Option<Entries<P>> {
         let count = self.0.len();
-        let found = self.0.into_iter().map_while(|piece| match piece {
-            CompactPiece::Whole(piece) => Some(piece.normal()),
-            CompactPiece::Known(known) => known.find(received?).map(Piece::Lines),
-        });
+        let is_chained = self.0.iter().any(|piece| matches!(piece, CompactPiece::Chained(_)));
+        let mut chain = if is_chained && received.is_some() { log.chain_at(after) } else { None };
         // A few names may stand for more lines than an honest message has.
-        let entries = within_message(found);
-        (entries.pieces().count() == count).then_some(entries)
+        let entries = within_message(self.0.into_iter().map_while(|piece| piece.complete(received, chain.as_mut())));
+        if entries.pieces().count() != count {
+            chain?.abandon();
+            return None;
+        }
+        Some(entries)
+    }
+}
+
+impl<P: Peer> CompactPiece<P> {
+    fn complete(self, received: Option<Received<'_, P>>, chain: Option<&mut Chain<'_, P>>) -> Option<Piece<P>> {
+        let (piece, expected) = match self {
+            Self::Whole(piece) => (piece.normal(), None),
+            Self::Known(known) => {
+                (Piece::Lines(known.find(received?).filter(|lines| digest_of(lines) == known.digest)?), None)
+            }
+            Self::Chained(known) => (Piece::Lines(known.find(received?)?), Some(known.digest)),
+        };
+        let hash = chain.map(|chain| *chain.push(&piece).bytes());
+        (expected.is_none() || hash == expected).then_some(piece)
     }
 }
 
 impl KnownLines {
-    fn new(lines: &Batch) -> Self {
-        let digest = Sha256::digest(lines.framed_bodies()).into();
+    fn new(lines: &Batch, digest: [u8; 32]) -> Self {
         Self { stamp: lines.stamp().clone(), len: lines.count() as u32, digest }
     }
 
@@ -148,16 +180,19 @@ impl KnownLines {
         end <= received.pool.next(session) || received.early.kept(session, end - 1..u64::MAX).next().is_some()
     }
 
-    /// Returns the lines, if exactly these were received.
-    fn find<P: Peer>(self, received: Received<'_, P>) -> Option<Batch> {
-        let Self { stamp, len, digest } = self;
+    /// Returns the received lines with these numbers. The caller must check them against the digest.
+    fn find<P: Peer>(&self, received: Received<'_, P>) -> Option<Batch> {
+        let Self { ref stamp, len, .. } = *self;
         let mut kept: Vec<Batch> = received.pool.kept(stamp.id.session, stamp.numbers(len)).collect();
         if kept.is_empty() {
             kept.extend(received.early.kept(stamp.id.session, stamp.numbers(len)));
         }
-        let bodies = Batch::join_bodies(&kept)?;
-        if Sha256::digest(&bodies)[..] == digest { Batch::from_parts(stamp, len, bodies) } else { None }
+        Batch::from_parts(stamp.clone(), len, Batch::join_bodies(&kept)?)
     }
+}
+
+fn digest_of(lines: &Batch) -> [u8; 32] {
+    sha256(&[lines.framed_bodies()])
 }
 
 fn is_worth_a_name(lines: &Batch) -> bool {
@@ -171,7 +206,7 @@ mod tests {
 
     use super::*;
     use crate::pool::{Limits, Message};
-    use crate::{Entry, MessageId, Regime, Say};
+    use crate::{Entry, LogConfig, MessageId, Regime, Say};
 
     const ME: u8 = 1;
 
@@ -193,7 +228,11 @@ mod tests {
     }
 
     fn completed(accept: CompactAccept<u8>, lines: &[Say]) -> LogMessage<u8> {
-        accept.complete(Some(Received { pool: &pool(lines), early: &Early::default() }))
+        accept.complete(Some(Received { pool: &pool(lines), early: &Early::default() }), &mut log())
+    }
+
+    fn log() -> Log<u8> {
+        Log::found(ME, LogConfig::default(), testkit::start())
     }
 
     /// Returns new entries of a leader.
@@ -232,11 +271,15 @@ mod tests {
     #[test]
     fn a_message_has_no_entries_if_the_pool_lacks_a_line_or_has_another() {
         let lines = [line(0, 5000, 1), line(1, 5000, 2)];
-        let compact = CompactAccept::new(&accept(lines.iter().map(entry)), session()).unwrap();
-        for others in [vec![], vec![lines[0].clone()], vec![lines[0].clone(), line(1, 5000, 9)]] {
-            assert_eq!(completed(compact.clone(), &others), accept([]));
+        let message = accept(lines.iter().map(entry));
+        for chain in [None, Some(&mut log())] {
+            let compact = CompactAccept::naming(&message, is_worth_a_name, chain).unwrap();
+            assert_eq!(completed(compact.clone(), &lines), message);
+            for others in [vec![], vec![lines[0].clone()], vec![lines[0].clone(), line(1, 5000, 9)]] {
+                assert_eq!(completed(compact.clone(), &others), accept([]));
+            }
+            assert_eq!(compact.complete(None, &mut log()), accept([]));
         }
-        assert_eq!(compact.complete(None), accept([]));
     }
 
     #[test]

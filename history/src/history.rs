@@ -426,7 +426,19 @@ impl<P: Peer> History<P> {
         can_wait: impl Fn(P) -> bool,
         now: Instant,
     ) -> Option<(Vec<P>, CompactAccept<P>)> {
-        self.naming.split(transmit, can_wait, now)
+        self.naming.split(transmit, can_wait, None, now)
+    }
+
+    /// Does the same, and names the lines by their running hashes if `is_chained`. All receivers must understand that.
+    #[doc(hidden)]
+    pub fn split_accept(
+        &mut self,
+        transmit: &mut LogTransmit<P>,
+        can_wait: impl Fn(P) -> bool,
+        is_chained: bool,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactAccept<P>)> {
+        self.naming.split(transmit, can_wait, is_chained.then_some(&mut self.log), now)
     }
 
     /// Does the same for a leader's news of decided entries, and the receivers whose version `understands` the result.
@@ -435,10 +447,11 @@ impl<P: Peer> History<P> {
         &mut self,
         transmit: &mut LogTransmit<P>,
         understands: impl Fn(P) -> bool,
+        is_chained: bool,
         now: Instant,
     ) -> Option<(Vec<P>, CompactLesson<P>)> {
         self.log.established()?;
-        self.naming.split_lesson(transmit, understands, now)
+        self.naming.split_lesson(transmit, understands, is_chained.then_some(&mut self.log), now)
     }
 
     /// Leaves own lines out of a message of this log, if all receivers most likely have them. Returns `None` otherwise.
@@ -513,7 +526,7 @@ impl<P: Peer> History<P> {
         self.said = None;
         self.end_batch(now);
         while let Some((from, message)) =
-            self.inbox.pop(Received { pool: &self.pool, early: &self.early }, &self.log, now)
+            self.inbox.pop(Received { pool: &self.pool, early: &self.early }, &mut self.log, now)
         {
             self.pass_to_log(from, message, now);
         }

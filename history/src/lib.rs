@@ -70,6 +70,7 @@ mod pulls;
 mod queue;
 mod salvage;
 mod say;
+mod sha256;
 mod withholding;
 
 pub use crate::deprecated::*;
@@ -96,5 +97,7 @@ pub use pool::{
 };
 pub use salvage::{DisplacedRead, Holes, Offer, Salvage};
 pub use say::Say;
+#[doc(hidden)]
+pub use sha256::sha256;
 #[doc(hidden)]
 pub use withholding::{Fate, Sharing, Withholding};

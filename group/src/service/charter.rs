@@ -3,10 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use history::{MAX_VOTERS, RunningHash};
+use history::{MAX_VOTERS, RunningHash, sha256};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 use uuid::Uuid;
 
@@ -95,8 +94,7 @@ impl Charter {
     #[doc(hidden)]
     #[must_use]
     pub fn restored(&self, taken_at: Timestamp, hash: RunningHash) -> Self {
-        let digest =
-            self.hasher().chain_update(taken_at.as_millis().to_be_bytes()).chain_update(hash.bytes()).finalize();
+        let digest = sha256(&[&self.founder_bytes(), &taken_at.as_millis().to_be_bytes(), hash.bytes()]);
         let mut id = [0; 16];
         id[..3].copy_from_slice(&self.root());
         id[3..6].copy_from_slice(&self.fingerprint());
@@ -145,12 +143,12 @@ impl Charter {
     }
 
     fn fingerprint(&self) -> Fingerprint {
-        let digest = self.hasher().finalize();
+        let digest = sha256(&[&self.founder_bytes()]);
         [digest[0], digest[1], digest[2]]
     }
 
-    fn hasher(&self) -> Sha256 {
-        self.founders.iter().fold(Sha256::new(), |hasher, founder| hasher.chain_update(founder.uuid().as_bytes()))
+    fn founder_bytes(&self) -> Vec<u8> {
+        self.founders.iter().flat_map(|founder| founder.uuid().into_bytes()).collect()
     }
 }
 

@@ -11,9 +11,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use history::MessageId;
+use history::{MessageId, sha256};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 pub(crate) use self::labels::{Label, Labels};
@@ -59,7 +58,7 @@ impl FromStr for RunKey {
     type Err = RunKeyError;
 
     fn from_str(text: &str) -> Result<Self, RunKeyError> {
-        let hash = (1..=MAX_KEY_BYTES).contains(&text.len()).then(|| Sha256::digest(text)).ok_or(RunKeyError)?;
+        let hash = (1..=MAX_KEY_BYTES).contains(&text.len()).then(|| sha256(&[text.as_bytes()])).ok_or(RunKeyError)?;
         Ok(Self(*hash.first_chunk().expect("a hash has 32 bytes")))
     }
 }

@@ -49,13 +49,15 @@ pub struct Excerpt {
     limit: u64,
     entries: Entries<PeerId>,
     lineage: Lineage<PeerId>,
+    /// The running hashes before and after the entries, if the log still has them.
+    hashes: Option<(RunningHash, RunningHash)>,
 }
 
 impl Excerpt {
     /// Takes the disk's entries after the position. Returns `None` if there are none, which is a gap.
     pub fn fill(self, mut entries: Entries<PeerId>) -> Option<Self> {
         entries.truncate(self.limit - self.after);
-        (!entries.is_empty()).then_some(Self { entries, ..self })
+        (!entries.is_empty()).then_some(Self { entries, hashes: None, ..self })
     }
 
     /// Returns true if a state at this position belongs to the same history, so that it can fill a gap here.
@@ -91,7 +93,13 @@ impl Position {
         if self.has_diverged(log) {
             return Some(Next::Diverged);
         }
-        let excerpt = |limit, entries| Excerpt { after: self.index, limit, entries, lineage: log.lineage().clone() };
+        let excerpt = |limit, entries: Entries<PeerId>| Excerpt {
+            after: self.index,
+            limit,
+            hashes: log.hash_at(self.index).zip(log.hash_at(self.index + entries.len())),
+            entries,
+            lineage: log.lineage().clone(),
+        };
         (self.index < log.decided()).then(|| match log.decided_after(self.index) {
             Some(entries) => Next::Entries(excerpt(log.decided(), entries)),
             None => Next::Stored(excerpt(log.first_in_memory() - 1, Entries::default())),
@@ -172,8 +180,10 @@ impl Progress {
         let Self { position, applied } = self;
         assert_eq!(excerpt.after, position.index, "replicated state must apply every entry once");
         let void = applied.fold_all(&excerpt.entries, excerpt.after);
+        let known = excerpt.hashes.filter(|(before, _)| *before == position.hash).map(|(_, after)| after);
         for (index, entry) in (position.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
-            (position.index, position.hash) = (index.number(), position.hash.then(&entry));
+            position.index = index.number();
+            position.hash = known.unwrap_or_else(|| position.hash.then(&entry));
             if let Entry::Line(say) = &*entry
                 && !void.contains(&index.number())
             {
@@ -216,7 +226,7 @@ mod tests {
             std::sync::Arc::new(Entry::Line(say))
         };
         let (after, entries) = (progress.position.index, numbers.iter().map(line).collect());
-        let excerpt = Excerpt { after, limit: u64::MAX, entries, lineage: Lineage::default() };
+        let excerpt = Excerpt { after, limit: u64::MAX, entries, lineage: Lineage::default(), hashes: None };
         progress.advance(&excerpt, |entry| seen.push(entry.id.number));
         seen
     }
@@ -226,7 +236,7 @@ mod tests {
         let founder = PeerId::new(Uuid::from_u128(1));
         let (old, new) = (Regime::founded(founder), Regime::founded(founder).taken_over(founder));
         let lineage = Lineage::known_from(1, old).then(&[(10, new)]);
-        let gap = Excerpt { after: 0, limit: 5, entries: Entries::default(), lineage };
+        let gap = Excerpt { after: 0, limit: 5, entries: Entries::default(), lineage, hashes: None };
         let admits = |(index, regime)| gap.admits(Position { index, regime: Some(regime), ..Position::default() });
         assert_eq!([(9, old), (10, old), (10, new)].map(admits), [true, false, true]);
     }

@@ -77,7 +77,12 @@ impl<P: Peer> Inbox<P> {
     }
 
     /// Returns the next message whose wait is over, with its sender.
-    pub(crate) fn pop(&mut self, received: Received<'_, P>, log: &Log<P>, now: Instant) -> Option<(P, LogMessage<P>)> {
+    pub(crate) fn pop(
+        &mut self,
+        received: Received<'_, P>,
+        log: &mut Log<P>,
+        now: Instant,
+    ) -> Option<(P, LogMessage<P>)> {
         loop {
             let may_wait = now < self.deadline(log)? && self.weight < MAX_BYTES;
             if may_wait && self.queue.front()?.awaits_author(received, log) {
@@ -91,7 +96,7 @@ impl<P: Peer> Inbox<P> {
                 Content::Compact(accept) => {
                     // The log would not take the entries of another leader, so they are not worth the work.
                     let is_followed = accept.ballot.peer == from && log.follows(accept.ballot);
-                    Some(accept.complete(is_followed.then_some(received)))
+                    Some(accept.complete(is_followed.then_some(received), log))
                 }
             };
             if let Some(message) = message {

@@ -19,9 +19,10 @@ pub struct CompactLesson<P> {
 
 impl<P: Peer> CompactLesson<P> {
     /// Returns `None` if no message is long enough to be worth a name.
-    pub(super) fn new(lesson: &Lesson<P>) -> Option<Self> {
+    pub(super) fn new(lesson: &Lesson<P>, log: Option<&mut Log<P>>) -> Option<Self> {
         let Lesson { regime, from, hash, ref entries, decided } = *lesson;
-        Some(Self { regime, from, hash, entries: CompactEntries::new(entries, is_worth_a_name)?, decided })
+        let entries = CompactEntries::new(entries, is_worth_a_name, || log?.chain_at(from))?;
+        Some(Self { regime, from, hash, entries, decided })
     }
 
     pub(super) fn weight(&self) -> usize {
@@ -34,10 +35,10 @@ impl<P: Peer> CompactLesson<P> {
     }
 
     /// Returns the whole message if the log can use it. Otherwise it counts as lost, and the next beat causes a fetch.
-    pub(super) fn complete(self, sender: P, received: Received<'_, P>, log: &Log<P>) -> Option<LogMessage<P>> {
+    pub(super) fn complete(self, sender: P, received: Received<'_, P>, log: &mut Log<P>) -> Option<LogMessage<P>> {
         let received = self.is_next(sender, log).then_some(received);
         let Self { regime, from, hash, entries, decided } = self;
-        Some(LogMessage::Learn(Lesson { regime, from, hash, entries: entries.complete(received)?, decided }))
+        Some(LogMessage::Learn(Lesson { regime, from, hash, entries: entries.complete(received, from, log)?, decided }))
     }
 
     fn is_next(&self, sender: P, log: &Log<P>) -> bool {

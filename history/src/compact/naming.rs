@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::{CompactAccept, CompactLesson, is_worth_a_name};
-use crate::{Batch, LogMessage, LogTransmit, Peer};
+use crate::{Batch, Log, LogMessage, LogTransmit, Peer};
 
 /// The time for which a follower gets whole entries after it has lost some. During a flood, its pool may lack messages
 /// for longer than its log.
@@ -66,11 +66,12 @@ impl<P: Peer> Naming<P> {
         self.whole_until.values().all(|until| *until <= now)
     }
 
-    /// See [`History::split_compact`](crate::History::split_compact).
+    /// See [`History::split_compact`](crate::History::split_compact). With a `log`, the names are running hashes.
     pub(crate) fn split(
         &self,
         transmit: &mut LogTransmit<P>,
         can_wait: impl Fn(P) -> bool,
+        log: Option<&mut Log<P>>,
         now: Instant,
     ) -> Option<(Vec<P>, CompactAccept<P>)> {
         let LogMessage::Accept { ballot, entries, .. } = &transmit.message else { return None };
@@ -85,7 +86,7 @@ impl<P: Peer> Naming<P> {
         if resolving.is_empty() {
             return None;
         }
-        let accept = CompactAccept::naming(&transmit.message, is_worth_a_name)?;
+        let accept = CompactAccept::naming(&transmit.message, is_worth_a_name, log)?;
         transmit.to = others;
         Some((resolving, accept))
     }
@@ -95,13 +96,14 @@ impl<P: Peer> Naming<P> {
         &mut self,
         transmit: &mut LogTransmit<P>,
         understands: impl Fn(P) -> bool,
+        log: Option<&mut Log<P>>,
         now: Instant,
     ) -> Option<(Vec<P>, CompactLesson<P>)> {
         let LogMessage::Learn(lesson) = &transmit.message else { return None };
         let is_news = |peer: &P| self.fetched_through.get(peer).is_none_or(|end| *end <= lesson.from);
         let resolves = |peer: &P| understands(*peer) && is_news(peer) && self.suits(*peer, now);
         transmit.to.iter().find(|peer| resolves(peer))?;
-        let compact = CompactLesson::new(lesson)?;
+        let compact = CompactLesson::new(lesson, log)?;
         let resolving: Vec<P> = transmit.to.extract_if(.., |peer| resolves(peer)).collect();
         self.learners.extend(&resolving);
         Some((resolving, compact))

@@ -4,11 +4,10 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 use super::limits::ENTRY_OVERHEAD;
 use crate::batch::BorrowedLine;
-use crate::{Index, MessageId, Regime, Say, Session};
+use crate::{Index, MessageId, Regime, Say, Session, sha256};
 
 /// An identifier of a peer: small, ordered, and convertible to a number that is the same on every machine.
 pub trait Peer: Copy + Ord + Debug + Into<u128> {}
@@ -79,7 +78,7 @@ impl RunningHash {
         bytes.clear();
         bytes.extend_from_slice(&self.0);
         feed(bytes);
-        Self(Sha256::digest(bytes).into())
+        Self(sha256(&[bytes]))
     }
 
     /// Returns the bytes of the digest.

@@ -17,8 +17,8 @@ use super::reconfiguration::fixed;
 use super::reconfiguration::voters::Voters;
 use super::replica::Replica;
 use super::{
-    Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece,
-    Read, Write,
+    Chain, Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer,
+    Piece, Read, Write,
 };
 use crate::{Batch, Index, Session, Snapshot};
 
@@ -340,5 +340,10 @@ impl<P: Peer> Log<P> {
     /// Returns the next request to read the store. The caller passes the result to [`handle_read`](Self::handle_read).
     pub fn poll_read(&mut self) -> Option<Read<P>> {
         self.effects.poll_read()
+    }
+
+    /// Returns the running hash after `len` entries, to be continued along those of a message.
+    pub(crate) fn chain_at(&mut self, len: u64) -> Option<Chain<'_, P>> {
+        self.replica.chain_at(len)
     }
 }

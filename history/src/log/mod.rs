@@ -126,6 +126,7 @@ pub use peers::doubts::Inquiry;
 pub use peers::members::Loss;
 pub use piece::Piece;
 pub use reconfiguration::succession::hand_over;
+pub(crate) use replica::chain::Chain;
 pub(crate) use replica::prefix::within_message;
 
 /// One member's replica of the confirmed log.

@@ -94,9 +94,9 @@ impl<P> Piece<P> {
 impl<P: Peer> Piece<P> {
     /// Returns the digest after the entries, from the one before them.
     pub(crate) fn hash_after(&self, before: RunningHash) -> RunningHash {
-        let mut bytes = Vec::new();
         match self {
             Self::Lines(lines) => {
+                let mut bytes = Vec::with_capacity(self.weight().min(1024));
                 lines.borrowed().fold(before, |hash, line| hash.then_bytes(&mut bytes, |bytes| feed_line(&line, bytes)))
             }
             Self::Other(entry) => before.then(entry),

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use folkmoot::text::{is_unseen, quote};
 use folkmoot::{Secret, Secrets};
-use sha2::{Digest as _, Sha256};
+use history::sha256;
 use structopt::StructOpt;
 
 use super::arguments::Arguments;
@@ -137,6 +137,6 @@ fn group_name(operand: Option<String>, option: Option<String>) -> Result<String,
 
 /// Returns an even port that is the same on all of a group's machines, so that one firewall rule fits them all.
 fn preferred_port(group: &str) -> u16 {
-    let hash = Sha256::digest(group);
+    let hash = sha256(&[group.as_bytes()]);
     FIRST_PORT + u16::from_be_bytes([hash[0], hash[1]]) % PORT_PAIRS * 2
 }

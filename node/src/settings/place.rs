@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use sha2::{Digest as _, Sha256};
+use history::sha256;
 
 /// The number of bytes of the hash in a file's name. No user runs so many members that two would share it.
 const HASH_BYTES: usize = 8;
@@ -59,7 +59,7 @@ pub(crate) fn usual(group: &str, name: &str) -> Option<PathBuf> {
 
 /// Returns the file's name. It is short, since the path of a socket has 107 bytes at most.
 pub(crate) fn file_name(group: &str, name: &str) -> String {
-    let hash = Sha256::new().chain_update(group).chain_update([0]).chain_update(name).finalize();
+    let hash = sha256(&[group.as_bytes(), &[0], name.as_bytes()]);
     let mut file = String::new();
     hash.iter().take(HASH_BYTES).for_each(|byte| _ = write!(file, "{byte:02x}"));
     file + ".sock"

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use overlay::PeerId;
 
 use crate::envelope::{
-    COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, INQUIRIES,
+    CHAINED_NAMES, COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, INQUIRIES,
     LASTING_RECORDS, NETWORKS, OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
 };
 use crate::group::outbox::Outbox;
@@ -34,8 +34,16 @@ impl Versions {
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };
-        let built_in =
-            RECOVERY | NETWORKS | IDENTITIES | FITNESS | FLOW | DOUBTS | PEOPLE | COMPACT_LEARN | PLACEHOLDERS;
+        let built_in = RECOVERY
+            | NETWORKS
+            | IDENTITIES
+            | FITNESS
+            | FLOW
+            | DOUBTS
+            | PEOPLE
+            | COMPACT_LEARN
+            | PLACEHOLDERS
+            | CHAINED_NAMES;
         let features = built_in | extensions | unanswered | headless | observer;
         let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));

@@ -38,7 +38,7 @@ use super::output::Output;
 use super::peers::{Peers, run_of};
 use super::settings::Settings;
 use crate::body::Body;
-use crate::envelope::{COMPACT_LEARN, Envelope, FLOW, PLACEHOLDERS};
+use crate::envelope::{CHAINED_NAMES, COMPACT_LEARN, Envelope, FLOW, PLACEHOLDERS};
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
@@ -359,12 +359,13 @@ impl Timeline {
             self.coalescing.push(transmit, now);
         }
         while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
+            let is_chained = transmit.to.iter().all(|peer| supports(&self.features, *peer, CHAINED_NAMES));
             let can_wait = |peer| supports(&self.features, peer, FLOW);
-            if let Some((to, accept)) = self.history.split_compact(&mut transmit, can_wait, now) {
+            if let Some((to, accept)) = self.history.split_accept(&mut transmit, can_wait, is_chained, now) {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
             }
             let understands = |peer| supports(&self.features, peer, COMPACT_LEARN);
-            if let Some((to, lesson)) = self.history.split_lesson(&mut transmit, understands, now) {
+            if let Some((to, lesson)) = self.history.split_lesson(&mut transmit, understands, is_chained, now) {
                 outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(lesson))));
             }
             outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));

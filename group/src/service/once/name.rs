@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
+use history::sha256;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::{RunKey, RunKeyError};
 
@@ -33,7 +33,7 @@ impl RunName {
     }
 
     pub(crate) fn family(&self) -> Family {
-        Family(*Sha256::digest(self.stem()).first_chunk().expect("a hash has 32 bytes"))
+        Family(*sha256(&[self.stem().as_bytes()]).first_chunk().expect("a hash has 32 bytes"))
     }
 }
 

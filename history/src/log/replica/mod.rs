@@ -1,8 +1,10 @@
 //! This peer's copy of the log: the decided entries, and the accepted ones after them.
 
 pub(super) mod acceptor;
+pub(super) mod chain;
 mod compaction;
 pub(super) mod histories;
+mod lookahead;
 pub(super) mod prefix;
 pub(super) mod snapshots;
 mod validate;
@@ -248,6 +250,7 @@ impl<P: Peer> Replica<P> {
     /// Like [`adopt`](Self::adopt), for a `start` that is not within the prefix.
     pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, entries: Entries<P>, effects: &mut Effects<P>) {
         let history = self.accepted_history();
+        self.prefix.lookahead.clear();
         self.acceptor.align(self.prefix.decided(), effects);
         self.acceptor.accept(ballot, start, entries, effects);
         if history.is_some() && history != self.accepted_history() {

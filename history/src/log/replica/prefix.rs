@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::lookahead::Lookahead;
 use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Peer, RunningHash};
 use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
@@ -26,6 +27,7 @@ pub(crate) struct Prefix<P> {
     entries: Entries<P>,
     /// The running hash at the end of each piece, and its index. The prefix works out those between.
     hashes: VecDeque<(u64, RunningHash)>,
+    pub(super) lookahead: Lookahead<P>,
     /// The last configuration at or before `base`, and all later ones.
     configs: BTreeMap<u64, Config<P>>,
     /// The exactly-once table after all entries.
@@ -41,6 +43,7 @@ impl<P: Peer> Prefix<P> {
             base_applied: Applied::default(),
             entries: Entries::default(),
             hashes: VecDeque::new(),
+            lookahead: Lookahead::new(),
             configs: BTreeMap::new(),
             applied: Applied::default(),
         }
@@ -71,7 +74,7 @@ impl<P: Peer> Prefix<P> {
                 self.lineage.push(index, regime);
             }
         }
-        let hash = piece.hash_after(self.hash());
+        let hash = self.lookahead.take(self.hash(), &piece, self.decided() + piece.count());
         let repeated = self.applied.fold(&piece, index);
         self.entries.push(piece);
         self.hashes.push_back((self.decided(), hash));
@@ -84,6 +87,7 @@ impl<P: Peer> Prefix<P> {
         let cut = self.entries.split_off(len.saturating_sub(self.base));
         self.hashes.retain(|(index, _)| *index < len);
         self.hashes.extend(hash.filter(|_| self.base < len).map(|hash| (len, hash)));
+        self.lookahead.clear();
         self.lineage.cut(len);
         self.configs.split_off(&(len + 1));
         self.applied = self.base_applied.clone();
@@ -148,6 +152,9 @@ impl<P: Peer> Prefix<P> {
     pub(crate) fn hash_at(&self, len: u64) -> Option<RunningHash> {
         if len < self.base || self.decided() < len {
             return None;
+        }
+        if len == self.decided() {
+            return Some(self.hash());
         }
         let known = self.hashes.partition_point(|(index, _)| *index <= len);
         let known = known.checked_sub(1).and_then(|last| self.hashes.get(last)).copied();
