@@ -1,7 +1,7 @@
 //! The wait until an alert or a correction would survive the death of this member.
 //!
 //! With a quorum, that is its confirmation. Alerts matter most when hosts are down, so without a quorum it is enough that
-//! the message is on this member's disk or at a second member, whichever comes first. The second member is also needed
+//! the message is on this member's disk or, if that is slow, at a second member. The second member is also needed
 //! if this one has no disk and may have confirmed the message by itself.
 
 use std::collections::BTreeMap;
@@ -17,6 +17,9 @@ use crate::rpc::Rpc;
 
 /// How long a peer may take to say whether it has a message.
 const QUESTION_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// How long the own disk may take before a peer's memory will do. One power cut can hit both members.
+const DISK_PATIENCE: Duration = Duration::from_millis(250);
 
 /// The pause before the peers are asked again. The question may have overtaken the message.
 const QUESTION_INTERVAL: Duration = Duration::from_millis(20);
@@ -47,7 +50,7 @@ enum Phase {
     Asking {
         unanswered: usize,
     },
-    /// None of them had it.
+    /// None of them had it, or the disk goes first.
     Pausing {
         until: Instant,
     },
@@ -103,8 +106,10 @@ impl<C: Copy> Safety<C> {
                 Phase::Confirming if is_confirmed || !group.has_quorum() => {
                     if self.has_disk {
                         outbox.push_back(Output::SyncMessages(ticket));
+                        Phase::Pausing { until: now + DISK_PATIENCE }
+                    } else {
+                        ask_peers(outbox)
                     }
-                    ask_peers(outbox)
                 }
                 Phase::Pausing { until } if until <= now => ask_peers(outbox),
                 unchanged => unchanged,

@@ -113,6 +113,17 @@ fn a_lone_survivor_answers_once_its_disk_has_the_alert() {
     });
 }
 
+#[test]
+fn an_alert_survives_a_power_cut_of_both_members_that_lack_a_quorum() {
+    let (mut world, hosts, hook) = crew(1, 5, 1.0);
+    world.rules(Rule::split(&hosts[..2], &hosts[2..], for_(secs(10))));
+    world.run(secs(5));
+    hosts[..2].iter().for_each(|host| world.hang_disk(*host, ms(100)));
+    world.post_alert(hosts[0], hook, "three are down").unwrap();
+    hosts[..2].iter().for_each(|host| world.restart_after_power_cut(*host, Identity::Kept, secs(6)));
+    world.must_have_alerts();
+}
+
 /// Sends alerts into faults, and cuts a poster's power before or just after the answer. Returns how many were accepted.
 fn play(seed: u64) -> usize {
     let mut dice = SmallRng::seed_from_u64(seed);
