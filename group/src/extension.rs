@@ -5,8 +5,10 @@
 //! [annotates](crate::Group::say_annotated) a message with the entry just before it. Members of version 0.1.0 drop the
 //! first kind, and store and pass on the second without showing it.
 
+use std::ops::Range;
+
 use bytes::Bytes;
-use history::MessageId;
+use history::{MessageId, Session};
 use overlay::PeerId;
 
 /// The first byte of a frame that holds an [`Envelope`].
@@ -38,6 +40,9 @@ pub enum Extension {
     Envelope(PeerId, u16, Bytes),
     /// A message, and the tag and content of its annotation. The same annotation may come several times.
     Annotation(MessageId, u16, Bytes),
+    /// No event will show these messages of a session, even if the log confirms them later.
+    #[doc(hidden)]
+    Skipped(Session, Range<u64>),
 }
 
 /// Returns the first bytes of a frame that holds an envelope between members.

@@ -11,10 +11,13 @@ mod table;
 mod tests;
 mod view;
 
+use std::collections::VecDeque;
+use std::ops::Range;
 use std::time::Instant;
 
 use chat::{Annotation, Chat, Record};
 use group::{Group, Message, Now, Restored, Timestamp};
+use history::{MessageId, Session};
 use overlay::decode;
 use tracing::{info, warn};
 
@@ -36,6 +39,9 @@ const SAVE_INTERVAL: u64 = 4_096;
 /// The most unconfirmed messages that count. Any others do once they are confirmed.
 const MAX_UNCONFIRMED: usize = 16_384;
 
+/// The most ranges of skipped messages that a pager still looks for. It has reported each as a loss.
+const MAX_SKIPPED: usize = 256;
+
 #[derive(Clone, Debug)]
 pub(crate) struct Board {
     pub(crate) table: Table,
@@ -52,12 +58,16 @@ pub(crate) struct Board {
     saved: Option<u64>,
     /// What a pager has not seen yet, if there is one.
     missed: Option<Missed>,
+    /// The messages that the member has stopped waiting for. A pager needs them if the log brings them after all.
+    skipped: VecDeque<(Session, Range<u64>)>,
 }
 
 /// The messages that have reached the log while the member started or returned. Events show only the last of them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Missed {
     pub(crate) messages: Vec<(Message, Annotation)>,
+    /// Those that were skipped, and confirmed later.
+    pub(crate) late: Vec<(Message, Annotation)>,
     /// True if some were no longer to be had.
     pub(crate) has_gap: bool,
     is_over: bool,
@@ -81,6 +91,7 @@ impl Board {
             needs_review: false,
             is_foreign: false,
             missed: has_pager.then(Missed::default),
+            skipped: VecDeque::new(),
         }
     }
 
@@ -93,6 +104,13 @@ impl Board {
             input.apply(&mut self.table, chat);
             self.unconfirmed.push(input);
             self.needs_review |= group.has_settled(message.id);
+        }
+    }
+
+    pub(crate) fn handle_skipped(&mut self, session: Session, numbers: Range<u64>) {
+        if self.missed.is_some() {
+            self.skipped.push_front((session, numbers));
+            self.skipped.truncate(MAX_SKIPPED);
         }
     }
 
@@ -121,8 +139,8 @@ impl Board {
     }
 
     pub(crate) fn take_missed(&mut self) -> Option<Missed> {
-        let missed = self.missed.as_mut().filter(|missed| !missed.messages.is_empty() || missed.has_gap)?;
-        Some(std::mem::take(missed))
+        let missed = self.missed.as_mut().filter(|it| !it.messages.is_empty() || !it.late.is_empty() || it.has_gap)?;
+        Some(std::mem::replace(missed, Missed { is_over: missed.is_over, ..Missed::default() }))
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
@@ -135,8 +153,8 @@ impl Board {
     }
 
     fn advance(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Timestamp) -> bool {
-        let missed = self.missed.as_mut().filter(|missed| !missed.is_over);
-        let wanted = if missed.is_some() { Wanted::All } else { Wanted::AlertsAndReplies };
+        let is_returning = self.missed.as_ref().is_some_and(|missed| !missed.is_over);
+        let wanted = if is_returning || !self.skipped.is_empty() { Wanted::All } else { Wanted::AlertsAndReplies };
         let (gap, messages) = match self.follower.advance(group.history().log(), wanted, outbox) {
             None => return false,
             Some(Step::Gap) => (Some(self.follower.index), Vec::new()),
@@ -148,18 +166,32 @@ impl Board {
         }
         self.known = self.known.max(self.follower.index);
         let inputs: Vec<_> = messages.iter().filter_map(|scanned| input_of(scanned, chat)).collect();
-        if let Some(missed) = missed {
-            missed.has_gap = is_lost;
-            missed.messages.extend(messages.into_iter().map(|scanned| (scanned.message, scanned.annotation)));
-        }
+        self.note_missed(messages, is_lost);
         if std::mem::take(&mut self.is_foreign) {
             self.start_over(gap.unwrap_or_default(), chat, group);
         }
         self.confirm(&inputs, chat, group);
         if !self.follower.is_behind() {
+            self.skipped.retain(|(session, numbers)| group.history().log().applied().next(*session) < numbers.end);
             self.save(outbox);
         }
         true
+    }
+
+    /// Keeps for the pager those messages that no event may have shown.
+    fn note_missed(&mut self, messages: Vec<Scanned>, is_lost: bool) {
+        let Some(missed) = &mut self.missed else { return };
+        let was_skipped = |id: MessageId| {
+            self.skipped.iter().any(|(session, numbers)| *session == id.session && numbers.contains(&id.number))
+        };
+        missed.has_gap = is_lost && !missed.is_over;
+        for Scanned { message, annotation, .. } in messages {
+            if was_skipped(message.id) {
+                missed.late.push((message, annotation));
+            } else if !missed.is_over {
+                missed.messages.push((message, annotation));
+            }
+        }
     }
 
     /// Keeps only what came from the entries that are gone. The messages that have lost their places wait again.

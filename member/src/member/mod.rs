@@ -366,6 +366,9 @@ impl Member {
 
     /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.
     fn route(&mut self, extension: Extension, now: Now) {
+        if let Extension::Skipped(session, numbers) = extension {
+            return self.board.handle_skipped(session, numbers);
+        }
         self.embargo.handle_extension(&extension);
         if self.with_people(now, |people, cx| people.handle_extension(&extension, cx)) {
             return;

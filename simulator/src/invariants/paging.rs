@@ -49,6 +49,8 @@ pub struct Paging {
     acks: Vec<(Name, MessageId)>,
     /// The pages, the oldest first.
     pub pages: Vec<Page>,
+    /// When the last command that hangs is given up.
+    pub hangs_until: Option<Instant>,
 }
 
 impl GroupPost {

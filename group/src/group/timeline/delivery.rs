@@ -12,7 +12,7 @@ use super::recent::Recent;
 use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
 use crate::event::Event;
-use crate::extension;
+use crate::extension::{self, Extension};
 use crate::fold::is_step;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
@@ -109,6 +109,7 @@ impl Delivery {
             }
             history::Event::Skipped { session, from, to } => {
                 info!(%session, from, to, "lines that nobody has any longer");
+                outbox.extend(Extension::Skipped(session, from..to));
                 outbox.emit(Event::Skipped { lines: to.saturating_sub(from) });
             }
         }

@@ -156,7 +156,11 @@ impl Paging {
         if missed.has_gap && self.seen.is_some() {
             self.report_loss(cx);
         }
-        for (message, mut annotation) in missed.messages {
+        // A skipped message would have been news if it had come in time.
+        let now = cx.now.wall;
+        let late = missed.late.into_iter().filter(|(message, _)| age(message.sent_at, now) < CALL_LIFETIME);
+        let late = late.map(|(message, annotation)| (group::Message { earlier: false, ..message }, annotation));
+        for (message, mut annotation) in late.chain(missed.messages) {
             if cx.chat.hides(message.id, &annotation) {
                 continue;
             }

@@ -129,6 +129,9 @@ impl Driver<'_> {
             Some(Probe::Hangs) => Duration::from_secs(30),
             _ => self.scheduler.between(Duration::ZERO..Duration::from_millis(1_500)),
         };
+        if pager == Some(Probe::Hangs) {
+            self.invariants().paging.hangs_until = Some(self.scheduler.now() + takes);
+        }
         self.input_after(takes, Input::Paged(call, works || self.mutations.has(&Mutation::FalsePage)));
     }
 

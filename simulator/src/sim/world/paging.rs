@@ -71,6 +71,10 @@ impl World {
     }
 
     fn must_repeat(&mut self, people: &[&str], fallback: Option<&str>, interval: Duration) {
+        // A person's pages keep their order, so a command that still hangs delays the next ones.
+        if let Some(until) = self.invariants().paging.hangs_until {
+            self.run(until.saturating_duration_since(self.scheduler.now()));
+        }
         let alerts = self.open_alerts(self.running()[0]);
         let pairs = || alerts.iter().flat_map(|alert| people.iter().map(move |person| (alert, *person)));
         let is_due = |(alert, person): (&OpenAlert, &str)| {
