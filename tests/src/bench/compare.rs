@@ -2,7 +2,7 @@
 
 use super::fleet::{Fleet, Missing};
 use super::side::Side;
-use super::table::{Goal, Row};
+use super::table::Row;
 
 /// The results of one measurement: for each side one a run, or the reason why it has none.
 pub(crate) struct Results<T>(Vec<(Side, Result<Vec<T>, Missing>)>);
@@ -35,7 +35,7 @@ impl<T> Results<T> {
     }
 
     /// Returns the row of ours beside the floor and all other programs.
-    pub(crate) fn row(&self, name: &str, unit: &'static str, goal: Goal, number: impl Fn(&T) -> f64) -> Row {
+    pub(crate) fn row(&self, name: &str, unit: &'static str, number: impl Fn(&T) -> f64) -> Row {
         let others = self.0.iter().filter(|(side, _)| matches!(side, Side::Other(_) | Side::Build(_)));
         let against = others.map(|(side, result)| {
             let numbers = result.as_ref().map(|results| results.iter().map(&number).collect());
@@ -43,7 +43,7 @@ impl<T> Results<T> {
         });
         Row {
             against: against.collect(),
-            ..Row::new(name, unit, goal).with(self.of(&Side::Ours, &number), self.of(&Side::Floor, &number))
+            ..Row::new(name, unit).with(self.of(&Side::Ours, &number), self.of(&Side::Floor, &number))
         }
     }
 }
@@ -113,7 +113,7 @@ mod tests {
             if side.is_other() { Err(Missing("no DONE".into())) } else { Ok(place as f64 + 1.0) }
         });
         assert_eq!(order, "01201");
-        let row = results.row("way", "m", Goal::None, |number| *number);
+        let row = results.row("way", "m", |number| *number);
         assert_eq!((row.ours, row.floor), (vec![1.0; 2], vec![2.0; 2]));
         assert_eq!(row.against, [("mute".into(), Err("no DONE".into()))]);
         assert!(results.of(&Side::SealedFloor, |number| *number).is_empty());

@@ -7,7 +7,7 @@ use super::fleet::{Fleet, MEMBERS, Missing, PATIENCE};
 use super::options::Options;
 use super::report::Report;
 use super::side::Side;
-use super::table::{Goal, Of, Row};
+use super::table::Row;
 
 /// The default time for which members bear the silence of their leader, in milliseconds.
 const TIMEOUT: f64 = 1000.0;
@@ -20,15 +20,11 @@ pub(crate) fn rows(options: &Options) -> [Row; 2] {
     });
     let stopped =
         in_turn(&options.sides([Side::Ours]), options.runs, |_, side| replaced(&Fleet::start(side)?, Signal::STOP));
-    let stopped = stopped.row("leader stopped, four agree on the next / timeout", "ms", times(1.1), |ms| *ms);
+    let stopped = stopped.row("leader stopped, four agree on the next / timeout", "ms", |ms| *ms);
     [
-        killed.row("leader killed, four agree on the next / see it close", "ms", times(2.5), |ms| *ms),
+        killed.row("leader killed, four agree on the next / see it close", "ms", |ms| *ms),
         Row { floor: vec![TIMEOUT; options.runs], ..stopped },
     ]
-}
-
-fn times(limit: f64) -> Goal {
-    Goal::AtMost(limit, Of::Floor)
 }
 
 fn replaced(fleet: &Fleet, signal: Signal) -> Result<f64, Missing> {

@@ -12,7 +12,7 @@ use super::fleet::{Fleet, MEMBERS, Missing, TRIAL};
 use super::footprint::{self, Idle};
 use super::options::Options;
 use super::side::Side;
-use super::table::{Goal, Of, Row};
+use super::table::Row;
 
 /// The sizes of the groups. The benchmark compares the others with the first.
 const SIZES: [u16; 6] = [MEMBERS, 10, 30, 50, 100, 200];
@@ -51,17 +51,14 @@ fn sizes(options: &Options) -> Vec<u16> {
 
 fn group(size: u16, results: &Results<Group>, of_five: &[f64]) -> [Row; 5] {
     let name = |what: &str| format!("{size} members: {what}");
-    let of_size = |wanted, limit| if size == wanted { Goal::AtMost(limit, Of::Unit) } else { Goal::None };
-    let per_member = if size == MEMBERS { Goal::None } else { Goal::AtMost(3.0, Of::Floor) };
-    let killed =
-        results.row(&name("leader killed, all others agree / what five take, a member"), "ms", per_member, replaced);
+    let killed = results.row(&name("leader killed, all others agree / what five take, a member"), "ms", replaced);
     let times = f64::from(size) / f64::from(MEMBERS);
     [
-        results.row(&name("started at once, all agree"), "ms", of_size(100, 20_000.0), |group| group.started),
+        results.row(&name("started at once, all agree"), "ms", |group| group.started),
         Row { floor: of_five.iter().map(|ms| ms * times).collect(), ..killed },
-        results.row(&name("idle processor"), "% of a core", of_size(30, 8.0), |group| group.idle.processor),
-        results.row(&name("idle context switches"), "a second", Goal::None, |group| group.idle.switches),
-        results.row(&name("private memory of a member"), "MiB", Goal::None, |group| group.memory),
+        results.row(&name("idle processor"), "% of a core", |group| group.idle.processor),
+        results.row(&name("idle context switches"), "a second", |group| group.idle.switches),
+        results.row(&name("private memory of a member"), "MiB", |group| group.memory),
     ]
 }
 

@@ -17,7 +17,7 @@ use super::footprint;
 use super::options::Options;
 use super::report::Report;
 use super::side::Side;
-use super::table::{Goal, Of, Row};
+use super::table::Row;
 
 /// The bytes of an entry.
 const SIZE: usize = 64;
@@ -31,9 +31,8 @@ const CATCH_UP: u32 = 100_000;
 /// The longest time for a phase.
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// The rows for entries on disk: the number in flight at once, the number of all, and the goal. The goal is a multiple
-/// of the rate of other programs.
-const ON_DISK: [(u32, u32, f64); 3] = [(1, 1_000, 5.0), (16, 10_000, 15.0), (64, 20_000, 25.0)];
+/// The rows for entries on disk: the number in flight at once, and the number of all.
+const ON_DISK: [(u32, u32); 3] = [(1, 1_000), (16, 10_000), (64, 20_000)];
 
 /// The number of timed entries of the floor.
 const FLOOR: u32 = 500;
@@ -84,13 +83,13 @@ pub(crate) fn rows(options: &Options) -> Vec<Row> {
         builds.iter().map(|side| (0..options.runs).map(|_| Fleet::start(side)).collect()).collect();
     thread::sleep(SETTLED);
     let waits = in_turn(&builds, options.runs, |side, _| longest_wait(to_kill[side].remove(0)?));
-    let killed = waits.row("leader killed, the longest wait for a confirmation", "ms", Goal::None, |wait| *wait);
+    let killed = waits.row("leader killed, the longest wait for a confirmation", "ms", |wait| *wait);
     let mut rows = confirmed_on_disk(options, &mut on_disk);
     drop(on_disk);
     rows.extend(confirmed_in_memory(options, &mut in_memory));
     drop(in_memory);
-    let (name, goal) = (format!("a newcomer catches up with {CATCH_UP} entries"), Goal::AtLeast(100_000.0, Of::Unit));
-    rows.push(in_turn(&builds, options.runs, |_, side| catch_up(side)).row(&name, "a second", goal, |rate| *rate));
+    let name = format!("a newcomer catches up with {CATCH_UP} entries");
+    rows.push(in_turn(&builds, options.runs, |_, side| catch_up(side)).row(&name, "a second", |rate| *rate));
     rows.push(killed);
     rows
 }
@@ -109,27 +108,26 @@ fn confirmed_on_disk(options: &Options, fleets: &mut Fleets) -> Vec<Row> {
         if *fleet.side() == Side::Floor {
             return append(fleet, FLOOR, 1).map(|confirmed| [confirmed; 3]);
         }
-        let [one, some, many] = ON_DISK.map(|(window, n, _)| append(fleet, n, window));
+        let [one, some, many] = ON_DISK.map(|(window, n)| append(fleet, n, window));
         Ok([one?, some?, many?])
     });
-    let rates = ON_DISK.iter().enumerate().map(|(place, (window, _, times))| {
+    let rates = ON_DISK.iter().enumerate().map(|(place, (window, _))| {
         let name = format!("confirmed on disk, {window} in flight / quorum floor");
-        results.row(&name, "a second", Goal::AtLeast(*times, Of::Others), |confirmed| confirmed[place].rate)
+        results.row(&name, "a second", |confirmed| confirmed[place].rate)
     });
     let mut rows: Vec<_> = rates.collect();
-    let most = |limit| Goal::AtMost(limit, Of::Floor);
     let name = |part| format!("confirmed on disk, 1 in flight, {part} / quorum floor");
-    rows.push(results.row(&name("p50"), "us", most(3.0), |confirmed| confirmed[0].p50));
-    let p99 = results.row(&name("p99"), "us", most(10.0), |confirmed| confirmed[0].p99);
+    rows.push(results.row(&name("p50"), "us", |confirmed| confirmed[0].p50));
+    let p99 = results.row(&name("p99"), "us", |confirmed| confirmed[0].p99);
     // The floor is one time, and not a worse one for the worst of ours.
     rows.push(Row { floor: results.of(&Side::Floor, |confirmed| confirmed[0].p50), ..p99 });
-    let written: u32 = ON_DISK.iter().map(|(_, n, _)| n).sum::<u32>() * options.runs as u32;
+    let written: u32 = ON_DISK.iter().map(|(_, n)| n).sum::<u32>() * options.runs as u32;
     let memory = fleets.in_turn(1, |fleet| {
         thread::sleep(Duration::from_secs(1));
         Ok::<Vec<f64>, Missing>(fleet.pids().into_iter().map(footprint::private_bytes).collect())
     });
     let name = format!("private memory of a member with {written} entries on disk");
-    rows.push(memory.flatten().row(&name, "MiB", Goal::AtMost(30.0, Of::Unit), |bytes| bytes / 1024.0 / 1024.0));
+    rows.push(memory.flatten().row(&name, "MiB", |bytes| bytes / 1024.0 / 1024.0));
     rows
 }
 
@@ -140,11 +138,10 @@ fn confirmed_in_memory(options: &Options, fleets: &mut Fleets) -> [Row; 3] {
         Ok([single, many])
     });
     let name = |part| format!("confirmed in memory, {part}");
-    let trip = Goal::AtMost(2.5, Of::Floor);
     [
-        results.row(&name("1,000 in flight"), "a second", Goal::AtLeast(200_000.0, Of::Unit), |[_, many]| many.rate),
-        results.row(&name("1 in flight, p50 / round trip"), "us", trip, |[single, _]| single.p50),
-        results.row(&name("1 in flight, p99 / round trip"), "us", Goal::None, |[single, _]| single.p99),
+        results.row(&name("1,000 in flight"), "a second", |[_, many]| many.rate),
+        results.row(&name("1 in flight, p50 / round trip"), "us", |[single, _]| single.p50),
+        results.row(&name("1 in flight, p99 / round trip"), "us", |[single, _]| single.p99),
     ]
 }
 

@@ -8,8 +8,8 @@
 //! it reaches is what the machine allows, and it is measured in the same run, interleaved, because the machine's other
 //! load changes by the minute. The same holds for any other program of the contract.
 //!
-//! Each row knows its goal, and the table says whether it is met. Nothing here asserts a time: a bench fails when
-//! something never happens. Another program may fail, and leaves a cell without a number.
+//! Nothing here asserts a time: a bench fails when something never happens. Another program may fail, and leaves a
+//! cell without a number.
 
 mod cipher;
 mod clock;

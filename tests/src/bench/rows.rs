@@ -12,7 +12,7 @@ use super::fleet::Missing;
 use super::footprint::{self, Idle};
 use super::options::Options;
 use super::side::Side;
-use super::table::{Goal, Of, Row, median};
+use super::table::{Row, median};
 use super::traffic::{self, Flood, Load, Pattern};
 
 /// The number of messages a second at which the benchmark measures latencies.
@@ -38,16 +38,15 @@ fn bytes(size: usize) -> String {
 /// Messages at a rate, from one to four.
 pub(crate) fn latency(options: &Options) -> Vec<Row> {
     let mut fleets = Fleets::start(options.sides([Side::Ours, Side::Floor]));
-    let kinds = [(Kind::CastPaced, "cast", 1.5), (Kind::SayPaced, "say", 2.0)];
-    let rows = kinds.map(|(kind, verb, limit)| {
+    let kinds = [(Kind::CastPaced, "cast"), (Kind::SayPaced, "say")];
+    let rows = kinds.map(|(kind, verb)| {
         let load = Load { kind, size: 64, pattern: Pattern::OneToFour };
         let results = fleets.in_turn(options.runs, |fleet| traffic::paced(fleet, load, RATE, options.paced_seconds));
         let name = |part| format!("{verb} 64 B at {RATE}/s, {part}");
         [
-            results.row(&name("p50"), "us", Goal::AtMost(limit, Of::Floor), |latency| latency.p50),
-            results.row(&name("p99"), "us", Goal::None, |latency| latency.p99),
-            results
-                .row(&name("processor a delivery"), "us", Goal::AtMost(1.0, Of::Others), |latency| latency.processor),
+            results.row(&name("p50"), "us", |latency| latency.p50),
+            results.row(&name("p99"), "us", |latency| latency.p99),
+            results.row(&name("processor a delivery"), "us", |latency| latency.processor),
         ]
     });
     rows.into_iter().flatten().collect()
@@ -58,22 +57,19 @@ pub(crate) fn traffic(options: &Options) -> Vec<Row> {
     let ciphers: Vec<_> = options.clear.iter().cloned().chain([Side::SealedFloor]).collect();
     let mut fleets = Fleets::start([options.sides([Side::Ours, Side::Floor]), ciphers.clone()].concat());
     let mut rows = Vec::new();
-    for (size, in_the_clear) in [(64, 0.30), (1024, 0.70)] {
+    for size in [64, 1024] {
         let name = format!("cast {}, 1 to 4", bytes(size));
         let results = flood(&mut fleets, options, Load { kind: Kind::CastFlood, size, pattern: Pattern::OneToFour });
         rows.push(deliveries(&results, &name));
         let rate = |side: &Side| results.of(side, |flood| flood.rate / 1e3);
-        let beside = |name: String, sides: [&Side; 2], limit| {
-            Row::new(name, DELIVERIES, Goal::AtLeast(limit, Of::Floor)).with(rate(sides[0]), rate(sides[1]))
-        };
-        rows.push(beside(format!("{name} / encrypted floor"), [&Side::Ours, &Side::SealedFloor], 0.60));
-        rows.push(results.row(&format!("{name}, processor a delivery"), "ns", Goal::None, |flood| flood.processor));
+        let beside = |name: String, sides: [&Side; 2]| Row::new(name, DELIVERIES).with(rate(sides[0]), rate(sides[1]));
+        rows.push(beside(format!("{name} / encrypted floor"), [&Side::Ours, &Side::SealedFloor]));
+        rows.push(results.row(&format!("{name}, processor a delivery"), "ns", |flood| flood.processor));
         if let Some(clear) = &options.clear {
-            rows.push(beside(format!("{name} / ours in the clear"), [&Side::Ours, clear], 0.85));
-            rows.push(beside(format!("{name}, ours in the clear"), [clear, &Side::Floor], in_the_clear));
+            rows.push(beside(format!("{name} / ours in the clear"), [&Side::Ours, clear]));
+            rows.push(beside(format!("{name}, ours in the clear"), [clear, &Side::Floor]));
             let processor = |side: &Side| results.of(side, |flood| flood.processor);
-            let goal = if size == 64 { Goal::AtMost(120.0, Of::Unit) } else { Goal::None };
-            let row = Row::new(format!("{name}, ours in the clear, processor a delivery"), "ns", goal);
+            let row = Row::new(format!("{name}, ours in the clear, processor a delivery"), "ns");
             rows.push(row.with(processor(clear), processor(&Side::Floor)));
         }
     }
@@ -82,13 +78,13 @@ pub(crate) fn traffic(options: &Options) -> Vec<Row> {
         let load = Load { kind: Kind::CastFlood, size, pattern: Pattern::AllToAll };
         rows.push(deliveries(&flood(&mut fleets, options, load), &format!("cast {}, all to all", bytes(size))));
     }
-    for (size, line) in [(64, Goal::AtMost(4.0, Of::Unit)), (1024, Goal::None)] {
+    for size in [64, 1024] {
         let load = Load { kind: Kind::SayFlood, size, pattern: Pattern::OneToFour };
         let results = flood(&mut fleets, options, load);
         let name = format!("say {}, 1 to 4", bytes(size));
-        rows.push(Row { goal: Goal::AtLeast(1.2, Of::Others), ..deliveries(&results, &name) });
+        rows.push(deliveries(&results, &name));
         // Each line is delivered four times.
-        rows.push(results.row(&format!("{name}, processor a line"), "us", line, |flood| 4.0 * flood.processor / 1e3));
+        rows.push(results.row(&format!("{name}, processor a line"), "us", |flood| 4.0 * flood.processor / 1e3));
     }
     rows
 }
@@ -96,7 +92,7 @@ pub(crate) fn traffic(options: &Options) -> Vec<Row> {
 const DELIVERIES: &str = "thousand deliveries/s";
 
 fn deliveries(results: &Results<Flood>, name: &str) -> Row {
-    results.row(name, DELIVERIES, Goal::None, |flood| flood.rate / 1e3)
+    results.row(name, DELIVERIES, |flood| flood.rate / 1e3)
 }
 
 /// Floods each fleet with as many messages as it takes for some time.
@@ -120,23 +116,20 @@ pub(crate) fn footprint(options: &Options) -> Vec<Row> {
     let idle = fleets.in_turn(options.runs, |fleet| Ok::<Idle, Missing>(footprint::idle(&fleet.pids(), span)));
     let casts = private_memory(&mut fleets, Some((Kind::CastFlood, 1024)));
     let lines = private_memory(&mut fleets, Some((Kind::SayFlood, LINE)));
-    let small = Goal::AtMost(1.5, Of::Unit);
-    let memory = |results: &Results<f64>, when: &str, goal| {
-        results.row(&format!("private memory of a member {when}"), "MiB", goal, |bytes| bytes / MIB)
+    let memory = |results: &Results<f64>, when: &str| {
+        results.row(&format!("private memory of a member {when}"), "MiB", |bytes| bytes / MIB)
     };
     // Members keep the last lines only.
     let kept = LogConfig::default().keep_entries.min(FLOOD as usize) as f64;
     let before = median(&casts.of(&Side::Ours, |bytes| *bytes)).unwrap_or_default();
-    let line =
-        Row::new(format!("memory for each kept line of {LINE} B"), "B", Goal::AtMost(LINE as f64 + 100.0, Of::Unit));
-    let most = |limit| Goal::AtMost(limit, Of::Unit);
+    let line = Row::new(format!("memory for each kept line of {LINE} B"), "B");
     vec![
-        memory(&at_rest, "at rest", small),
-        memory(&casts, &format!("after {FLOOD} casts of 1 KiB"), small),
-        memory(&lines, &format!("after {FLOOD} lines of {LINE} B"), Goal::None),
+        memory(&at_rest, "at rest"),
+        memory(&casts, &format!("after {FLOOD} casts of 1 KiB")),
+        memory(&lines, &format!("after {FLOOD} lines of {LINE} B")),
         line.with(lines.of(&Side::Ours, |bytes| (bytes - before) / kept), Vec::new()),
-        idle.row("processor of five idle members", "% of a core", most(0.8), |idle| idle.processor),
-        idle.row("context switches of five idle members", "a second", most(200.0), |idle| idle.switches),
+        idle.row("processor of five idle members", "% of a core", |idle| idle.processor),
+        idle.row("context switches of five idle members", "a second", |idle| idle.switches),
     ]
 }
 

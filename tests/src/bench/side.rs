@@ -6,9 +6,6 @@ use std::process::Command;
 
 use super::contract::Kind;
 
-/// The name of [`Side::Build`]. Goals that compare with other systems do not apply to it.
-pub(super) const OTHER_BUILD: &str = "other build";
-
 /// A program whose members are measured.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Side {
@@ -32,7 +29,7 @@ impl Side {
         match self {
             Self::Ours => "ours".into(),
             Self::Clear(_) => "ours in the clear".into(),
-            Self::Build(_) => OTHER_BUILD.into(),
+            Self::Build(_) => "other build".into(),
             Self::Floor => "floor".into(),
             Self::SealedFloor => "encrypted floor".into(),
             Self::Other(program) => program.file_name().unwrap_or_default().to_string_lossy().into_owned(),

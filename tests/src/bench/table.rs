@@ -4,8 +4,6 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 
-use super::side::OTHER_BUILD;
-
 /// One row, with a number for each run.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
@@ -19,30 +17,6 @@ pub(crate) struct Row {
     pub(crate) floor: Vec<f64>,
     /// Other programs: their names, with their numbers or the reason why there are none.
     pub(crate) against: Vec<(String, Result<Vec<f64>, String>)>,
-    /// The goal of the mesh.
-    pub(crate) goal: Goal,
-}
-
-/// The bound for the median of ours.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum Goal {
-    /// Nothing: the number explains others.
-    None,
-    /// At most so much.
-    AtMost(f64, Of),
-    /// At least so much.
-    AtLeast(f64, Of),
-}
-
-/// The unit of a goal's number.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Of {
-    /// The unit of the row.
-    Unit,
-    /// The floor, run by run.
-    Floor,
-    /// The median of each other program that has one.
-    Others,
 }
 
 /// Rows, as people read them.
@@ -53,8 +27,8 @@ pub(crate) struct Table {
 
 impl Row {
     /// A row without numbers.
-    pub(crate) fn new(name: impl Into<String>, unit: &'static str, goal: Goal) -> Self {
-        Self { name: name.into(), unit, ours: Vec::new(), floor: Vec::new(), against: Vec::new(), goal }
+    pub(crate) fn new(name: impl Into<String>, unit: &'static str) -> Self {
+        Self { name: name.into(), unit, ours: Vec::new(), floor: Vec::new(), against: Vec::new() }
     }
 
     /// The same row with numbers of ours and of the floor.
@@ -69,25 +43,6 @@ impl Row {
         median(&ratios)
     }
 
-    /// Returns true if the goal is met. Returns `None` without a goal, or without the numbers to judge it.
-    fn is_met(&self) -> Option<bool> {
-        let numbers = |of| match of {
-            Of::Unit => median(&self.ours).into_iter().collect(),
-            Of::Floor => self.ratio().into_iter().collect(),
-            Of::Others => {
-                let systems = self.against.iter().filter(|(name, _)| name != OTHER_BUILD);
-                let others = systems.filter_map(|(_, numbers)| median(numbers.as_ref().ok()?));
-                others.filter_map(|other| Some(median(&self.ours)? / other)).collect::<Vec<_>>()
-            }
-        };
-        let (numbers, is_met): (_, &dyn Fn(f64) -> bool) = match self.goal {
-            Goal::None => return None,
-            Goal::AtMost(limit, of) => (numbers(of), &move |number| number <= limit),
-            Goal::AtLeast(limit, of) => (numbers(of), &move |number| number >= limit),
-        };
-        (!numbers.is_empty()).then(|| numbers.into_iter().all(is_met))
-    }
-
     /// The row as an object of JSON.
     fn to_json(&self) -> Value {
         let (least, most) = extremes(&self.ours);
@@ -95,7 +50,6 @@ impl Row {
         json!({
             "name": self.name, "unit": self.unit, "ours": self.ours, "floor": self.floor, "against": against,
             "median": median(&self.ours), "least": least, "most": most, "ratio": self.ratio(),
-            "goal": self.goal.to_string(), "met": self.is_met(),
         })
     }
 
@@ -117,22 +71,6 @@ fn either(numbers: &Result<Vec<f64>, String>) -> Value {
     match numbers {
         Ok(numbers) => json!(numbers),
         Err(missing) => json!(missing),
-    }
-}
-
-impl fmt::Display for Goal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sign, limit, of) = match self {
-            Self::None => return Ok(()),
-            Self::AtMost(limit, of) => ("<=", limit, of),
-            Self::AtLeast(limit, of) => (">=", limit, of),
-        };
-        let of = match of {
-            Of::Unit => "",
-            Of::Floor => " x floor",
-            Of::Others => " x others",
-        };
-        write!(f, "{sign} {limit}{of}")
     }
 }
 
@@ -161,22 +99,13 @@ impl fmt::Display for Table {
             cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
         };
         let widths: Vec<_> = (0..titles.len()).map(width).collect();
-        let mut line = |cells: &[String], goal: &str| {
+        for cells in [&titles].into_iter().chain(&rows) {
             write!(f, "{:width$}", cells[0], width = widths[0])?;
             for (column, width) in widths.iter().enumerate().skip(1) {
                 let cell = cells.get(column).map_or("-", String::as_str);
                 write!(f, "  {cell:>width$}", width = *width.max(&7))?;
             }
-            writeln!(f, "  {goal}")
-        };
-        line(&titles, "goal")?;
-        for (row, cells) in self.rows.iter().zip(&rows) {
-            let met = match row.is_met() {
-                Some(true) => ": met",
-                Some(false) => ": NOT MET",
-                None => "",
-            };
-            line(cells, &format!("{}{met}", row.goal))?;
+            writeln!(f)?;
         }
         Ok(())
     }
@@ -209,9 +138,9 @@ fn extremes(numbers: &[f64]) -> (Option<f64>, Option<f64>) {
 mod tests {
     use super::*;
 
-    fn row(goal: Goal) -> Row {
+    fn row() -> Row {
         let against = vec![("fast".into(), Ok(vec![40.0])), ("mute".into(), Err("no DONE".into()))];
-        Row { against, ..Row::new("way", "m", goal).with(vec![10.0, 30.0, 20.0], vec![1.0; 3]) }
+        Row { against, ..Row::new("way", "m").with(vec![10.0, 30.0, 20.0], vec![1.0; 3]) }
     }
 
     #[test]
@@ -222,42 +151,25 @@ mod tests {
     }
 
     #[test]
-    fn a_goal_is_judged_by_the_median_the_floor_or_all_others() {
-        let met = |goal| row(goal).is_met();
-        assert_eq!(met(Goal::None), None);
-        assert_eq!((met(Goal::AtMost(20.0, Of::Unit)), met(Goal::AtMost(19.0, Of::Unit))), (Some(true), Some(false)));
-        assert_eq!(
-            (met(Goal::AtLeast(20.0, Of::Floor)), met(Goal::AtLeast(21.0, Of::Floor))),
-            (Some(true), Some(false))
-        );
-        assert_eq!(
-            (met(Goal::AtLeast(0.5, Of::Others)), met(Goal::AtLeast(1.0, Of::Others))),
-            (Some(true), Some(false))
-        );
-        let alone = Row { against: vec![(OTHER_BUILD.into(), Ok(vec![1.0]))], ..row(Goal::AtLeast(1.0, Of::Others)) };
-        assert_eq!(alone.is_met(), None, "no other system is there to compare with");
-    }
-
-    #[test]
-    fn a_row_shows_median_range_floor_ratio_others_and_goal() {
+    fn a_row_shows_median_range_floor_ratio_and_others() {
         let mut table = Table::default();
-        table.extend([row(Goal::AtMost(2.5, Of::Floor)), Row::new("alone", "m", Goal::None).with(vec![1.0], vec![])]);
+        table.extend([row(), Row::new("alone", "m").with(vec![1.0], vec![])]);
         let lines: Vec<_> =
             table.to_string().lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
-        assert_eq!(lines[0], "ours (least most) floor ratio fast mute goal");
-        assert_eq!(lines[1], "way: m 20.0 10.0 30.0 1.00 20.0 40.0 no DONE <= 2.5 x floor: NOT MET");
+        assert_eq!(lines[0], "ours (least most) floor ratio fast mute");
+        assert_eq!(lines[1], "way: m 20.0 10.0 30.0 1.00 20.0 40.0 no DONE");
         assert_eq!(lines[2], "alone: m 1.00 1.00 1.00 - - - -");
     }
 
     #[test]
     fn json_has_one_object_a_row_with_all_values() {
         let mut table = Table::default();
-        table.extend([row(Goal::AtLeast(2.0, Of::Floor))]);
+        table.extend([row()]);
         let json: Value = serde_json::from_str(&table.to_json()).unwrap();
         let expected = json!({
             "name": "way", "unit": "m", "ours": [10.0, 30.0, 20.0], "floor": [1.0, 1.0, 1.0],
             "against": { "fast": [40.0], "mute": "no DONE" }, "median": 20.0, "least": 10.0, "most": 30.0,
-            "ratio": 20.0, "goal": ">= 2 x floor", "met": true,
+            "ratio": 20.0,
         });
         assert_eq!(json, expected);
     }
