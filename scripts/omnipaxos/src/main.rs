@@ -8,6 +8,7 @@ mod bench {
     pub mod report;
     pub mod tally;
 }
+mod confirmations;
 mod mesh;
 
 use std::error::Error;
@@ -23,9 +24,10 @@ use omnipaxos_storage::memory_storage::MemoryStorage;
 use serde::{Deserialize, Serialize};
 
 use crate::bench::clock::now_ns;
-use crate::bench::contract::{Go, Header, Kind};
+use crate::bench::contract::{Go, Header, Kind, Place};
 use crate::bench::report::Report;
 use crate::bench::tally::Tally;
+use crate::confirmations::Confirmations;
 use crate::mesh::Mesh;
 
 /// An election times out after five ticks, which is 50 ms.
@@ -39,7 +41,7 @@ const BUSY_TICK: Duration = Duration::from_millis(200);
 /// The most inputs, and the most appends, between two rounds of writes.
 const BATCH: usize = 512;
 
-/// The most entries of this member that are not decided yet.
+/// The most entries of this member that are not decided yet, unless the order names a number.
 const WINDOW: u32 = 4_096;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -66,6 +68,7 @@ struct Member {
     tally: Tally,
     phase: Option<Phase>,
     in_flight: u32,
+    confirmations: Option<Confirmations>,
 }
 
 /// The messages that this member is sending.
@@ -76,14 +79,19 @@ struct Phase {
 }
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let numbers: Vec<u16> = env::args().skip(1).take(3).map(|word| word.parse()).collect::<Result<_, _>>()?;
-    let [id, count, base_port] = numbers[..] else { return Err("usage: omnipaxos-member ID N BASEPORT".into()) };
+    let Place { id, count, base_port, data_dir } = Place::of(env::args().skip(1))?;
+    if data_dir.is_some() {
+        // Decisions in memory must not stand beside those that others sync to a disk.
+        println!("{}", Report::Diskless);
+        io::copy(&mut io::stdin(), &mut io::sink())?;
+        return Ok(());
+    }
     let (mesh, (messages, inputs)) = (Mesh::connect(id, count, base_port)?, mpsc::channel());
     let orders = messages.clone();
     mesh.listen(move |message| drop(messages.send(Input::Message(message))))?;
     thread::spawn(move || {
         let given = io::stdin().lines().map_while(|line| line.ok()?.parse::<Go>().ok());
-        let known = given.filter(|order| matches!(order.kind, Kind::CastFlood | Kind::CastPaced));
+        let known = given.filter(|order| matches!(order.kind, Kind::CastFlood | Kind::CastPaced | Kind::Append));
         known.for_each(|order| drop(orders.send(Input::Order(order))));
         process::exit(0)
     });
@@ -102,8 +110,17 @@ fn main() -> Result<(), Box<dyn Error>> {
     };
     let paxos = config.build(MemoryStorage::default())?;
     println!("{}", Report::Ready);
-    Member { id, paxos, leader: None, delivered: 0, tally: Tally::default(), phase: None, in_flight: 0 }
-        .run(mesh, &inputs)
+    Member {
+        id,
+        paxos,
+        leader: None,
+        delivered: 0,
+        tally: Tally::default(),
+        phase: None,
+        in_flight: 0,
+        confirmations: None,
+    }
+    .run(mesh, &inputs)
 }
 
 impl Member {
@@ -115,7 +132,7 @@ impl Member {
             for input in inputs.recv_timeout(wait).into_iter().chain(inputs.try_iter()).take(BATCH) {
                 match input {
                     Input::Message(message) => self.paxos.handle_incoming(message),
-                    Input::Order(order) => self.phase = Some(Phase { order, began: now_ns(), sent: 0 }),
+                    Input::Order(order) => self.begin(order),
                 }
             }
             if tick_at <= Instant::now() {
@@ -123,6 +140,9 @@ impl Member {
                 delivered_at_tick = self.delivered;
                 tick_at = Instant::now() + if is_busy { BUSY_TICK } else { TICK };
                 self.tick();
+                if self.confirmations.as_ref().is_some_and(Confirmations::is_stuck) {
+                    return Err("an entry was never decided".into());
+                }
             }
             for _ in 0..BATCH {
                 if !self.time_to_append().is_zero() {
@@ -137,6 +157,11 @@ impl Member {
         }
     }
 
+    fn begin(&mut self, order: Go) {
+        self.phase = Some(Phase { order, began: now_ns(), sent: 0 });
+        self.confirmations = (order.kind == Kind::Append).then(|| Confirmations::new(order));
+    }
+
     fn tick(&mut self) {
         self.paxos.tick();
         if let Some((leader, _)) = self.paxos.get_current_leader()
@@ -147,7 +172,8 @@ impl Member {
     }
 
     fn time_to_append(&self) -> Duration {
-        match self.phase.as_ref().filter(|_| self.in_flight < WINDOW) {
+        let window = self.confirmations.as_ref().map_or(WINDOW, Confirmations::window);
+        match self.phase.as_ref().filter(|_| self.in_flight < window) {
             Some(Phase { order, began, sent }) if order.kind.is_paced() => {
                 let due = began + u64::from(*sent) * 1_000_000_000 / u64::from(order.rate);
                 Duration::from_nanos(due.saturating_sub(now_ns()))
@@ -160,11 +186,17 @@ impl Member {
     fn append(&mut self) {
         let Some(Phase { order, began, sent }) = &mut self.phase else { return };
         let (mut bytes, sent_ns) = (vec![b'x'; order.size], if order.kind.is_paced() { now_ns() } else { 0 });
-        bytes[..Header::BYTES].copy_from_slice(&order.header(sent_ns).to_bytes());
+        match &mut self.confirmations {
+            // Such an entry has no header, so the other members do not count it.
+            Some(confirmations) => confirmations.note_appended(),
+            None => bytes[..Header::BYTES].copy_from_slice(&order.header(sent_ns).to_bytes()),
+        }
         self.paxos.append(Entry { author: self.id, bytes }).expect("the configuration never changes");
         (*sent, self.in_flight) = (*sent + 1, self.in_flight + 1);
         if *sent == order.n {
-            println!("{}", Report::Sent { phase: order.phase, began: *began, ended: now_ns() });
+            if self.confirmations.is_none() {
+                println!("{}", Report::Sent { phase: order.phase, began: *began, ended: now_ns() });
+            }
             self.phase = None;
         }
     }
@@ -179,6 +211,9 @@ impl Member {
             let LogEntry::Decided(Entry { author, bytes }) = entry else { continue };
             if author == self.id {
                 self.in_flight -= 1;
+                if let Some(confirmations) = &mut self.confirmations {
+                    confirmations.note_decided();
+                }
             } else if let Some(report) = Header::of_bytes(&bytes).and_then(|header| self.tally.note(header)) {
                 println!("{report}");
             }

@@ -5,6 +5,7 @@
 //! | it prints | when |
 //! | --- | --- |
 //! | `READY` | it is linked to all others |
+//! | `DISKLESS` | in place of `READY`, if it is given a directory and cannot keep its history there |
 //! | `LEADER ns mID` | it learns that the leader is another one (not the floor, which has none) |
 //! | `CLOSED ns mID` | that member's socket closes (the floor alone) |
 //! | `SENT phase t0 t1` | it has sent all of a phase |
@@ -30,7 +31,8 @@
 //!
 //! `scripts/bench --against PROGRAM` measures any program that follows this contract, and gets kinds 0 and 1 also where
 //! ours says lines. It need not know 4, nor have a leader: without a report the cell of the table says which word is
-//! missing. A script must `exec` the program, so that both are one process.
+//! missing. Kind 4 goes to its leader, or else to the first member. After `DISKLESS`, its cells on disk say `n/a`. A
+//! script must `exec` the program, so that both are one process.
 
 use std::fmt;
 use std::path::PathBuf;

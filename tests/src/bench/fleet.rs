@@ -97,7 +97,11 @@ impl Fleet {
         let members = (0..count).map(|id| Member::start(side, (id, count), base_port, data_dir, &bell)).collect();
         let fleet = Self { side: side.clone(), bell, members, base_port, phases: 0 };
         for id in 0..count {
-            fleet.await_long("READY", limit, id, |report| (*report == Report::Ready).then_some(()))?;
+            fleet.await_long("READY", limit, id, |report| match report {
+                Report::Ready => Some(Ok(())),
+                Report::Diskless => Some(Err(Missing("n/a".into()))),
+                _ => None,
+            })??;
         }
         Ok(fleet)
     }
@@ -153,6 +157,11 @@ impl Fleet {
     pub(crate) fn leader(&self, limit: Duration) -> Result<u16, Missing> {
         let all = self.others(None);
         self.wait("LEADER", limit, || self.agreed(&all, 0).map(|(leader, _)| leader))
+    }
+
+    /// Returns the leader on which all members agree at this moment, or else the first member.
+    pub(crate) fn leader_or_first(&self) -> u16 {
+        self.agreed(&self.others(None), 0).map_or(0, |(leader, _)| leader)
     }
 
     /// Signals the leader, and waits until all others agree on the next: from when to when.

@@ -97,8 +97,9 @@ pub(crate) fn rows(options: &Options) -> Vec<Row> {
 /// Another program may know no entries, and is not waited for then. Ours and the floor do.
 fn knows_entries(mut fleet: Fleet) -> Result<Fleet, Missing> {
     if fleet.side().is_other() {
-        let phase = order(&mut fleet, 0, 1, 1);
-        latency(&fleet, 0, phase, TRIAL)?;
+        let id = fleet.leader_or_first();
+        let phase = order(&mut fleet, id, 1, 1);
+        latency(&fleet, id, phase, TRIAL)?;
     }
     Ok(fleet)
 }
@@ -165,10 +166,11 @@ fn longest_wait(mut fleet: Fleet) -> Result<f64, Missing> {
     Ok(confirmed(&fleet, 1, phase, ENTRIES)?.most / 1e3)
 }
 
-/// The first member appends.
+/// The leader appends, whichever member that is: a follower's entries take two more hops.
 fn append(fleet: &mut Fleet, n: u32, window: u32) -> Result<Confirmed, Missing> {
-    let phase = order(fleet, 0, n, window);
-    confirmed(fleet, 0, phase, n)
+    let id = fleet.leader_or_first();
+    let phase = order(fleet, id, n, window);
+    confirmed(fleet, id, phase, n)
 }
 
 fn order(fleet: &mut Fleet, id: u16, n: u32, window: u32) -> u32 {

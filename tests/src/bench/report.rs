@@ -10,6 +10,8 @@ use super::clock::now_ns;
 pub(crate) enum Report {
     /// It is linked to all others.
     Ready,
+    /// It was given a directory, and cannot keep its history on disk.
+    Diskless,
     /// It learnt that the leader is another one.
     Leader { at: u64, member: u16 },
     /// The socket of that member closed.
@@ -40,6 +42,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Ready => f.write_str("READY"),
+            Self::Diskless => f.write_str("DISKLESS"),
             Self::Leader { at, member } => write!(f, "LEADER {at} m{member}"),
             Self::Closed { at, member } => write!(f, "CLOSED {at} m{member}"),
             Self::Sent { phase, began, ended } => write!(f, "SENT {phase} {began} {ended}"),
@@ -67,6 +70,7 @@ fn parse(line: &str) -> Option<Report> {
     let phase = || u32::try_from(*numbers.first()?).ok();
     Some(match (word, &numbers[..]) {
         ("READY", []) => Report::Ready,
+        ("DISKLESS", []) => Report::Diskless,
         ("LEADER", [at, member]) => Report::Leader { at: *at, member: u16::try_from(*member).ok()? },
         ("CLOSED", [at, member]) => Report::Closed { at: *at, member: u16::try_from(*member).ok()? },
         ("SENT", [_, began, ended]) => Report::Sent { phase: phase()?, began: *began, ended: *ended },
@@ -86,6 +90,7 @@ mod tests {
     fn every_report_comes_back_as_it_was_printed() {
         let reports = [
             (Report::Ready, "READY"),
+            (Report::Diskless, "DISKLESS"),
             (Report::Leader { at: 5, member: 3 }, "LEADER 5 m3"),
             (Report::Closed { at: 5, member: 3 }, "CLOSED 5 m3"),
             (Report::Sent { phase: 1, began: 2, ended: 3 }, "SENT 1 2 3"),
