@@ -10,6 +10,7 @@ fn a_program_without_a_leader_leaves_the_rows_of_failover_empty() {
         assert!(is_positive(&row["ours"]) && is_positive(&row["floor"]), "{row}");
         assert_eq!(row["against"]["floor_member"], "no LEADER", "{row}");
         assert!(row["ratio"].as_f64() > Some(0.0), "{row}");
+        assert!(row["processor"].is_string() && row["sha_instructions"].is_boolean(), "{row}");
     }
 }
 

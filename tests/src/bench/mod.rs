@@ -6,7 +6,8 @@
 //!
 //! The floor is a full mesh of blocking TCP with a thread per connection: no membership, no election, no queues. What
 //! it reaches is what the machine allows, and it is measured in the same run, interleaved, because the machine's other
-//! load changes by the minute. The same holds for any other program of the contract.
+//! load changes by the minute. The same holds for any other program of the contract. The floor of ordered throughput
+//! is the log's bare running hash instead.
 //!
 //! Nothing here asserts a time: a bench fails when something never happens. Another program may fail, and leaves a
 //! cell without a number.
@@ -20,8 +21,10 @@ mod fleet;
 pub mod floor;
 mod footprint;
 mod growth;
+mod hash;
 mod history;
 mod journal;
+mod machine;
 mod options;
 mod orders;
 pub mod ours;

@@ -10,6 +10,7 @@ use super::compare::{Fleets, Results};
 use super::contract::Kind;
 use super::fleet::Missing;
 use super::footprint::{self, Idle};
+use super::hash;
 use super::options::Options;
 use super::side::Side;
 use super::table::{Row, median};
@@ -95,7 +96,8 @@ fn deliveries(results: &Results<Flood>, name: &str) -> Row {
     results.row(name, DELIVERIES, |flood| flood.rate / 1e3)
 }
 
-/// Floods each fleet with as many messages as it takes for some time.
+/// Floods each fleet with as many messages as it takes for some time. For ordered messages, the floor's rate is that
+/// of the bare hash, which thus takes its turn in each run.
 fn flood(fleets: &mut Fleets, options: &Options, load: Load) -> Results<Flood> {
     let mut lengths = BTreeMap::new();
     fleets.in_turn(options.runs, |fleet| {
@@ -104,7 +106,11 @@ fn flood(fleets: &mut Fleets, options: &Options, load: Load) -> Results<Flood> {
             Some(n) => *n,
             None => *lengths.entry(name).or_insert(traffic::calibrate(fleet, load, options.flood_seconds)?),
         };
-        traffic::flood(fleet, load, n)
+        let mut flood = traffic::flood(fleet, load, n)?;
+        if load.kind.is_said() && *fleet.side() == Side::Floor {
+            flood.rate = hash::deliveries_per_second(load.size, Duration::from_secs_f64(options.flood_seconds));
+        }
+        Ok(flood)
     })
 }
 

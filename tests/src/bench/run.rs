@@ -1,9 +1,9 @@
 //! A whole run: what the machine is, every row, the table.
 
 use std::process::ExitCode;
-use std::thread;
 use std::time::Instant;
 
+use super::machine::{self, Processor};
 use super::options::{self, Options, Rows, USAGE, Wanted};
 use super::table::{Row, Table};
 use super::{failover, growth, history, rows};
@@ -32,16 +32,19 @@ fn measure(options: &Options) {
     let began = Instant::now();
     let table = table(options);
     if options.json {
-        print!("{}", table.to_json());
+        print!("{}", table.to_json(&Processor::detect()));
         return;
     }
     let Options { runs, flood_seconds, paced_seconds, idle_seconds, .. } = options;
-    println!("{}", machine());
+    println!("{}", machine::description());
     println!(
         "medians of {runs} runs, all sides in turn; floods of {flood_seconds} s and paced phases of {paced_seconds} s; \
          idle for {idle_seconds} s; {:.0} s in all",
         began.elapsed().as_secs_f64()
     );
+    if options.wants(Rows::Traffic) {
+        println!("the floor of the deliveries/s of `say` is the log's bare hash, once at each member");
+    }
     println!("\n{table}");
 }
 
@@ -61,12 +64,4 @@ fn table(options: &Options) -> Table {
         table.extend(rows(options));
     }
     table
-}
-
-/// The machine, in a line.
-fn machine() -> String {
-    let cores = thread::available_parallelism().map_or(0, usize::from);
-    let system = rustix::system::uname();
-    let (name, release) = (system.sysname().to_string_lossy(), system.release().to_string_lossy());
-    format!("{cores} cores, {name} {release} ({})", system.machine().to_string_lossy())
 }

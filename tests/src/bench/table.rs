@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 
+use super::machine::Processor;
+
 /// One row, with a number for each run.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
@@ -44,12 +46,13 @@ impl Row {
     }
 
     /// The row as an object of JSON.
-    fn to_json(&self) -> Value {
+    fn to_json(&self, processor: &Processor) -> Value {
         let (least, most) = extremes(&self.ours);
         let against: Map<_, _> = self.against.iter().map(|(name, numbers)| (name.clone(), either(numbers))).collect();
         json!({
             "name": self.name, "unit": self.unit, "ours": self.ours, "floor": self.floor, "against": against,
             "median": median(&self.ours), "least": least, "most": most, "ratio": self.ratio(),
+            "processor": processor.model, "sha_instructions": processor.has_sha,
         })
     }
 
@@ -80,9 +83,9 @@ impl Table {
         self.rows.extend(rows);
     }
 
-    /// The rows as JSON, one object a line.
-    pub(crate) fn to_json(&self) -> String {
-        self.rows.iter().map(|row| format!("{}\n", row.to_json())).collect()
+    /// The rows as JSON, one object a line. Each names the processor, because readers take every line for a row.
+    pub(crate) fn to_json(&self, processor: &Processor) -> String {
+        self.rows.iter().map(|row| format!("{}\n", row.to_json(processor))).collect()
     }
 }
 
@@ -165,11 +168,12 @@ mod tests {
     fn json_has_one_object_a_row_with_all_values() {
         let mut table = Table::default();
         table.extend([row()]);
-        let json: Value = serde_json::from_str(&table.to_json()).unwrap();
+        let processor = Processor { model: "Xeon".into(), has_sha: true };
+        let json: Value = serde_json::from_str(&table.to_json(&processor)).unwrap();
         let expected = json!({
             "name": "way", "unit": "m", "ours": [10.0, 30.0, 20.0], "floor": [1.0, 1.0, 1.0],
             "against": { "fast": [40.0], "mute": "no DONE" }, "median": 20.0, "least": 10.0, "most": 30.0,
-            "ratio": 20.0,
+            "ratio": 20.0, "processor": "Xeon", "sha_instructions": true,
         });
         assert_eq!(json, expected);
     }
