@@ -1,0 +1,169 @@
+//! Calls one member in the same pattern as `folkmoot/src/driver`, with a disk that answers at once and keeps nothing.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use group::extension::header;
+use group::fitness::DiskSample;
+use group::service::Duty;
+use group::{Event, Group, Now, Settings};
+use member::locks::{Request, Response};
+use member::{Member, Output, Setup};
+use overlay::PeerId;
+
+use crate::inboxes::{Inboxes, Input};
+
+/// The numbers of messages and writes that a member's application has heard of.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Tally {
+    pub(crate) delivered: u64,
+    pub(crate) confirmed: u64,
+    pub(crate) written: u64,
+}
+
+pub(crate) struct Driver {
+    index: usize,
+    id: PeerId,
+    member: Member,
+    due: Option<Instant>,
+    timeout: Duration,
+    patience: BTreeMap<PeerId, Duration>,
+    disk: DiskSample,
+    tally: Tally,
+}
+
+impl Driver {
+    pub(crate) fn new(index: usize, settings: Settings, setup: Setup, now: Now) -> Self {
+        let id = settings.me.id;
+        let timeout = settings.timeout;
+        let mut member = Member::new(settings, setup, now);
+        member.handle_secrets(vec![chat::SecretTag::default()], now);
+        Self {
+            index,
+            id,
+            member,
+            due: Some(now.instant),
+            timeout,
+            patience: BTreeMap::new(),
+            disk: DiskSample::default(),
+            tally: Tally::default(),
+        }
+    }
+
+    /// Runs the member until it would wait again. Returns false if it had no reason to wake.
+    pub(crate) fn wake(&mut self, inboxes: &mut Inboxes, now: Now) -> bool {
+        let first = inboxes.pop(self.index);
+        if first.is_none() && self.due.is_none_or(|due| now.instant < due) {
+            return false;
+        }
+        self.catch_up(now);
+        if let Some(input) = first {
+            self.handle(input, now);
+        }
+        while self.turn(inboxes, now) {}
+        self.due = self.member.poll_timeout();
+        true
+    }
+
+    pub(crate) fn due(&self) -> Option<Instant> {
+        self.due
+    }
+
+    pub(crate) fn group(&self) -> &Group {
+        self.member.group()
+    }
+
+    pub(crate) fn tally(&self) -> Tally {
+        self.tally
+    }
+
+    /// Returns true if there was any input.
+    fn turn(&mut self, inboxes: &mut Inboxes, now: Now) -> bool {
+        self.catch_up(now);
+        let mut is_busy = false;
+        while let Some(input) = inboxes.pop(self.index) {
+            let is_from_network = matches!(input, Input::Reachable(_) | Input::Frames(..));
+            self.handle(input, now);
+            is_busy = true;
+            if is_from_network {
+                self.carry_out(inboxes, now);
+            }
+        }
+        self.carry_out(inboxes, now);
+        let sample = self.disk.clone();
+        self.disk.synced_in = None;
+        if self.member.handle_disk(sample, now) {
+            self.carry_out(inboxes, now);
+        }
+        is_busy
+    }
+
+    fn catch_up(&mut self, now: Now) {
+        if self.member.poll_timeout().is_some_and(|due| due <= now.instant) {
+            self.member.group_mut().handle_patience(&self.patience, now);
+            self.member.handle_timeout(now);
+        }
+        self.member.group_mut().set_attended(true);
+    }
+
+    fn handle(&mut self, input: Input, now: Now) {
+        match input {
+            Input::Reachable(peer) => {
+                self.patience.insert(peer.id, self.timeout);
+                self.member.group_mut().handle_reachable(*peer, true, now);
+            }
+            Input::Listed(founders) => self.member.group_mut().handle_listed(founders, now),
+            Input::Frames(from, frames) => self.member.group_mut().handle_frames(from, frames, now),
+            Input::Written(ticket) => {
+                self.note_sync();
+                self.member.handle_written(ticket, now);
+            }
+            Input::CharterStored => self.member.group_mut().handle_stored(now),
+            Input::Probed => self.note_sync(),
+            Input::Say(text) => {
+                self.member.say(self.id, text, None, now).expect("a settled group takes a lone message");
+            }
+            Input::Write(number, operation) => self.member.ask_keyspace(number, Request::Write(*operation), now),
+        }
+    }
+
+    fn carry_out(&mut self, inboxes: &mut Inboxes, now: Now) {
+        while let Some(output) = self.member.poll_output(now) {
+            match output {
+                Output::Group(group::Output::Send(to, message)) => {
+                    inboxes.send(self.id, &to, message.to_frame().expect("a small message fits a frame"));
+                }
+                Output::Send(to, tag, content) => inboxes.send(self.id, &to, [&header(tag)[..], &content].concat()),
+                Output::Group(group::Output::News(news)) => news.for_each(|event| self.note_event(&event)),
+                Output::Group(group::Output::Write(write)) => inboxes.push(self.index, Input::Written(write.ticket)),
+                Output::Duty(Duty::Store(_)) => inboxes.push(self.index, Input::CharterStored),
+                Output::ProbeDisk | Output::Duty(Duty::StoreWitness { is_urgent: true, .. }) => {
+                    inboxes.push(self.index, Input::Probed);
+                }
+                Output::SyncRecords => self.member.handle_records_synced(true, now),
+                Output::ListFiles => self.member.handle_files(Vec::new()),
+                Output::Answered(_, answer) => {
+                    assert!(matches!(answer, Ok(Response::Written(true))), "a write has failed: {answer:?}");
+                    self.tally.written += 1;
+                }
+                Output::Group(group::Output::Read(_)) | Output::State(_) => {
+                    panic!("a disk that keeps nothing cannot serve {output:?}");
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn note_sync(&mut self) {
+        self.disk.commits += 1;
+        self.disk.synced_in = Some(Duration::ZERO);
+    }
+
+    fn note_event(&mut self, event: &Event) {
+        match event {
+            Event::Message(_) => self.tally.delivered += 1,
+            Event::Confirmed { .. } => self.tally.confirmed += 1,
+            _ => {}
+        }
+    }
+}
