@@ -18,6 +18,7 @@ MODULES = [
     "--chat",
     "--consul",
     "--hall",
+    "--instructions",
     "--merge",
     "--networks",
     "--rooms",
@@ -39,9 +40,11 @@ class HelpTest(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        cargo = Path(folder.name, "cargo")
-        cargo.write_text(CARGO)
-        cargo.chmod(0o755)
+        # `bench --instructions` looks for valgrind before it builds.
+        for name, script in {"cargo": CARGO, "valgrind": "#!/bin/sh\nexit 1\n"}.items():
+            program = Path(folder.name, name)
+            program.write_text(script)
+            program.chmod(0o755)
         self.environment = {"PATH": f"{folder.name}:{os.environ['PATH']}", "PYTHONDONTWRITEBYTECODE": "1"}
 
     def run_script(self, name, line):
@@ -69,6 +72,7 @@ class HelpTest(unittest.TestCase):
         mistakes = ["--quik", "fast", "--runs", "--runs 0", "--runs x", "--largest 201", "--only fun", "--json --chat"]
         mistakes += ["--against /no/file", "--json --scenarios", "--chat many", "--services --build /no/folder"]
         mistakes += ["--members 30", "--only growth --members 201"]
+        mistakes += [f"--instructions {rest}" for rest in ("fun", "--release no-such-commit", "--build /no/file")]
         for line in (*mistakes, *(f"{module} --quik" for module in MODULES)):
             with self.subTest(line):
                 result = self.run_script("bench", line)
@@ -82,5 +86,5 @@ class HelpTest(unittest.TestCase):
         values = {"": "", "N": "9", "ROWS": "growth", "PROGRAM": "/bin/sh"}
         for option, value in set(options) - {("--help", "")}:
             with self.subTest(option):
-                rows = "--only growth" if option == "--members" else ""
-                self.assertIn(BUILDING, self.run_script("bench", f"{option} {values[value]} {rows}").stdout)
+                rest = {"--members": "--only growth", "--instructions": "--build /bin/sh"}.get(option, "")
+                self.assertIn(BUILDING, self.run_script("bench", f"{option} {values[value]} {rest}").stdout)
