@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use group::{Event, LeftReason, Name, Now, Private, Timestamp};
-use history::MessageId;
+use history::{Earliest as _, MessageId};
 use overlay::{PeerId, decode};
 use tracing::{debug, warn};
 
@@ -220,7 +220,7 @@ impl Chat {
 
     /// Returns the next moment at which work is due.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        [self.facts.poll_timeout(), self.mailbox.poll_timeout(), self.inbox.poll_timeout()].into_iter().flatten().min()
+        self.facts.poll_timeout().earliest(self.mailbox.poll_timeout()).earliest(self.inbox.poll_timeout())
     }
 
     /// Returns the next thing to do.

@@ -58,6 +58,7 @@ mod bodies;
 mod compact;
 mod confirmation;
 mod deprecated;
+mod earliest;
 mod early;
 mod event;
 mod flow;
@@ -80,6 +81,8 @@ pub use bodies::Bodies;
 pub use compact::CompactAccept;
 #[doc(hidden)]
 pub use compact::CompactLesson;
+#[doc(hidden)]
+pub use earliest::Earliest;
 pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use history::History;

@@ -164,8 +164,12 @@ impl ChatLayer {
             let known = std::mem::replace(&mut self.rooms, self.chat.rooms().clone());
             outbox.extend((known != self.rooms).then(|| Output::Rooms(self.rooms.clone())));
         }
+        let mut first = self.chat.poll_action();
+        if first.is_none() {
+            return;
+        }
         let (mut records, mut sends, mut has_new_guests) = (Vec::new(), Vec::new(), false);
-        while let Some(action) = self.chat.poll_action() {
+        while let Some(action) = first.take().or_else(|| self.chat.poll_action()) {
             match action {
                 Action::Send(to, content) => sends.push(Output::Send(to, TAG_CHAT, content)),
                 Action::SendLater(to, content) => sends.push(Output::Send(to, TAG_LATER_FACTS, content)),

@@ -101,6 +101,10 @@ impl Durability {
         }
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.waits.is_empty() && self.rpc.is_idle()
+    }
+
     /// Advances every wait. Call it only after all records so far are out. Returns true if there was work.
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         self.take_answers(now.instant);

@@ -48,6 +48,10 @@ impl Edits {
         self.safety.handle_synced(ticket);
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.overdue.is_empty() && self.safety.is_idle()
+    }
+
     /// Returns true if there was work.
     pub(crate) fn poll(&mut self, chat: &mut Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
         while let Some(&correction) = self.overdue.iter().find(|id| group.has_quorum() && group.has_confirmed(**id)) {

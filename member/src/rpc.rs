@@ -109,6 +109,10 @@ impl<P> Rpc<P> {
         false
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.open.is_empty() && self.ended.is_empty()
+    }
+
     /// Returns the next request that has ended.
     pub(crate) fn poll(&mut self, now: Instant) -> Option<Ended<P>> {
         if self.ended.is_empty() && !self.open.is_empty() {

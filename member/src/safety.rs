@@ -80,6 +80,10 @@ impl<C: Copy> Safety<C> {
         }
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.waits.is_empty() && self.questions.is_idle()
+    }
+
     /// Advances every wait, and returns the callers of those that have ended.
     pub(crate) fn poll(
         &mut self,

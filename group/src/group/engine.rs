@@ -8,6 +8,7 @@ mod saved_state;
 
 use std::time::Instant;
 
+use history::Earliest as _;
 use overlay::{PeerId, PeerInfo, Unreachable};
 use tracing::{info, warn};
 
@@ -138,18 +139,15 @@ impl Engine {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let parts = [
-            Some(self.membership.poll_timeout()?),
-            self.cx.timeline.poll_timeout(),
-            self.members.poll_timeout(),
-            self.requests.poll_timeout(),
-            self.users.poll_timeout(),
-            self.direct.poll_timeout(),
-            self.voting.poll_timeout(),
-            self.layers.poll_timeout(),
-            self.gate.poll_timeout(),
-        ];
-        parts.into_iter().flatten().min()
+        Some(self.membership.poll_timeout()?)
+            .earliest(self.cx.timeline.poll_timeout())
+            .earliest(self.members.poll_timeout())
+            .earliest(self.requests.poll_timeout())
+            .earliest(self.users.poll_timeout())
+            .earliest(self.direct.poll_timeout())
+            .earliest(self.voting.poll_timeout())
+            .earliest(self.layers.poll_timeout())
+            .earliest(self.gate.poll_timeout())
     }
 
     /// Returns the next output. Chat messages, roster edits and the log's I/O wait until the queue is empty, so that

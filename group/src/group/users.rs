@@ -120,6 +120,9 @@ impl Users {
         members: &mut Members,
         cx: &mut Context,
     ) -> Vec<(PeerId, Claim)> {
+        if self.open.is_empty() {
+            return Vec::new();
+        }
         let (me, now) = (members.me().id, cx.now.instant);
         let late = self.open.iter().filter(|(_, open)| open.gives_up_at().is_some_and(|at| at <= now));
         for user in late.map(|(user, _)| *user).collect::<Vec<_>>() {

@@ -9,7 +9,7 @@ use super::paxos::leader::Leading;
 use super::quorum::QuorumRule;
 use super::reconfiguration::{fixed, pending};
 use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
-use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
+use crate::{Applied, Ballot, Batch, Earliest as _, Index, Regime, Session, Verdict};
 
 impl<P: Peer> Log<P> {
     /// Returns the member that this log belongs to.
@@ -20,9 +20,14 @@ impl<P: Peer> Log<P> {
     /// Returns the time at which [`handle_timeout`](Self::handle_timeout) next has work to do.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let review = self.voters.review_at().filter(|_| self.lead.leading().is_some());
-        let deadlines =
-            [self.lead.deadline(), review, self.voters.leaves_at(), self.preference.review_at(), self.begins_at()];
-        deadlines.into_iter().flatten().min().filter(|_| self.breach.is_none()).map(|at| at.max(self.clock.now))
+        self.lead
+            .deadline()
+            .earliest(review)
+            .earliest(self.voters.leaves_at())
+            .earliest(self.preference.review_at())
+            .earliest(self.begins_at())
+            .filter(|_| self.breach.is_none())
+            .map(|at| at.max(self.clock.now))
     }
 
     /// Returns what has gone wrong if this log has broken an invariant. It then ignores all input.

@@ -121,6 +121,10 @@ impl Alerts {
         self.safety.handle_synced(ticket);
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.received.is_empty() && self.queue.is_empty() && self.forwarded.is_idle() && self.safety.is_idle()
+    }
+
     /// Takes the next step for any alert. Returns true if there was one.
     pub(crate) fn poll(
         &mut self,

@@ -148,6 +148,11 @@ impl Follower {
         })
     }
 
+    pub(super) fn is_idle(&self, log: &Log<PeerId>) -> bool {
+        let is_at_end = self.index == log.decided() && self.bookmark.position.index() == self.index;
+        is_at_end && self.checked == log.regime() && self.poll_timeout().is_none()
+    }
+
     pub(super) fn is_behind(&self) -> bool {
         self.index < self.bookmark.position.index()
     }

@@ -118,6 +118,10 @@ impl Board {
         self.follower.handle_stored(stored, now);
     }
 
+    pub(crate) fn is_idle(&self, group: &Group) -> bool {
+        self.missed.is_none() && !self.needs_review && self.follower.is_idle(group.history().log())
+    }
+
     /// Follows the log. Returns true if there was work.
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         if self.follower.review(group.history().log(), now.instant) {

@@ -105,6 +105,10 @@ impl Misses {
         }
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.unsent.is_empty() && self.records.is_empty()
+    }
+
     /// Appends this member's reports, and stores what has changed.
     pub(super) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.unsent.retain(|key| {

@@ -253,6 +253,16 @@ impl Claims {
         true
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.pending.is_empty()
+            && self.unsent.is_empty()
+            && self.unconfirmed_ends.is_empty()
+            && self.listings.is_empty()
+            && self.leave_by.is_none()
+            && self.withdrawals.is_idle()
+            && self.misses.is_idle()
+    }
+
     /// Takes each claim as far as it can go, and appends the news of runs. Returns true if anything has happened.
     pub(crate) fn poll(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let unconfirmed = group.unconfirmed();

@@ -41,6 +41,10 @@ impl Withdrawals {
         self.0.contains_key(&claim)
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Stores new withdrawals, repeats those of an earlier process, and forgets those that have taken effect.
     pub(super) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.0.retain(|&claim @ (key, id), withdrawal| {

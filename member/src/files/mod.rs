@@ -19,6 +19,7 @@ use chat::{Annotation, Chat, FileId, TAG_FILE_REQUEST};
 use group::extension::Extension;
 use group::service::Unready;
 use group::{Group, Now};
+use history::Earliest as _;
 use overlay::PeerId;
 
 use self::census::{Census, Purpose};
@@ -161,6 +162,13 @@ impl Files {
         }
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.rpc.is_idle()
+            && self.censuses.is_empty()
+            && self.extras.is_none()
+            && self.repair.as_ref().is_none_or(Repair::is_idle)
+    }
+
     /// Takes the next step for any file. Returns true if there was one.
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         if let Some(ended) = self.rpc.poll(now.instant) {
@@ -174,10 +182,11 @@ impl Files {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let repair = self.repair.as_ref().and_then(Repair::poll_timeout);
-        let extras = self.extras.as_ref().and_then(Extras::poll_timeout);
-        let census = self.censuses.values().map(|census| census.deadline).min();
-        [repair, extras, census, self.rpc.poll_timeout()].into_iter().flatten().min()
+        self.rpc
+            .poll_timeout()
+            .earliest(self.repair.as_ref().and_then(Repair::poll_timeout))
+            .earliest(self.extras.as_ref().and_then(Extras::poll_timeout))
+            .earliest(self.censuses.values().map(|census| census.deadline).min())
     }
 
     fn handle_answer(&mut self, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {

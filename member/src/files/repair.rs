@@ -109,6 +109,10 @@ impl Repair {
         }
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.pass.is_none() && self.due.is_none()
+    }
+
     /// Takes the next step. Returns true if there was one.
     pub(super) fn poll(&mut self, questions: &mut Questions<'_>, now: Instant) -> bool {
         let Some(pass) = &mut self.pass else {

@@ -164,6 +164,10 @@ impl Inquiries {
         }
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        !self.needs_review && self.open.is_empty() && self.rpc.is_idle()
+    }
+
     /// Returns true if an inquiry has ended.
     pub(crate) fn poll(&mut self, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         if std::mem::take(&mut self.needs_review) {

@@ -1,9 +1,10 @@
-//! The composition of a member's layers, and the order in which they are polled.
+//! The composition of a member's layers.
 
 mod alerts;
 mod commands;
 mod files;
 mod people;
+mod polling;
 mod private;
 mod reports;
 mod rooms;
@@ -38,7 +39,7 @@ use crate::inquiries::Inquiries;
 use crate::locks::{LockStatus, Locks};
 use crate::machine::Choice;
 use crate::operations::Operations;
-use crate::output::{Outbox, Output};
+use crate::output::Outbox;
 use crate::people::People;
 use crate::removals::Removals;
 use crate::retention::Retention;
@@ -148,65 +149,6 @@ impl Member {
         }
     }
 
-    /// Returns the next thing to do.
-    ///
-    /// # Polling order
-    ///
-    /// A step runs only when all before it are idle, and polling starts over after each step that did something.
-    ///
-    /// 1. **The group, one output at a time.** The chat takes its envelopes and acts first, so a message never overtakes
-    ///    its own annotation or retraction. The later steps see a group that has handled all its log's events.
-    /// 2. **Older messages** go on once the peers' facts are here, and **waiting messages** go to those who are back.
-    /// 3. **Work:** the member judges its fitness, announces it, and steers the lead. One that must not work has given
-    ///    up the lease by the next step.
-    /// 4. **Guards** follow the lease, before anything that may take long.
-    /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
-    /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
-    /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, the **board** of
-    ///    open alerts, and guests' **devices** and **pages** go on.
-    /// 8. Changes get their verdict on **durability**, now that all records are out, and **inquiries** their answers.
-    /// 9. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
-    ///
-    /// Content for a peer that may not know of a removal waits, and comes first once that peer is cleared.
-    pub fn poll_output(&mut self, now: Now) -> Option<Output> {
-        loop {
-            while self.outbox.is_empty() && self.step(now) {}
-            if let Some(released) = self.embargo.poll(&self.group) {
-                return Some(released);
-            }
-            let mut output = self.outbox.pop_front()?;
-            self.follow_alerts(&mut output, now);
-            self.with_people(now, |people, cx| people.observe(&output, cx));
-            if let Some(output) = self.embargo.filter(output, &self.group) {
-                return Some(output);
-            }
-        }
-    }
-
-    /// Returns the next moment at which work is due.
-    pub fn poll_timeout(&self) -> Option<Instant> {
-        let dues = [
-            self.group.poll_timeout(),
-            self.chat.poll_timeout(),
-            self.people.poll_timeout(),
-            self.work.poll_timeout(),
-            self.claims.poll_timeout(),
-            self.requests.poll_timeout(),
-            self.replica.as_ref().and_then(Replica::poll_timeout),
-            self.locks.as_ref().and_then(Locks::poll_timeout),
-            self.alerts.poll_timeout(),
-            self.board.poll_timeout(),
-            self.edits.poll_timeout(),
-            self.operations.poll_timeout(),
-            self.takeovers.poll_timeout(),
-            self.files.poll_timeout(),
-            self.durability.poll_timeout(),
-            self.inquiries.poll_timeout(),
-            self.retention.as_ref().and_then(Retention::poll_timeout),
-        ];
-        dues.into_iter().flatten().min()
-    }
-
     /// Does the work that is due, some of it in the next poll. An early call changes nothing.
     pub fn handle_timeout(&mut self, now: Now) {
         if self.group.poll_timeout().is_some_and(|due| due <= now.instant) {
@@ -227,12 +169,12 @@ impl Member {
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 
-    /// Takes the result of an [`Output::Check`], with a few words about a failure, which all members get to see.
+    /// Takes the result of an [`Output::Check`](crate::Output::Check), with a few words about a failure, which all members get to see.
     pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Now) {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Takes the answer to [`Output::FindAuthor`], which is `None` if this member cannot read that message.
+    /// Takes the answer to [`Output::FindAuthor`](crate::Output::FindAuthor), which is `None` if this member cannot read that message.
     pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
         self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
     }
@@ -301,67 +243,6 @@ impl Member {
     /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
     pub fn has_facts(&self) -> bool {
         holdback::has_facts(self.chat(), &self.group)
-    }
-
-    /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
-    fn step(&mut self, now: Now) -> bool {
-        self.choice.refuse_other(&self.work, &self.group, &mut self.outbox);
-        let output = self.group.poll_output();
-        while let Some(extension) = self.group.poll_extension() {
-            self.route(extension, now);
-        }
-        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, outbox, .. } = self;
-        chat.drain_actions(outbox);
-        if let Some(output) = output {
-            match (&output, replica, &mut self.retention) {
-                (group::Output::Write(write), Some(replica), _) => replica.handle_write(write.ticket),
-                (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
-                (group::Output::News(news), ..) => {
-                    if let Some(event) = news.event() {
-                        self.inquiries.handle_event(event, now.instant);
-                    }
-                }
-                _ => {}
-            }
-            if !self.takeovers.handle_output(&output, now.instant) {
-                self.route_output(output, now);
-            }
-            return true;
-        }
-        work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
-        let has_worked = !outbox.is_empty()
-            || chat.poll(group, outbox, now)
-            || work.poll(guards, group, outbox, now)
-            || guards.poll(group, outbox, now)
-            || choice.poll(work, group, now)
-            || replica.as_mut().is_some_and(|replica| match locks {
-                Some(locks) => locks.poll(replica, work, group, outbox, now),
-                None => replica.poll(group, outbox, now),
-            })
-            || requests.poll(group, outbox, now)
-            || claims.poll(work, group, outbox, now)
-            || self.incidents.poll(work, claims, chat.get(), group, now)
-            || self.alerts.poll(&self.board.table, chat.get_mut(), group, outbox, now)
-            || self.edits.poll(chat.get_mut(), group, outbox, now.instant)
-            || self.operations.poll(work, group, outbox, now)
-            || self.takeovers.poll(group, outbox, now)
-            || self.files.poll(chat.get(), group, outbox, now)
-            || self.poll_board(now)
-            || self.with_people(now, People::poll)
-            || self.durability.poll(self.chat.get(), &self.group, &mut self.outbox, now)
-            || self.inquiries.poll(&self.group, &mut self.outbox, now)
-            || self.depart(now);
-        if !has_worked {
-            let Self { group, replica, retention, outbox, .. } = self;
-            let output = None
-                .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
-                .or_else(|| group.poll_duty().map(Output::Duty))
-                .or_else(|| group.poll_disk_probe().then_some(Output::ProbeDisk))
-                .or_else(|| self.audits.as_mut()?.poll(replica.as_ref().map(Replica::saved), now.instant))
-                .or_else(|| group.poll_displaced().map(Output::ReadDisplaced));
-            outbox.extend(output);
-        }
-        has_worked
     }
 
     /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.

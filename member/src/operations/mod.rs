@@ -32,6 +32,10 @@ impl Operations {
         self.0.push((request, operation));
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Advances the operations, and reports the verdicts. Returns true if there was any work.
     pub(crate) fn poll(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let mut has_worked = false;

@@ -13,7 +13,7 @@ use std::time::Instant;
 use chat::{Annotation, Chat, KeptState, Notice, Person};
 use group::extension::Extension;
 use group::{Event, Message, Name, Now, Private, Settings, Timestamp};
-use history::MessageId;
+use history::{Earliest as _, MessageId};
 use overlay::PeerId;
 
 pub(crate) use self::context::Context;
@@ -178,10 +178,7 @@ impl People {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        [self.devices.poll_timeout(), self.deposits.poll_timeout(), self.paging.poll_timeout()]
-            .into_iter()
-            .flatten()
-            .min()
+        self.devices.poll_timeout().earliest(self.deposits.poll_timeout()).earliest(self.paging.poll_timeout())
     }
 
     pub(crate) fn fallback(&self) -> Option<&Name> {

@@ -40,6 +40,10 @@ impl Requests {
         write.into_iter().chain(self.reads.front().map(|read| read.0)).min()
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.writes.is_empty() && self.reads.is_empty()
+    }
+
     /// Answers every request that can go on or has timed out. Writes are appended in a row, so that they form one batch.
     /// Returns true if there was any.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {

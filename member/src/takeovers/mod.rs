@@ -88,6 +88,10 @@ impl Takeovers {
         true
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.attempts.is_empty() && self.rpc.is_idle()
+    }
+
     /// Advances one command. Returns true if there was any work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         while let Some(ended) = self.rpc.poll(now.instant) {

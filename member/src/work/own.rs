@@ -287,7 +287,7 @@ impl Own {
 
     /// Ends a rest that is over, and clears a record that success or time has outdated.
     fn review_record(&mut self, guards: &Guards, now: Instant) {
-        if self.record.waits(self.setback_at).rest <= now {
+        if self.record.is_resting && self.record.waits(self.setback_at).rest <= now {
             self.end_rest();
         }
         let is_steady = self.running_for(now) >= Some(self.steady_after);

@@ -29,7 +29,7 @@ impl Work {
         now: Now,
     ) -> Result<(), StepDownError> {
         let leader = group.leader().filter(|leader| !group.is_older(leader.id)).map(|leader| leader.id);
-        let (Some(leader), Some(_)) = (leader, group.charter()) else { return group.step_down(heir, now) };
+        let Some(leader) = leader.filter(|_| group.charter().is_some()) else { return group.step_down(heir, now) };
         let Some(name) = heir else { return self.step_aside(group, now) };
         let is_present = |peer| peer == group.me().id || self.peers.contacts().contains(&peer);
         let heir = group.roster().find(|it| it.name.key() == Name::key_of(name) && is_present(it.rank.peer));

@@ -56,7 +56,7 @@ impl Damping {
     }
 
     pub(crate) fn delay(&self, peer: PeerId, now: Instant) -> Option<Delay> {
-        let runs = self.0.values().filter(|run| run.of.0 == peer && run.crashes > 1);
+        let runs = self.0.values().filter(|run| run.crashes > 1 && run.of.0 == peer);
         let end = runs.map(|run| run.began + DAMPING.after(run.crashes - 1)).max()?;
         Delay::until(end, "it has crashed repeatedly", now)
     }

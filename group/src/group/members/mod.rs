@@ -278,6 +278,10 @@ impl Members {
         self.edit(Edit::User(id, user));
     }
 
+    pub(super) fn has_edits(&self) -> bool {
+        !self.edits.is_empty()
+    }
+
     /// Turns the edits since the last call into a new version of the roster. Returns `None` if there are none.
     pub(super) fn commit(&mut self) -> Option<Change> {
         if self.edits.is_empty() {

@@ -190,6 +190,9 @@ impl Exchange {
 
     /// Sends the leader's edits to everybody, and the whole roster to the newcomers and other receivers.
     pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) {
+        if self.welcomes.is_empty() && self.receivers.is_empty() && !members.has_edits() {
+            return;
+        }
         let mut welcomes = std::mem::take(&mut self.welcomes);
         // A welcome carries messages, so its roster must carry the bans. A newcomer that gets none asks again.
         let known = members.known_register();
@@ -198,7 +201,6 @@ impl Exchange {
             let others = members.peers().reachable().filter(|peer| !welcomes.contains(peer));
             cx.outbox.multicast(others.collect(), Message::Change(change));
         }
-        // This runs after every input, so it copies the roster only if somebody is to get it.
         let in_reach = |peers: BTreeSet<PeerId>| -> Vec<_> {
             peers.into_iter().filter(|peer| members.peers().reaches(*peer)).collect()
         };

@@ -80,6 +80,9 @@ impl Requests {
 
     /// Returns the requests that this leader has not received yet.
     pub(super) fn for_leader(&mut self, leader: PeerId) -> Vec<(u64, Request)> {
+        if self.pending.is_empty() {
+            return Vec::new();
+        }
         let may_ask = |pending: &Pending| !pending.is_superseded || pending.receivers.is_empty();
         let unasked = self.pending.iter_mut().filter(|(_, pending)| pending.asked != Some(leader) && may_ask(pending));
         unasked

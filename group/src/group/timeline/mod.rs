@@ -20,8 +20,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
-    Alarm, Author, Ballot, Baseline, Batch, History, HistoryEvent, Index, Lineage, LogConfig, LogEvent, MessageId, Say,
-    SayError, Session, To,
+    Alarm, Author, Ballot, Baseline, Batch, Earliest as _, History, HistoryEvent, Index, Lineage, LogConfig, LogEvent,
+    MessageId, Say, SayError, Session, To,
 };
 use overlay::PeerId;
 use tracing::error;
@@ -375,8 +375,10 @@ impl Timeline {
 
     /// Returns the next moment at which work is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let dues = [self.history.poll_timeout(), self.delivery.recent().poll_timeout(), self.coalescing.poll_timeout()];
-        dues.into_iter().flatten().min()
+        self.history
+            .poll_timeout()
+            .earliest(self.delivery.recent().poll_timeout())
+            .earliest(self.coalescing.poll_timeout())
     }
 
     /// Handles the events of the history, and returns the next one that concerns other parts.

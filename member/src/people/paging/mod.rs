@@ -24,7 +24,7 @@ use chat::retention::age;
 use chat::{Annotation, Chat, Person, Reaction, Record};
 use group::extension::Extension;
 use group::{Name, Now, Private, Settings};
-use history::MessageId;
+use history::{Earliest as _, MessageId};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -223,7 +223,10 @@ impl Paging {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.all().filter_map(Pager::poll_timeout).chain(self.lookups.poll_timeout()).min()
+        self.accounts
+            .poll_timeout()
+            .earliest(self.lookups.poll_timeout())
+            .earliest(self.owner.as_ref().and_then(Pager::poll_timeout))
     }
 
     /// Reports that messages have gone unseen.

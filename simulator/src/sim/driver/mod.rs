@@ -356,6 +356,9 @@ impl Driver<'_> {
     }
 
     fn check_step(&mut self) {
+        if self.call_member(Member::has_skipped_work) {
+            self.fail("idle parts: one that was skipped has work or a timer");
+        }
         let now = self.scheduler.now();
         let voters = self.observer.check_voters(self.process, self.others, self.disks);
         let verdict = match self.mutations.hostile() {
