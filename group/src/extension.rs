@@ -66,8 +66,9 @@ pub(crate) fn annotation_body(tag: u16, content: &[u8]) -> Bytes {
     [&IN_HISTORY[..], &tag.to_be_bytes(), content].concat().into()
 }
 
-/// Splits what follows the first byte of a frame into tag and content, if the envelope belongs to a layer.
-pub(crate) fn split(envelope: &Bytes) -> Option<(u16, Bytes)> {
-    let tag = u16::from_be_bytes(*envelope.first_chunk()?);
-    (tag >= FIRST_TAG).then(|| (tag, envelope.slice(2..)))
+/// Splits the frame of an envelope into tag and content, if it belongs to a layer.
+pub(crate) fn split(frame: &Bytes) -> Option<(u16, Bytes)> {
+    let [_, tag @ ..] = *frame.first_chunk::<3>()?;
+    let tag = u16::from_be_bytes(tag);
+    (tag >= FIRST_TAG).then(|| (tag, frame.slice(3..)))
 }

@@ -255,7 +255,7 @@ pub(crate) fn read_frame(mut frame: Bytes) -> Result<Incoming, DecodeError> {
             Ok(Incoming::Cast(frame))
         }
         Some(&MESSAGE) => Ok(Incoming::Message(Box::new(overlay::decode(&frame[1..])?))),
-        Some(&extension::ENVELOPE) => Ok(match extension::split(&frame.slice(1..)) {
+        Some(&extension::ENVELOPE) => Ok(match extension::split(&frame) {
             Some((tag, content)) => Incoming::Extension(tag, content),
             None => Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?))),
         }),

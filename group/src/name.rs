@@ -169,6 +169,9 @@ impl FromStr for Name {
             Err(NameError::Empty)
         } else if chars > Self::MAX_CHARS {
             Err(NameError::TooLong(chars))
+        } else if given.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+            // Every message has a name, and most need none of the checks below.
+            Ok(Self(given.into()))
         } else if given.chars().any(text::is_blank) {
             Err(NameError::WhiteSpace)
         } else if given.chars().any(|c| text::acts_unseen(c) || text::is_unseen(c)) || given.chars().all(text::joins) {

@@ -58,6 +58,20 @@ impl<'a> From<&'a Say> for BorrowedLine<'a> {
     }
 }
 
+/// Checks that batches are [authentic](Batch::is_authentic). That takes a hash, so it remembers the last that was.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AuthorCheck(Option<(Option<Author>, Session)>);
+
+impl AuthorCheck {
+    pub(crate) fn accept(&mut self, lines: &Batch) -> bool {
+        let claim = Some((lines.author(), lines.session()));
+        if self.0 != claim && lines.is_authentic() {
+            self.0 = claim;
+        }
+        self.0 == claim
+    }
+}
+
 /// A batch as another peer sends it.
 #[derive(Deserialize)]
 struct Unchecked {

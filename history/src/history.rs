@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 
-use crate::batch::GrowingBatch;
+use crate::batch::{AuthorCheck, GrowingBatch};
 use crate::compact::{CompactLesson, Inbox, Naming, Received};
 use crate::confirmation::Confirmation;
 use crate::early::Early;
@@ -40,6 +40,7 @@ pub struct History<P> {
     naming: Naming<P>,
     inbox: Inbox<P>,
     early: Early,
+    authors: AuthorCheck,
     flow: Flow<P>,
     withholding: Withholding<P>,
     events: VecDeque<HistoryEvent<P>>,
@@ -85,6 +86,7 @@ impl<P: Peer> History<P> {
             naming: Naming::new(),
             inbox: Inbox::new(),
             early: Early::default(),
+            authors: AuthorCheck::default(),
             flow: Flow::new(now),
             events: VecDeque::new(),
         };
@@ -263,7 +265,7 @@ impl<P: Peer> History<P> {
 
     /// Handles a message from another pool.
     pub fn handle_pool_message(&mut self, from: P, mut message: Message, now: Instant) {
-        if matches!(&message, Message::Lines(lines) if !lines.is_authentic()) {
+        if matches!(&message, Message::Lines(lines) if !self.authors.accept(lines)) {
             return self.events.push_back(HistoryEvent::Forged(from));
         }
         if matches!(&message, Message::Lines(lines) if !self.withholding.admits(from, lines, &self.log)) {

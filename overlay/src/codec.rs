@@ -3,8 +3,12 @@
 //! The format is bincode with fixed-width, big-endian integers and a size limit. The decoder refuses a value followed
 //! by further bytes. No other file of the workspace depends on bincode.
 
+use std::fmt;
+
 use bincode::Options;
-use serde::{Deserialize, Serialize};
+use serde::de::{DeserializeSeed, Error as _, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use uuid::Uuid;
 
 use crate::error::DecodeError;
 
@@ -44,6 +48,41 @@ pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, DecodeError>
 
 fn malformed(error: bincode::Error) -> DecodeError {
     DecodeError::Malformed(error.to_string())
+}
+
+/// Reads the format of [`uuid::serde::compact`] in one loop. Serde's own code for arrays makes a call for each byte,
+/// and nearly every message has several ids.
+pub(crate) fn read_uuid<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Uuid, D::Error> {
+    deserializer.deserialize_tuple(size_of::<Uuid>(), UuidBytes)
+}
+
+struct UuidBytes;
+
+impl<'de> Visitor<'de> for UuidBytes {
+    type Value = Uuid;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an array of length 16")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut sequence: A) -> Result<Uuid, A::Error> {
+        let mut bytes = uuid::Bytes::default();
+        for (read, byte) in bytes.iter_mut().enumerate() {
+            *byte = sequence.next_element_seed(Byte)?.ok_or_else(|| A::Error::invalid_length(read, &self))?;
+        }
+        Ok(Uuid::from_bytes(bytes))
+    }
+}
+
+/// Gives that loop its own copy of the code for a byte, which the compiler then inlines.
+struct Byte;
+
+impl<'de> DeserializeSeed<'de> for Byte {
+    type Value = u8;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<u8, D::Error> {
+        u8::deserialize(deserializer)
+    }
 }
 
 #[cfg(test)]

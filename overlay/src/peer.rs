@@ -9,6 +9,7 @@ use rand::RngExt;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::codec::read_uuid;
 use crate::error::AddressError;
 
 /// The number of random bits in an incarnation.
@@ -19,7 +20,7 @@ const RANDOM_BITS: u32 = 16;
 ///
 /// The order of ids breaks ties: of two simultaneous dials, the lower id's stays.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct PeerId(#[serde(with = "uuid::serde::compact")] Uuid);
+pub struct PeerId(#[serde(serialize_with = "uuid::serde::compact::serialize", deserialize_with = "read_uuid")] Uuid);
 
 impl From<PeerId> for u128 {
     fn from(id: PeerId) -> Self {

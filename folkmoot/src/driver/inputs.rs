@@ -1,7 +1,7 @@
 //! Every source of input as one stream, each with its bound for one turn of the driver.
 
 use std::future::{pending, ready};
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::time::Instant;
 
 use async_channel::Receiver;
@@ -104,14 +104,17 @@ pub(super) struct Open {
     pub(super) messages: bool,
 }
 
+/// A channel as a stream, which stays registered between waits. `recv` would allocate and lock for each of them.
+type Channel<T> = Pin<Box<Receiver<T>>>;
+
 /// All sources.
 pub(crate) struct Inputs {
-    storage: Option<Receiver<store::Event>>,
-    machine: Receiver<machine::Input>,
+    storage: Option<Channel<store::Event>>,
+    machine: Channel<machine::Input>,
     work: FuturesUnordered<BoxFuture<'static, Input>>,
     links: transport::Events,
-    calls: Receiver<Call>,
-    messages: Receiver<Submit>,
+    calls: Channel<Call>,
+    messages: Channel<Submit>,
     /// Messages that wait for room in the backlog. They come before those in `messages`.
     rest: Option<Submit>,
     users: UserInputs,
@@ -130,11 +133,19 @@ impl Inputs {
         (calls, messages): (Receiver<Call>, Receiver<Submit>),
         users: UserInputs,
     ) -> Self {
-        let work = FuturesUnordered::new();
-        let timer = Timer::default();
-        let rest = None;
-        let command = None;
-        Self { storage, machine, work, links, calls, messages, rest, users, command, timer, is_abandoned: false }
+        Self {
+            storage: storage.map(Box::pin),
+            machine: Box::pin(machine),
+            work: FuturesUnordered::new(),
+            links,
+            calls: Box::pin(calls),
+            messages: Box::pin(messages),
+            rest: None,
+            users,
+            command: None,
+            timer: Timer::default(),
+            is_abandoned: false,
+        }
     }
 
     /// Adds work that runs beside the driver. Its result is an input.
@@ -146,6 +157,7 @@ impl Inputs {
     pub(super) fn ready(&mut self, source: Source) -> Option<Input> {
         match source {
             Source::Storage => self.storage.as_ref()?.try_recv().ok().map(Input::Storage),
+            Source::Work if self.work.is_empty() => None,
             Source::Work => self.work.next().now_or_never().flatten(),
             Source::Machine => self.machine.try_recv().ok().map(Input::Machine),
             Source::Calls => self.calls.try_recv().ok().map(Input::Call),
@@ -176,17 +188,17 @@ impl Inputs {
     pub(super) async fn next(&mut self, open: Open, due: Option<Instant>, change: impl Future<Output = ()>) -> Input {
         let (Open { mesh, messages }, is_asked) = (open, !self.is_abandoned);
         let ended = || store::Event::Damaged { what: "its writer has ended".into() };
-        let storage = when(self.storage.is_some(), async { self.storage.as_ref()?.recv().await.ok() });
-        let mut machine = pin!(when(!self.machine.is_closed(), self.machine.recv()).fuse());
+        let storage = when(self.storage.is_some(), async { self.storage.as_mut()?.next().await });
+        let mut machine = pin!(when(!self.machine.is_closed(), self.machine.next()).fuse());
         let is_working = !self.work.is_empty();
         let mut timer = pin!(self.timer.until(due).fuse());
         let mut storage = pin!(storage.fuse());
         let mut event = pin!(when(mesh, self.links.next()).fuse());
-        let mut call = pin!(when(is_asked, self.calls.recv()).fuse());
+        let mut call = pin!(when(is_asked, self.calls.next()).fuse());
         let mut done = pin!(when(is_working, self.work.next()).fuse());
         let has_rest = self.rest.is_some();
         let mut rest = pin!(when(messages && has_rest, ready(())).fuse());
-        let mut message = pin!(when(is_asked && messages && !has_rest, self.messages.recv()).fuse());
+        let mut message = pin!(when(is_asked && messages && !has_rest, self.messages.next()).fuse());
         let mut change = pin!(change.fuse());
         let mut users = pin!(self.users.filled(messages).fuse());
         let input = select_biased! {

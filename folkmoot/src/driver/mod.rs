@@ -152,7 +152,7 @@ impl Driver {
         let open = Open { mesh: self.is_open(Source::Mesh, now), messages: self.is_open(Source::Messages, now) };
         let storage = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
         let dues = [self.member.poll_timeout(), self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
-        let due = dues.into_iter().flatten().map(alarm).chain(storage).min();
+        let due = dues.into_iter().flatten().min().map(alarm).into_iter().chain(storage).min();
         self.inputs.next(open, due, self.outputs.change()).await
     }
 

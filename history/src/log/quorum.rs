@@ -38,8 +38,8 @@ impl<P: Peer> Config<P> {
     /// Returns the greatest length that a quorum has acknowledged. `acked` is the length that each voter acknowledged.
     pub(crate) fn quorum_index(&self, rule: QuorumRule, acked: impl Fn(P) -> u64) -> u64 {
         let lengths = self.voters.iter().map(|voter| acked(*voter));
-        let quorum_index = lengths.filter(|len| self.is_quorum(rule, |voter| acked(voter) >= *len));
-        quorum_index.max().unwrap_or(0)
+        let is_carried = |len| self.is_quorum(rule, |voter| acked(voter) >= len);
+        lengths.fold(0, |best, len| if best < len && is_carried(len) { len } else { best })
     }
 
     pub(crate) fn has(&self, peer: P) -> bool {

@@ -237,10 +237,10 @@ impl<P: Peer> Log<P> {
     /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member
     /// that died before it could share it. If that member comes back, two groups meet.
     pub(crate) fn begins_at(&self) -> Option<Instant> {
+        let elected_at = self.lead.elected_at()?;
         let may_begin = self.replica.is_blank()
             && !self.peers.statuses().any_elsewhere(None)
             && !self.peers.reaches_stored_history();
-        let elected_at = self.lead.elected_at()?;
         may_begin.then(|| elected_at + TAKEOVER_TIMEOUT)
     }
 

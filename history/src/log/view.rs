@@ -119,7 +119,11 @@ impl<P: Peer> Log<P> {
     /// Returns true if the voters that `agree` are a majority of every configuration that may be in force. No other
     /// leader can be established without one of them.
     pub fn has_majorities(&self, agree: impl Fn(P) -> bool) -> bool {
-        self.replica.live_configs().iter().all(|config| config.is_quorum(QuorumRule::Strict, &agree))
+        let is_majority = |config: &Config<P>| config.is_quorum(QuorumRule::Strict, &agree);
+        match self.replica.sole_config() {
+            Some(config) => is_majority(config),
+            None => self.replica.live_configs().iter().all(is_majority),
+        }
     }
 
     /// Returns false if this peer and the voters that `answer` are too few to establish a leader.
@@ -311,7 +315,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns the configuration in force, and its index.
     pub fn config(&self) -> Option<(u64, &Config<P>)> {
-        self.replica.prefix().config_at(self.replica.decided())
+        self.replica.prefix().config()
     }
 
     /// Returns the number of configurations that are proposed and not decided.

@@ -113,13 +113,8 @@ fn a_stream_needs_no_beats_and_its_end_is_confirmed_everywhere_without_a_heartbe
     let end = confirmed(&world, hosts[0]) + 100;
     stream(&mut world, hosts[0], 20);
     world.forget_counts();
-    let mut rounds = 0;
-    for _ in 0..80 {
-        let before = world.sent(&["Accept"]);
-        stream(&mut world, hosts[0], 1);
-        rounds += u32::from(world.sent(&["Accept"]) > before);
-    }
-    assert_eq!((world.sent(&["Lines"]), world.sent(&["Beat"]), rounds), (4 * 80, 0, 80 / 5));
+    stream(&mut world, hosts[0], 80);
+    assert_eq!(["Lines", "Beat", "Accept"].map(|kind| world.sent(&[kind])), [4 * 80, 0, 4 * 80 / 5]);
     world.run(MS * 8);
     assert!(hosts.iter().all(|host| confirmed(&world, *host) == end));
 }

@@ -52,6 +52,8 @@ impl Row {
         json!({
             "name": self.name, "unit": self.unit, "ours": self.ours, "floor": self.floor, "against": against,
             "median": median(&self.ours), "least": least, "most": most, "ratio": self.ratio(),
+            // Released fields, with the values of a row without a goal.
+            "goal": "", "met": null,
             "processor": processor.model, "sha_instructions": processor.has_sha,
         })
     }

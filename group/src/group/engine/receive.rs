@@ -27,7 +27,7 @@ impl Engine {
                     }
                 }
                 Ok(Incoming::Message(message)) => {
-                    self.deliver_casts(from, std::mem::take(&mut casts));
+                    self.deliver_casts(from, &mut casts);
                     trace!(%from, ?message, "received");
                     self.handle_message(from, *message);
                     self.drain_members();
@@ -36,7 +36,7 @@ impl Engine {
                 Err(error) => debug!(%from, %error, "not a message"),
             }
         }
-        self.deliver_casts(from, casts);
+        self.deliver_casts(from, &mut casts);
         self.settle();
     }
 
@@ -71,10 +71,11 @@ impl Engine {
         self.gate.handle_other(from, &mut self.cx);
     }
 
-    fn deliver_casts(&mut self, from: PeerId, casts: Vec<Bytes>) {
+    fn deliver_casts(&mut self, from: PeerId, casts: &mut Vec<Bytes>) {
         if !casts.is_empty() && self.members.is_listed(from) {
-            self.cx.outbox.emit_all(News::casts(from, casts));
+            self.cx.outbox.emit_all(News::casts(from, std::mem::take(casts)));
         }
+        casts.clear();
     }
 
     fn handle_message(&mut self, from: PeerId, message: Message) {

@@ -264,7 +264,7 @@ impl Checkup {
             self.links.start_over();
         }
         self.own.slow_links = self.links.slow(cx.now.instant).take(MAX_SLOW_LINKS).collect();
-        let is_lasting = !log.has_quorum_of(|voter| is_here(voter) && self.own.delay_to(voter).is_none());
+        let is_lasting = is_held_up && !log.has_quorum_of(|voter| is_here(voter) && self.own.delay_to(voter).is_none());
         if is_held_up && !is_lasting {
             // It is still open which end is at fault.
             self.own.slow_links.clear();
@@ -274,7 +274,7 @@ impl Checkup {
             let is_inbound = self.links.delay(peer).is_some_and(|outbound| theirs.delay_to(log.me()) > Some(outbound));
             is_inbound && !theirs.is_congested && log.voters().contains(&peer)
         });
-        self.own.is_congested = is_held_up && is_lasting || is_blamed;
+        self.own.is_congested = is_lasting || is_blamed;
         !is_held_up
     }
 
@@ -287,9 +287,11 @@ impl Checkup {
         }
         self.own.has_bandwidth = log.has_quorum_of(|voter| self.links.has_passed_trial(voter, now));
         // No trial can reach a quorum that is absent, so the link to the leader has to do.
-        let has_quorum = log.has_quorum_of(|voter| members.partners().contains(&voter));
-        let stand_in = members.election().leader().filter(|_| !has_quorum);
-        if self.own.has_bandwidth || stand_in.is_some_and(|leader| self.links.has_passed_trial(leader, now)) {
+        let has_quorum = || log.has_quorum_of(|voter| members.partners().contains(&voter));
+        let leader = members.election().leader();
+        if self.own.has_bandwidth
+            || leader.is_some_and(|leader| self.links.has_passed_trial(leader, now) && !has_quorum())
+        {
             self.probation.handle_trial_passed();
         }
         let is_congested = |peer| self.reports.get(peer).is_some_and(|theirs| theirs.is_congested);
@@ -299,7 +301,7 @@ impl Checkup {
             && let Some(burst) = self.links.begin_trial(now)
         {
             let mut voters = log.voters();
-            voters.extend(stand_in.filter(|leader| !voters.contains(leader)));
+            voters.extend(leader.filter(|leader| !voters.contains(leader) && !has_quorum()));
             voters.retain(|voter| versions.supports(*voter, FITNESS) && !is_congested(*voter));
             cx.outbox.multicast(voters, Message::Envelope(Envelope::Probe(burst)));
         }

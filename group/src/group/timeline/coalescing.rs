@@ -1,7 +1,7 @@
 //! Sends fewer and fuller messages to the followers while a leader streams its own entries.
 //!
 //! - The commit index rides on the next `Accept`, instead of waking every follower again.
-//! - The `Accept`s of single chat messages *linger*, and then share one acknowledgement and one commit. Members show
+//! - The `Accept`s of single chat messages *linger*, and then share one frame, acknowledgement and commit. Members show
 //!   such a message without waiting for the log.
 //!
 //! To the log, this is only a short delay on the network, and the loss of beats that a later message replaces. An entry
@@ -24,6 +24,9 @@ const MIN_STREAM: u8 = 16;
 
 /// The number of entries that are worth a round of their own.
 const FULL_BATCH: u64 = 16;
+
+/// The greatest weight of `Accept`s that become one.
+const MAX_JOINED_BYTES: usize = 64 * 1024;
 
 /// How long nothing lingers after a stream has dried up meanwhile. Its author may be waiting for each confirmation.
 const BACKOFF: Duration = Duration::from_millis(100);
@@ -70,7 +73,11 @@ impl Coalescing {
         if has_commit_index {
             self.held.retain(|held| !matches!(held.message, LogMessage::Beat(_)) || held.to != next.to);
         }
-        self.held.push_back(next);
+        if is_held || !self.held.is_empty() {
+            self.hold(next);
+        } else {
+            self.ready.push_back(next);
+        }
         if !is_held {
             self.release();
         }
@@ -84,6 +91,21 @@ impl Coalescing {
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         (!self.held.is_empty()).then_some(self.ends_at)
+    }
+
+    /// Adds a message to the held ones. A small `Accept` joins the one that it continues.
+    fn hold(&mut self, next: LogTransmit<PeerId>) {
+        if let Some(last) = self.held.back_mut().filter(|last| last.to == next.to)
+            && let LogMessage::Accept { ballot, prev_len, entries, decided } = &mut last.message
+            && let LogMessage::Accept { ballot: under, prev_len: after, entries: more, decided: latest } = &next.message
+            && (*ballot, *prev_len + entries.len()) == (*under, *after)
+            && entries.weight() + more.weight() <= MAX_JOINED_BYTES
+        {
+            more.pieces().for_each(|piece| entries.push(piece.clone()));
+            *decided = *latest;
+        } else {
+            self.held.push_back(next);
+        }
     }
 
     /// Counts an `Accept`, and returns true if it is part of a stream.

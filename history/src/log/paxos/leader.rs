@@ -170,7 +170,7 @@ impl<P: Peer> Leading<P> {
         let progress = self.progress.entry(from).or_default();
         progress.acked = progress.acked.max(len);
         progress.acked_at = Some(now);
-        self.beat_due |= replica.decide(|voter| self.acked(voter), effects);
+        self.beat_due |= replica.decided() < replica.len() && replica.decide(|voter| self.acked(voter), effects);
     }
 
     /// Syncs a follower that has promised this ballot, unless that has been done.

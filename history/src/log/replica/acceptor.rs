@@ -130,7 +130,7 @@ impl<P: Peer> Acceptor<P> {
 
     /// Returns the regime that the tail begins, if it begins one.
     pub(crate) fn begins(&self) -> Option<Regime<P>> {
-        self.begins_by(u64::MAX)
+        if self.configs.is_empty() && self.tail_start > 0 { None } else { self.begins_by(u64::MAX) }
     }
 
     /// Does the same for the entries up to an index.

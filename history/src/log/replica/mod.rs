@@ -169,7 +169,17 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the voters of every configuration that is live in this log.
     pub(crate) fn live_voters(&self) -> BTreeSet<P> {
-        self.live_configs().into_iter().flat_map(|config| config.voters).collect()
+        let mut voters = BTreeSet::new();
+        match self.sole_config() {
+            Some(config) => voters.extend(&config.voters),
+            None => voters.extend(self.live_configs().into_iter().flat_map(|config| config.voters)),
+        }
+        voters
+    }
+
+    /// Returns the configuration in force if no other is proposed, which is the usual case.
+    pub(crate) fn sole_config(&self) -> Option<&Config<P>> {
+        self.prefix.config().filter(|_| self.acceptor.configs().is_empty()).map(|(_, config)| config)
     }
 
     /// Returns every configuration that may be in force.

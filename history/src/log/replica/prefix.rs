@@ -99,9 +99,12 @@ impl<P: Peer> Prefix<P> {
 
     /// Drops the entries up to `base` from memory. Lines that share a batch with later ones stay.
     pub(crate) fn trim(&mut self, base: u64) {
-        let leaving = self.entries.last_cut(base.saturating_sub(self.base));
+        if base <= self.base {
+            return;
+        }
+        let leaving = self.entries.last_cut(base - self.base);
         let base = self.base + leaving;
-        let Some(hash) = self.hash_at(base).filter(|_| leaving > 0) else {
+        let Some(hash) = (leaving > 0).then(|| self.hash_at(base)).flatten() else {
             return;
         };
         while let Some(piece) = self.entries.pop_front(base - self.base) {
@@ -109,7 +112,7 @@ impl<P: Peer> Prefix<P> {
             self.base += piece.count();
         }
         self.base_hash = hash;
-        self.hashes.retain(|(index, _)| base < *index);
+        self.hashes.drain(..self.hashes.partition_point(|(index, _)| *index <= base));
         if let Some((last, _)) = self.config_at(self.base) {
             self.configs = self.configs.split_off(&last);
         }
@@ -196,7 +199,7 @@ impl<P: Peer> Prefix<P> {
 
     /// Returns the configuration in force, along with its index.
     pub(crate) fn config(&self) -> Option<(u64, &Config<P>)> {
-        self.config_at(self.decided())
+        self.configs.last_key_value().map(|(at, config)| (*at, config))
     }
 
     /// Returns a snapshot of the whole prefix, without the application's state.
