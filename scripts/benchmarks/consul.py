@@ -1,4 +1,4 @@
-"""scripts/bench --consul [PART]... [--rewrites N]
+"""scripts/bench --consul [PART]... [--rewrites N] [--build OTHER/node]
 
 Measures keys, sessions and locks on loopback, with three members, beside three servers of Consul.
 
@@ -12,7 +12,7 @@ writes     writes a second
 memory     the peak memory of fresh servers while one key of 60 kB is written N (10,000) times
 
 The sides take turns in each round. The benchmark starts Consul itself, and needs `consul` (conda-forge) and `h2load`
-(Debian: nghttp2-client). TMPDIR should be on a disk.
+(Debian: nghttp2-client). TMPDIR should be on a disk. --build adds another build as a third side.
 """
 
 import json
@@ -23,14 +23,14 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import ExitStack, closing, suppress
 from functools import partial
 from statistics import median
 
 from launcher import until
 
-from .options import NODE, parse, require
+from .options import builds, parse, require
 from .trio import IN_FLIGHT, NAMES, ROUNDS, Trio, free_address, port
 
 LOAD_SECONDS = 2
@@ -123,11 +123,11 @@ class Side:
         return [leader, *(name for name in NAMES if name != leader)]
 
 
-def start_folkmoot(site: Trio) -> Side:
+def start_folkmoot(site: Trio, program: str) -> Side:
     for name in NAMES:
         options = [f"--control={site.home / name}.socket", f"--consul={port(site.clients[name])}"]
-        site.start(name, [NODE, "--headless", *site.voter(name), *options])
-    return Side(site, lambda name: [NODE, "lock", "job", f"--control={site.home / name}.socket", "--"])
+        site.start(name, [program, "--headless", *site.voter(name), *options])
+    return Side(site, lambda name: [program, "lock", "job", f"--control={site.home / name}.socket", "--"])
 
 
 def start_consul(site: Trio) -> Side:
@@ -338,42 +338,49 @@ SPEEDS = {
 }
 
 
-def show_counts(label: str, ours: int, theirs: int) -> None:
-    print(f"{label:48}{ours:10,}{theirs:10,}", flush=True)
+def row(label: str, cells: Iterable[float | str], form: str) -> str:
+    return f"{label:48}" + "".join(f"{cell:>12{form}}" for cell in cells)
 
 
-def compare_speed(label: str, measure: Callable[[Side], float], ours: Side, theirs: Side) -> None:
-    power, form = (1, "10,.0f") if measure in (reads, writes) else (-1, "10.2f")
-    rounds = [(measure(ours), measure(theirs)) for _ in range(ROUNDS)]
-    ratios = [(our / their) ** power for our, their in rounds]
-    our, their = (median(side) for side in zip(*rounds, strict=True))
-    ratio = f"{(our / their) ** power:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
-    print(f"{label:48}{our:{form}}{their:{form}}  {ratio}", flush=True)
+def compare_speed(label: str, measure: Callable[[Side], float], sides: list[Side]) -> None:
+    power, form = (1, ",.0f") if measure in (reads, writes) else (-1, ".2f")
+    rounds = [[measure(side) for side in sides] for _ in range(ROUNDS)]
+    ours, *others = zip(*rounds, strict=True)
+    line = row(label, map(median, [ours, *others]), form)
+    for theirs in others:
+        ratios = [(our / their) ** power for our, their in zip(ours, theirs, strict=True)]
+        line += f"  {(median(ours) / median(theirs)) ** power:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+    print(line, flush=True)
 
 
-def compare(ours: Side, theirs: Side, parts: list[str]) -> None:
+def compare(sides: list[Side], parts: list[str]) -> None:
     for part, (label, count) in COUNTS.items():
         if part in parts:
-            show_counts(label, count(ours), count(theirs))
+            print(row(label, map(count, sides), ","), flush=True)
     for part, (label, measure) in SPEEDS.items():
         if part in parts:
-            compare_speed(label, measure, ours, theirs)
-    if ours.client_load:
-        print(f"{'the most that h2load used of one core':48}{ours.client_load:10.0%}{theirs.client_load:10.0%}")
-    if max(ours.client_load, theirs.client_load) > MAX_CLIENT_LOAD:
+            compare_speed(label, measure, sides)
+    loads = [side.client_load for side in sides]
+    if any(loads):
+        print(row("the most that h2load used of one core", loads, ".0%"))
+    if max(loads) > MAX_CLIENT_LOAD:
         sys.exit("the client may have limited a rate: take it as a lower bound")
 
 
 if __name__ == "__main__":
-    given = parse(__doc__, ["memory", *COUNTS, *SPEEDS], rewrites=10_000)
+    given = parse(__doc__, ["memory", *COUNTS, *SPEEDS], rewrites=10_000, build="")
     require("consul", "h2load")
     os.environ["CHECKPOINT_DISABLE"] = "1"
+    starts: dict[str, Callable[[Trio], Side]] = {
+        name: partial(start_folkmoot, program=program) for name, program in builds(given).items()
+    }
+    starts["Consul"] = start_consul
     print(subprocess.check_output(["consul", "version"], text=True).splitlines()[0])
     print(f"Speeds are medians of {ROUNDS} rounds, with the range of their ratios. Above 1, Folkmoot is ahead.")
-    print(f"{'':48}{'Folkmoot':>10}{'Consul':>10}  ratio")
+    print(row("", starts, "") + "  ratio to " + ", and to ".join(list(starts)[1:]))
     if "memory" in given.parts:
-        peaks = [rewriting_memory(start, given.rewrites) for start in (start_folkmoot, start_consul)]
-        show_counts(f"peak MiB over {given.rewrites:,} writes of one 60 kB key", *peaks)
+        peaks = [rewriting_memory(start, given.rewrites) for start in starts.values()]
+        print(row(f"peak MiB over {given.rewrites:,} writes of one 60 kB key", peaks, ","), flush=True)
     if set(given.parts) != {"memory"}:
-        with Trio() as ours, Trio() as theirs:
-            compare(start_folkmoot(ours), start_consul(theirs), given.parts)
+        with ExitStack() as sites:
+            compare([start(sites.enter_context(Trio())) for start in starts.values()], given.parts)

@@ -1,10 +1,12 @@
-"""scripts/bench --hall [lecture] [ngircd] [kill] [--guests N] [--seconds N] [--rate N]
+"""scripts/bench --hall [lecture] [ngircd] [kill] [--guests N] [--seconds N] [--rate N] [--build OTHER/node]
 
 Measures a lecture hall, in which --guests (1,000) read --rate (50) messages of 100 bytes a second for --seconds (20).
 
 lecture  spreads the guests' event streams over five members with data directories. A follower sends the messages.
 ngircd   has as many clients in one channel of ngIRCd, which it starts itself. It needs `ngircd` (Debian: ngircd).
 kill     kills a follower as another lecture begins, and lets its guests move as the page does.
+
+--build gives the lecture with another build too.
 
 It fails if a message is lost, a guest does not come back, or the leader changes.
 """
@@ -28,7 +30,7 @@ from .audience import Audience, Reader, text
 from .chatter import Chatter
 from .guests import SILENCE, Guest, page_of
 from .irc import Channel
-from .options import parse, require
+from .options import OURS, builds, parse, require
 
 NAMES = ["alice", "bob", "carol", "dave", "erin"]
 # More would overflow ngIRCd's queue of unaccepted connections.
@@ -46,9 +48,9 @@ Figures = dict[str, float]
 class Host(Chatter):
     """A member that records each change of its leader, including the loss of one."""
 
-    def __init__(self, site: Site, name: str, *via: Member) -> None:
+    def __init__(self, site: Site, name: str, *via: Member, program: str) -> None:
         self.leaders: list[str | None] = []
-        super().__init__(site, name, *via)
+        super().__init__(site, name, *via, program=program)
 
     def note(self, line: str, event: Event) -> None:
         if event["event"] == "leader" and self.leaders[-1:] != [event["name"]]:
@@ -58,9 +60,9 @@ class Host(Chatter):
 class Hall:
     """Five members, with an equal share of the guests at each."""
 
-    def __init__(self, site: Site, count: int) -> None:
-        first = Host(site, NAMES[0])
-        self.members = [first, *(Host(site, name, first) for name in NAMES[1:])]
+    def __init__(self, site: Site, count: int, program: str) -> None:
+        first = Host(site, NAMES[0], program=program)
+        self.members = [first, *(Host(site, name, first, program=program) for name in NAMES[1:])]
         until(lambda: all(member.ask("status")["voters"] == len(NAMES) for member in self.members))
         self.audience = Audience(site)
         self.doors = [links(member)[1] for member in self.members]
@@ -199,22 +201,26 @@ def show(sides: dict[str, Figures]) -> None:
     for label, example in next(iter(sides.values())).items():
         form = "12," if isinstance(example, int) else "12,.2f"
         print(f"{label:40}" + "".join(format(figures[label], form) for figures in sides.values()))
-    # A very short run may take less than one tick of the kernel's accounting.
-    if len(sides) == 2 and sides["ngIRCd"][CPU]:
-        print(f"a delivery takes {sides['Folkmoot'][CPU] / sides['ngIRCd'][CPU]:.2f} times ngIRCd's CPU time")
+    for name, figures in sides.items():
+        # A very short run may take less than one tick of the kernel's accounting.
+        if OURS in sides and name != OURS and figures[CPU]:
+            print(f"a delivery takes {sides[OURS][CPU] / figures[CPU]:.2f} times {name}'s CPU time")
 
 
 def measure(options: argparse.Namespace) -> bool:
     """Runs the chosen parts, and returns true if they all pass."""
     sides = {}
     has_survived = True
-    if {"lecture", "kill"} & set(options.parts):
+    for name, program in builds(options).items():
+        kills = "kill" in options.parts and name == OURS
+        if not kills and "lecture" not in options.parts:
+            continue
         with Site() as site:
-            hall = Hall(site, options.guests)
+            hall = Hall(site, options.guests, program)
             if "lecture" in options.parts:
                 speaker = hall.followers()[0]
-                sides["Folkmoot"] = lecture(hall.members, speaker.say, hall.audience, hall.readers(), options)
-            if "kill" in options.parts:
+                sides[name] = lecture(hall.members, speaker.say, hall.audience, hall.readers(), options)
+            if kills:
                 has_survived = kill(hall, options)
     if "ngircd" in options.parts:
         with Site() as site:
@@ -225,7 +231,7 @@ def measure(options: argparse.Namespace) -> bool:
 
 
 if __name__ == "__main__":
-    given = parse(__doc__, ["lecture", "ngircd", "kill"], guests=1000, seconds=20, rate=50)
+    given = parse(__doc__, ["lecture", "ngircd", "kill"], guests=1000, seconds=20, rate=50, build="")
     if given.guests < len(NAMES) or min(given.seconds, given.rate) < 1:
         sys.exit(f"--guests must be at least {len(NAMES)}, and --seconds and --rate at least 1")
     # Debian puts ngircd in /usr/sbin, which only root has on the path. Every member inherits the page.

@@ -10,6 +10,7 @@ from pathlib import Path
 # `scripts/bench` sets this to its own build, unless the caller has set it.
 PROGRAMS = Path(os.environ["BENCH_PROGRAMS"]).resolve()
 NODE = str(PROGRAMS / "node")
+OURS = "Folkmoot"
 
 
 def parse(usage: str | None, parts: Collection[str] = (), **defaults: float | str) -> argparse.Namespace:
@@ -22,9 +23,17 @@ def parse(usage: str | None, parts: Collection[str] = (), **defaults: float | st
     if unknown := set(given.parts) - set(parts):
         parser.error(f"there is no part named {min(unknown)}")
     if "build" in defaults and given.build and not os.path.isdir(given.build):
-        parser.error(f"--build takes a folder of programs, not {given.build}")
+        program = Path(given.build)
+        if program.name != "node" or not program.is_file():
+            parser.error(f"--build takes a folder of programs or its `node`, not {given.build}")
+        given.build = str(program.parent)
     stop_if_checking()
     return given
+
+
+def builds(given: argparse.Namespace) -> dict[str, str]:
+    """Returns the `node` of this build and that of any --build, by the headings of their columns."""
+    return {OURS: NODE} | ({"other build": str(Path(given.build, "node").resolve())} if given.build else {})
 
 
 def message_count(usage: str | None, default: int) -> int:
