@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Waker;
 
+use bytes::Bytes;
 use folkmoot::{MessageId, Node, Person};
 use member::personal::{Device, Report};
 
@@ -49,6 +50,14 @@ struct Entry {
     line: String,
 }
 
+/// A part of a stream that is the same for every reader.
+#[derive(Debug)]
+struct SharedPart {
+    from: u64,
+    next: u64,
+    text: Bytes,
+}
+
 /// What to do once a reader has a private message.
 #[derive(Debug)]
 pub(super) enum Receipt {
@@ -90,6 +99,8 @@ pub(super) struct Journal {
     waiting: BTreeMap<(Reader, u64), Waker>,
     /// The bytes that were added since all streams were last woken.
     unannounced: usize,
+    /// The last public part that was read, until the entries change. Streams that are woken together all ask for it.
+    shared: Option<SharedPart>,
     has_ended: bool,
 }
 
@@ -118,6 +129,7 @@ impl Journal {
     }
 
     fn add(&mut self, entry: Entry) {
+        self.shared = None;
         self.bytes += entry.line.len() + OVERHEAD;
         self.unannounced += entry.line.len() + OVERHEAD;
         self.entries.push_back(entry);
@@ -146,6 +158,7 @@ impl Journal {
 
     /// Removes a retracted message, so that a stream which goes on after a break does not get it.
     pub(super) fn retract(&mut self, id: MessageId) {
+        self.shared = None;
         for entry in self.entries.iter_mut().filter(|entry| entry.subject == Subject::Message(id)) {
             self.bytes -= std::mem::take(&mut entry.line).len();
         }
@@ -229,21 +242,33 @@ impl Journal {
 
     /// Returns the next events for a reader from a number on, in the form of a stream, and the number to go on with.
     /// `None`: the stream ends, because the member has left or the next event is gone.
-    pub(super) fn read(&self, reader: Reader, device: Device, from: u64) -> Option<(String, u64)> {
+    pub(super) fn read(&mut self, reader: Reader, device: Device, from: u64) -> Option<(Bytes, u64)> {
+        if let Some(shared) = self.shared.as_ref().filter(|shared| shared.from == from) {
+            return Some((shared.text.clone(), shared.next));
+        }
         let skipped = usize::try_from(from.checked_sub(self.first)?).ok()?;
         let (mut part, mut next) = (String::new(), from);
+        let mut is_public = true;
         for entry in self.entries.iter().skip(skipped) {
             if part.len() >= PART {
                 break;
             }
             next += 1;
+            is_public &= entry.only.is_none() && entry.device.is_none();
             let is_for_it =
                 entry.only.is_none_or(|only| only == reader) && entry.device.is_none_or(|only| only == device);
             if is_for_it && !entry.line.is_empty() {
                 part.push_str(&self.event(next, &entry.line));
             }
         }
-        (!self.has_ended || !part.is_empty()).then_some((part, next))
+        if part.is_empty() {
+            return (!self.has_ended).then_some((Bytes::new(), next));
+        }
+        let text = Bytes::from(part);
+        if is_public {
+            self.shared = Some(SharedPart { from, next, text: text.clone() });
+        }
+        Some((text, next))
     }
 
     /// Wakes a stream at the next event.
@@ -290,12 +315,32 @@ mod tests {
         let owners = "id: ab-1\ndata: one\n\nid: ab-3\ndata: three\n\n";
         assert_eq!(journal.read(Reader::Owner, Device::Sole, 0), Some((owners.into(), 3)));
         assert_eq!(journal.read(dora, Device::Sole, 1), Some(("id: ab-2\ndata: two\n\n".into(), 3)));
-        assert_eq!(journal.read(dora, Device::Sole, 2), Some((String::new(), 3)));
+        assert_eq!(journal.read(dora, Device::Sole, 2), Some((Bytes::new(), 3)));
         journal.close();
         assert_eq!(
             (journal.read(dora, Device::Sole, 2), journal.read(dora, Device::Sole, 1).map(|(_, next)| next)),
             (None, Some(3))
         );
+    }
+
+    #[test]
+    fn readers_share_a_part_only_while_it_is_public_and_current() {
+        let mut journal = Journal::new(7);
+        let dora = Reader::Guest(Person([1; 6]));
+        let read = |journal: &mut Journal, reader| journal.read(reader, Device::Sole, 0).unwrap().0;
+        let id: MessageId = "00000000-0000-0000-0000-000000000007:1".parse().unwrap();
+        journal.push_about(Subject::Message(id), None, "oops".into());
+        journal.push(None, "hi".into());
+        let owners = read(&mut journal, Reader::Owner);
+        assert_eq!(read(&mut journal, dora).as_ptr(), owners.as_ptr());
+
+        journal.retract(id);
+        assert_eq!(read(&mut journal, dora), "id: 7-2\ndata: hi\n\n");
+
+        journal.push(Some(Reader::Owner), "secret".into());
+        assert!(read(&mut journal, Reader::Owner).ends_with(b"secret\n\n"));
+        assert_eq!(read(&mut journal, dora), "id: 7-2\ndata: hi\n\n");
+        assert!(read(&mut journal, Reader::Owner).ends_with(b"secret\n\n"));
     }
 
     #[test]

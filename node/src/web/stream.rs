@@ -84,7 +84,7 @@ impl Body for EventStream {
         let Some((part, next)) = journal.read(this.reader, this.device, this.next) else { return Poll::Ready(None) };
         this.next = next;
         if !part.is_empty() {
-            return frame(part.into());
+            return frame(part);
         }
         journal.wait(this.reader, this.number, cx.waker());
         if this.beat.as_mut().poll(cx).is_pending() {
