@@ -1,5 +1,6 @@
 //! One connection, in the form that hyper reads and writes.
 
+use std::cell::RefCell;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -19,6 +20,12 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long the page's answer may take to begin once the client has closed its sending side.
 pub(super) const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+
+thread_local! {
+    /// The buffer for all reads of a thread. hyper tries one whenever a connection wakes, and a fresh buffer would have to be
+    /// zeroed each time.
+    static BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; READ]);
+}
 
 /// A connection that ends when its client stops reading.
 pub(super) struct Connection {
@@ -49,9 +56,15 @@ impl Connection {
 
 impl Read for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, mut into: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
-        let mut buffer = [0; READ];
         let most = into.remaining().min(READ);
-        let read = match ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..most])) {
+        let polled = BUFFER.with_borrow_mut(|buffer| {
+            let polled = Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..most]);
+            if let Poll::Ready(Ok(read)) = polled {
+                into.put_slice(&buffer[..read]);
+            }
+            polled
+        });
+        let read = match ready!(polled) {
             // Many clients end TLS without a word. HTTP itself notices a request that is cut short.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
             read => read?,
@@ -62,7 +75,6 @@ impl Read for Connection {
             ready!(self.half_closed.get_or_insert_with(|| Clock.sleep(timeout)).as_mut().poll(cx));
         }
         self.is_unanswered = read > 0;
-        into.put_slice(&buffer[..read]);
         Poll::Ready(Ok(()))
     }
 }
