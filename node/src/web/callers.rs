@@ -1,8 +1,9 @@
 //! The people who ask, told apart by their tokens.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::pin::pin;
+use std::sync::{Arc, Weak};
 use std::task::Poll;
 
 use folkmoot::{Bearer, Guest, Guests, Node, Token};
@@ -60,17 +61,18 @@ pub(super) struct Pass {
     /// What the caller has shown, unless another member has forwarded the request.
     pub(super) token: Option<Token>,
     node: Node,
+    approval: Approval,
     /// True if the request is `leave`, whose reply follows the revocation that it asks for.
     pub(super) is_leaving: Cell<bool>,
 }
 
 impl Pass {
     pub(super) fn new(caller: Caller, token: Option<Token>, node: &Node) -> Self {
-        Self { caller, token, node: node.clone(), is_leaving: Cell::new(false) }
+        Self { caller, token, node: node.clone(), approval: Approval::default(), is_leaving: Cell::new(false) }
     }
 
     pub(super) fn is_valid(&self) -> bool {
-        self.is_leaving.get() || !self.caller.is_revoked(&self.node.lobby().guests())
+        self.is_leaving.get() || self.approval.check(&self.caller, &self.node.lobby().guests())
     }
 
     /// Does the work of a request, and checks the pass before each step and after the last. A revocation drops the work
@@ -87,11 +89,46 @@ impl Pass {
     }
 }
 
+/// The last list of guests that admitted one caller. A stream checks its pass several times for each write, and needs no
+/// lookup while the list is the same. Every change makes another list, which cannot have the address of this one.
+#[derive(Clone, Default)]
+struct Approval(RefCell<Weak<Guests>>);
+
+impl Approval {
+    /// Returns true unless the caller is revoked.
+    fn check(&self, caller: &Caller, guests: &Arc<Guests>) -> bool {
+        let mut approved = self.0.borrow_mut();
+        if std::ptr::eq(Weak::as_ptr(&approved), Arc::as_ptr(guests)) {
+            return true;
+        }
+        if caller.is_revoked(guests) {
+            return false;
+        }
+        *approved = Arc::downgrade(guests);
+        true
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Instant;
 
     use super::*;
+
+    #[test]
+    fn an_approval_ends_with_the_list_that_gave_it() {
+        let now = Instant::now();
+        let link = Token([2; 16]);
+        let mut chat = chat::Chat::new(folkmoot::PeerId::random(), Vec::new(), now);
+        chat.set_secrets(vec![[0; 5]], now);
+        chat.issue_link(link, false, now);
+        let mut guests = Arc::new(Guests::clone(chat.guests()));
+        let approval = Approval::default();
+        let check_twice = |guests: &Arc<Guests>| [(); 2].map(|()| approval.check(&Caller::Newcomer(link), guests));
+        assert_eq!(check_twice(&guests), [true; 2]);
+        *Arc::make_mut(&mut guests) = Guests::default();
+        assert_eq!(check_twice(&guests), [false; 2]);
+    }
 
     #[test]
     fn the_owners_link_works_on_this_machine_only() {
