@@ -60,7 +60,10 @@ impl Consul {
         let serve = move || {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();
-            pool.run_until(accept(listener, tls, Server::new(node, guard, token).into(), spawner));
+            let server = Rc::new(Server::new(node, guard, token));
+            // `run_until` would poll the listener, with a system call, whenever any connection wakes the thread.
+            let _ = spawner.spawn_local(accept(listener, tls, server, spawner.clone()));
+            pool.run();
         };
         thread::Builder::new().name("consul".into()).spawn(serve).map(|_| consul).map_err(Failure::no_thread)
     }
