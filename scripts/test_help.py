@@ -18,6 +18,7 @@ MODULES = [
     "--chat",
     "--consul",
     "--hall",
+    "--https",
     "--instructions",
     "--merge",
     "--networks",
