@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use group::delay::Delay;
 use group::service::Machine;
 use group::{Group, Now, Timestamp};
-use history::Ballot;
+use history::{Ballot, Earliest as _};
 use overlay::PeerId;
 use tracing::info;
 
@@ -227,16 +227,20 @@ impl Own {
 
     /// Returns the next moment after `now` at which a check is due, or the candidacy may change.
     pub(super) fn next_change(&self, now: Instant) -> Option<Instant> {
-        let (waits, run) = (self.record.waits(self.setback_at), self.run.as_ref());
-        let checks = self.host_check.iter().chain(run.and_then(|run| run.check.as_ref()));
+        let waits = self.record.waits(self.setback_at);
+        let run = self.run.as_ref();
         let times = [
             run.and_then(|run| Some(run.paused_at? + MAX_GAP)),
             run.map(|run| run.began + SETTLE),
+            run.and_then(|run| run.check.as_ref()?.poll_timeout()),
+            self.host_check.as_ref().and_then(Check::poll_timeout),
             self.wanted_at.filter(|at| *at < now).map(|at| at + GRACE),
             self.tenure.map(|(since, _)| since + GRACE),
+            Some(waits.pause),
+            Some(waits.rest),
+            Some(waits.hold),
         ];
-        let times = times.into_iter().flatten().chain([waits.pause, waits.rest, waits.hold]);
-        times.chain(checks.filter_map(Check::poll_timeout)).filter(|at| now < *at).min()
+        times.iter().fold(None, |next, time| next.earliest(time.filter(|at| now < *at)))
     }
 
     pub(super) fn candidacy(&self, guards: &Guards, group: &Group, now: Instant) -> Candidacy {
