@@ -155,7 +155,7 @@ fn rare_schedules_keep_passing() {
     play_all(&[71, 74, 467, 506, 607, 644], play);
     // A call for a copy, one that was set aside, one for a taken alert, and an ack for a firing that came late.
     play_all(&[1_798_784_005_382, 1_798_784_005_050, 1_798_784_005_782, 1_798_784_006_128], play);
-    // A call that a slow merge skips, a command that hangs into the rounds, and a power cut just after `ok`.
+    // A call that a slow merge skips, a command that hangs into the rounds, and a post that two hung disks lose.
     play_all(&[1_798_802_001_011, 1_798_802_004_074, 1_798_802_006_670], play);
 }
 

@@ -35,8 +35,19 @@ impl World {
     pub fn post_group(&mut self, receiver: HostId, hook: Token, post: &GroupPost) -> Option<MessageId> {
         let request = self.command(receiver, |client| client.send_group(hook, post))??;
         let message = self.await_alert(request).ok()?;
-        self.observer.invariants_mut().paging.note_accepted(message);
+        if !self.may_be_on_no_disk(request, message) {
+            self.observer.invariants_mut().paging.note_accepted(message);
+        }
         Some(message)
+    }
+
+    /// Without a quorum, `ok` promises a disk or a second member. If the disks of both hang, two power cuts lose the post.
+    fn may_be_on_no_disk(&self, request: u64, message: MessageId) -> bool {
+        let is_hung = |id| self.disks.get(id).is_some_and(|disk| disk.is_hung(self.scheduler.now()));
+        let poster = self.poster_of(request).and_then(|host| self.group(host));
+        poster.is_some_and(|poster| {
+            !poster.has_confirmed(message) && is_hung(poster.me().id) && poster.partners().into_iter().any(is_hung)
+        })
     }
 
     /// Has a member acknowledge a message.
