@@ -142,7 +142,8 @@ impl<'a> Editor<'a> {
 
     fn repeat(&self, row: &'a Row) -> Option<Item<'a>> {
         let id = row.identity.id;
-        let source = Source { message: row.latest().stamp.id, sent_at: row.latest().stamp.sent_at, fires: true };
+        let stamp = row.latest().stamp;
+        let source = Source { message: stamp.id, key: stamp.key, sent_at: stamp.sent_at, fires: true };
         let is_wanted = row.is_open(self.view.chat) && !row.is_taken(self.view.chat);
         let is_done = self.due_round(row).is_some_and(|round| self.is_closed(round.message));
         (is_wanted && !is_done && !self.sent.outdates(self.person, id, source, Some(row))).then(|| Item {
@@ -157,7 +158,12 @@ impl<'a> Editor<'a> {
 
     fn item(&self, alert: &'a Reported, call: &Call) -> Option<Item<'a>> {
         let id = alert.identities[0].id;
-        let source = Source { message: call.id.message, sent_at: call.sent_at()?, fires: alert.is_open() };
+        let source = Source {
+            message: call.id.message,
+            key: call.annotation().key,
+            sent_at: call.sent_at()?,
+            fires: alert.is_open(),
+        };
         let row = self.view.table.find(&alert.identities[0]);
         // A script's resolution may consist of its key, which means little to a person.
         let is_bare = !alert.is_open() && alert.description.detail.is_empty() && alert.description.calls.is_empty();

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use chat::Person;
 use chat::alerting::AlertId;
+use chat::{MessageKey, Person};
 use group::Timestamp;
 use history::MessageId;
 
@@ -22,6 +22,8 @@ pub(super) struct Sent(BTreeMap<(Person, AlertId), Source>);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Source {
     pub(super) message: MessageId,
+    /// Copies of a post share their key, and a row may have only one of them.
+    pub(super) key: Option<(Person, MessageKey)>,
     pub(super) sent_at: Timestamp,
     pub(super) fires: bool,
 }
@@ -43,7 +45,10 @@ impl Sent {
 
     /// Returns true if a later message with the other state has gone out, and the alert's row cannot tell.
     pub(super) fn outdates(&self, person: Person, alert: AlertId, source: Source, row: Option<&Row>) -> bool {
-        let is_in_row = |source: &Source| row.is_some_and(|row| row.position_of(source.message).is_some());
+        let is_in_row = |source: &Source| {
+            let mut stamps = row.iter().flat_map(|row| &row.posts).map(|post| &post.stamp);
+            stamps.any(|stamp| stamp.id == source.message || stamp.key.is_some() && stamp.key == source.key)
+        };
         self.0.get(&(person, alert)).is_some_and(|last| {
             last.fires != source.fires && source.sent_at < last.sent_at && !(is_in_row(last) && is_in_row(&source))
         })
