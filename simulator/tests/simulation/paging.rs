@@ -157,6 +157,10 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_784_005_382, 1_798_784_005_050, 1_798_784_005_782, 1_798_784_006_128], play);
     // A call that a slow merge skips, a command that hangs into the rounds, and a post that two hung disks lose.
     play_all(&[1_798_802_001_011, 1_798_802_004_074, 1_798_802_006_670], play);
+    // A poster wakes up and pages its stale copy of a resolution, although the alert has fired again.
+    play_all(&[1_798_812_001_628, 1_798_812_007_773], play);
+    // A returning member fetches the alerts from one whose disk hangs.
+    play_all(&[1_798_812_000_134], play);
 }
 
 /// Returns the number of pages.

@@ -145,12 +145,16 @@ impl<P: Peer> Learner<'_, P> {
     }
 
     /// Fetches from a peer that is known to be ahead, or from a more promising one if this log is far behind.
-    fn fetch_from_best(&mut self, ahead: P, regime: Regime<P>) {
+    fn fetch_from_best(&mut self, mut ahead: P, regime: Regime<P>) {
         if self.catch_up.is_waiting(self.clock) {
             return;
         }
         if let Some(silent) = self.catch_up.fetching.as_ref().map(|fetching| fetching.peer) {
             self.catch_up.end_fetch(silent, 0, self.clock);
+            // Its disk may hang, although it keeps reporting that it is ahead.
+            if silent == ahead {
+                ahead = self.other_source(silent, regime).unwrap_or(silent);
+            }
         }
         let speeds = self.catch_up.speeds.as_ref().filter(|_| self.replica.decided_history() == Some(regime));
         let best = speeds.and_then(|speeds| {
@@ -158,6 +162,14 @@ impl<P: Peer> Learner<'_, P> {
             speeds.choose(agreeing, self.peers.leader(), self.clock.now)
         });
         self.fetch(best.unwrap_or(ahead), regime);
+    }
+
+    /// Returns another peer than `silent` that has decided more of this log's history.
+    fn other_source(&self, silent: P, regime: Regime<P>) -> Option<P> {
+        self.replica.decided_history().filter(|own| *own == regime)?;
+        let statuses = self.peers.statuses();
+        let is_ahead = |peer| statuses.get(peer).is_some_and(|theirs| self.replica.decided() < theirs.decided);
+        statuses.members(regime).find(|peer| *peer != silent && is_ahead(*peer) && !self.peers.divergence.has(*peer))
     }
 
     /// Asks a peer for decided entries of this history, unless another fetch is under way.

@@ -1,6 +1,6 @@
 //! Running hashes that were needed before their entries were decided, so that deciding them hashes nothing again.
 //!
-//! This is only a cache. A result is used only for the very entries and the very preceding hash that it came from.
+//! This is only a cache. The log takes a result only for the very entries and preceding hash that it came from.
 
 use std::collections::BTreeMap;
 
