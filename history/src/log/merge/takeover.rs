@@ -10,6 +10,7 @@ use tracing::info;
 
 use crate::Ballot;
 use crate::log::effects::Effects;
+use crate::log::merge::policy;
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
 use crate::log::{Config, MAX_VOTERS, Peer, Promise};
@@ -43,6 +44,17 @@ pub(crate) fn next_ballot<P: Peer>(
     };
     // Invariant 3: the ballot contains this peer's id, so no other peer can take it.
     Some(Ballot::above(seen, high_part, me))
+}
+
+/// Returns true while this peer is learning decided entries from a reachable one. A fork would give them up, and that
+/// peer's promise cannot say so: it refuses a leader that has missed a configuration.
+pub(crate) fn must_catch_up<P: Peer>(own: &Replica<P>, peers: &Peers<P>) -> bool {
+    let history = own.decided_history();
+    let agreeing = peers.members().reachable().filter(|peer| !peers.divergence.has(*peer));
+    agreeing.filter_map(|peer| peers.statuses().get(peer)).any(|theirs| {
+        let continues_own = own.decided() < theirs.decided && theirs.lineage.at(own.decided()) == history;
+        continues_own && theirs.regime().is_some_and(|it| Some(it) == history || policy::may_enter(peers, it, own))
+    })
 }
 
 /// Forks the log (rule 2). The highest-ranked of those that have promised become its voters.

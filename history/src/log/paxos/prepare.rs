@@ -7,6 +7,7 @@ use crate::Ballot;
 use crate::log::clock::Clock;
 use crate::log::effects::Effects;
 use crate::log::entry::Peer;
+use crate::log::limits::TAKEOVER_TIMEOUT;
 use crate::log::merge::promises as merge;
 use crate::log::merge::takeover::Attempt;
 use crate::log::message::{LogMessage, Prepare, Promise};
@@ -169,6 +170,11 @@ impl<P: Peer> Preparing<P> {
         let mut lost = self.promises.iter().filter(|(peer, _)| is_lost(**peer));
         self.is_withdrawn
             || lost.any(|(_, promised)| !promised.is_complete() || merge::longer_prefix(promised, replica).is_some())
+    }
+
+    /// Starts a takeover's wait for promises anew.
+    pub(crate) fn postpone(&mut self, now: Instant) {
+        self.takeover = self.takeover.map(|_| now + TAKEOVER_TIMEOUT);
     }
 
     /// Returns true once the own promise is durable. A takeover also waits a while for all reachable peers.

@@ -178,6 +178,10 @@ impl<P: Peer> Proposer<'_, P> {
         if let Some(source) = preparing.knows_more(self.replica, self.peers) {
             return Need::CatchUp(source);
         }
+        if preparing.attempt() == Attempt::Takeover && takeover::must_catch_up(self.replica, self.peers) {
+            preparing.postpone(self.clock.now);
+            return Need::Nothing;
+        }
         if preparing.may_choose(self.peers, self.clock.now)
             && let Some(choice) = choose_log(preparing.promises(self.peers.me(), &self.lead.doubted), self.replica)
             && let Role::Preparing(preparing) = std::mem::replace(&mut self.lead.role, Role::Following)

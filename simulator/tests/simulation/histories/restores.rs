@@ -1,9 +1,11 @@
 //! Named schedules in which a restored group is within reach of the original.
 
 use group::Memory;
-use simulator::sim::{Backup, HostId, Mutation, World};
+use simulator::sim::{Backup, HostId, Identity, Mutation, World};
 
-use super::{SMALL_MEMORY, add_like, add_site, found, must_merge, open_laptop, store, take_over, value_of};
+use super::{
+    SMALL_MEMORY, add_like, add_site, found, must, must_merge, open_laptop, serve, store, take_over, value_of,
+};
 use crate::services::{SECOND, must_catch};
 
 #[test]
@@ -23,6 +25,41 @@ fn a_laptop_that_wakes_after_a_restore_changes_nothing_unless_the_charter_was_ke
         must_merge(&mut world, &site);
         assert_eq!(value_of(&world, site[0], "key"), Some(1));
     });
+}
+
+#[test]
+fn a_takeover_at_a_new_host_that_is_still_catching_up_keeps_the_whole_backup() {
+    let (mut world, voters) = found(1, Memory::default(), true);
+    for _ in 0..100 {
+        world.say(voters[0], 60_000);
+        world.run(SECOND / 20);
+    }
+    // The backup ends with other voters than the new host knows of at first.
+    let spare = add_like(&mut world, voters[0]);
+    serve(&mut world, &[spare]);
+    must(&mut world, "the spare joins", |world| world.is_ready(spare));
+    world.leave(voters[2]);
+    let votes = |world: &World| world.group(spare).is_some_and(|it| it.history().log().voters().contains(&it.me().id));
+    world.run_until(SECOND * 120, SECOND, votes).expect("the spare gets the seat");
+    let backup = back_up_with(&mut world, voters[0], 1);
+    world.running().into_iter().for_each(|host| world.power_off(host));
+
+    world.restore(voters[0], &backup);
+    let site = add_site(&mut world, voters[0]);
+    let leader = site[2];
+    serve(&mut world, &site[..2]);
+    world.serve(leader, Identity::Kept, 5);
+    world.slow_disk(leader, SECOND / 3);
+    let has_begun = (0..200).any(|_| {
+        world.run(SECOND / 10);
+        world.takeover(leader)
+    });
+    let confirmed = |host| world.group(host).unwrap().confirmed();
+    assert!(has_begun && confirmed(leader) + 40 < confirmed(site[0]), "{has_begun} at #{}", confirmed(leader));
+    world.run(SECOND * 4);
+    world.slow_disk(leader, SECOND / 1_000);
+    must_merge(&mut world, &site);
+    assert_eq!(value_of(&world, leader, "key"), Some(1));
 }
 
 #[test]
