@@ -19,7 +19,7 @@ use crate::state::Replica;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
     Busy,
-    All,
+    Idle,
 }
 
 impl Member {
@@ -60,14 +60,23 @@ impl Member {
 
     /// Returns the next moment at which work is due.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        self.next_timeout(Scope::Busy)
+        self.group
+            .poll_timeout()
+            .earliest(self.chat.poll_timeout())
+            .earliest(self.people.poll_timeout())
+            .earliest(self.work.poll_timeout())
+            .earliest(self.board.poll_timeout())
+            .earliest(self.replica.as_ref().and_then(Replica::poll_timeout))
+            .earliest(self.locks.as_ref().and_then(Locks::poll_timeout))
+            .earliest(self.retention.as_ref().and_then(Retention::poll_timeout))
+            .earliest(self.request_timeout(Scope::Busy))
     }
 
-    /// Asks the idle parts too, and returns true if one has work or a timer after all. The simulator calls this whenever
+    /// Asks the idle parts, and returns true if one has work or a timer after all. The simulator calls this whenever
     /// [`poll_output`](Self::poll_output) has returned `None`.
     #[doc(hidden)]
     pub fn has_skipped_work(&mut self, now: Now) -> bool {
-        self.poll_parts(Scope::All, now) || self.next_timeout(Scope::All) != self.poll_timeout()
+        self.poll_parts(Scope::Idle, now) || self.request_timeout(Scope::Idle).is_some()
     }
 
     /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
@@ -111,19 +120,24 @@ impl Member {
     /// Runs steps 2 to 8 until one has work, and returns true if one had.
     fn poll_parts(&mut self, scope: Scope, now: Now) -> bool {
         let Self { group, chat, work, guards, claims, requests, replica, choice, locks, outbox, .. } = self;
-        work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
+        // The parts that watch the group or the clock are never idle.
+        let is_regular = scope == Scope::Busy;
+        if is_regular {
+            work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
+        }
         !outbox.is_empty()
-            || chat.poll(group, outbox, now)
-            || work.poll(guards, group, outbox, now)
-            || guards.poll(group, outbox, now)
-            || choice.poll(work, group, now)
-            || replica.as_mut().is_some_and(|replica| match locks {
-                Some(locks) => locks.poll(replica, work, group, outbox, now),
-                None => replica.poll(group, outbox, now),
-            })
+            || is_regular && chat.poll(group, outbox, now)
+            || is_regular && work.poll(guards, group, outbox, now)
+            || is_regular && guards.poll(group, outbox, now)
+            || is_regular && choice.poll(work, group, now)
+            || is_regular
+                && replica.as_mut().is_some_and(|replica| match locks {
+                    Some(locks) => locks.poll(replica, work, group, outbox, now),
+                    None => replica.poll(group, outbox, now),
+                })
             || scope.covers(requests.is_idle()) && requests.poll(group, outbox, now)
             || scope.covers(claims.is_idle()) && claims.poll(work, group, outbox, now)
-            || self.incidents.poll(work, claims, chat.get(), group, now)
+            || is_regular && self.incidents.poll(work, claims, chat.get(), group, now)
             || scope.covers(self.alerts.is_idle())
                 && self.alerts.poll(&self.board.table, chat.get_mut(), group, outbox, now)
             || scope.covers(self.edits.is_idle()) && self.edits.poll(chat.get_mut(), group, outbox, now.instant)
@@ -131,24 +145,17 @@ impl Member {
             || scope.covers(self.takeovers.is_idle()) && self.takeovers.poll(group, outbox, now)
             || scope.covers(self.files.is_idle()) && self.files.poll(chat.get(), group, outbox, now)
             || scope.covers(self.board.is_idle(group)) && self.poll_board(now)
-            || self.with_people(now, People::poll)
+            || is_regular && self.with_people(now, People::poll)
             || scope.covers(self.durability.is_idle())
                 && self.durability.poll(self.chat.get(), &self.group, &mut self.outbox, now)
             || scope.covers(self.inquiries.is_idle()) && self.inquiries.poll(&self.group, &mut self.outbox, now)
-            || self.depart(now)
+            || is_regular && self.depart(now)
     }
 
-    fn next_timeout(&self, scope: Scope) -> Option<Instant> {
-        self.group
-            .poll_timeout()
-            .earliest(self.chat.poll_timeout())
-            .earliest(self.people.poll_timeout())
-            .earliest(self.work.poll_timeout())
-            .earliest(self.board.poll_timeout())
-            .earliest(self.replica.as_ref().and_then(Replica::poll_timeout))
-            .earliest(self.locks.as_ref().and_then(Locks::poll_timeout))
-            .earliest(self.retention.as_ref().and_then(Retention::poll_timeout))
-            .earliest(scope.timeout(self.requests.is_idle(), || self.requests.poll_timeout()))
+    /// Returns the earliest timer of the parts that serve requests.
+    fn request_timeout(&self, scope: Scope) -> Option<Instant> {
+        scope
+            .timeout(self.requests.is_idle(), || self.requests.poll_timeout())
             .earliest(scope.timeout(self.claims.is_idle(), || self.claims.poll_timeout()))
             .earliest(scope.timeout(self.alerts.is_idle(), || self.alerts.poll_timeout()))
             .earliest(scope.timeout(self.edits.is_idle(), || self.edits.poll_timeout()))
@@ -162,7 +169,7 @@ impl Member {
 
 impl Scope {
     fn covers(self, is_idle: bool) -> bool {
-        self == Self::All || !is_idle
+        is_idle == (self == Self::Idle)
     }
 
     fn timeout(self, is_idle: bool, poll: impl FnOnce() -> Option<Instant>) -> Option<Instant> {
