@@ -249,6 +249,10 @@ fn write_twins(mesh: &Cluster, home: &Path) -> [MessageId; 2] {
     carol.kill();
     assert_eq!(block_on(alice.say("the twin")).unwrap(), newer);
     block_on(alice.leave());
+    // `leave` waits only a second for a busy disk, which keeps the directory until it has finished.
+    let lock = std::fs::File::open(home.join("Alice/lock")).unwrap();
+    eventually("the data directory is free", || lock.try_lock().is_ok());
+    lock.unlock().unwrap();
     [older, newer]
 }
 

@@ -175,7 +175,7 @@ mod tests {
         let expected = json!({
             "name": "way", "unit": "m", "ours": [10.0, 30.0, 20.0], "floor": [1.0, 1.0, 1.0],
             "against": { "fast": [40.0], "mute": "no DONE" }, "median": 20.0, "least": 10.0, "most": 30.0,
-            "ratio": 20.0, "processor": "Xeon", "sha_instructions": true,
+            "ratio": 20.0, "processor": "Xeon", "sha_instructions": true, "goal": "", "met": null,
         });
         assert_eq!(json, expected);
     }
