@@ -62,7 +62,7 @@ pub fn start() -> Instant {
 /// Returns the seeds to play: `usual` ones that are the same each time, and `fresh` ones from the clock. The variables
 /// `NAME_SEEDS` and `NAME_FRESH` change these numbers. `NAME_SEED` is the first of the only ones, or the only one.
 ///
-/// A campaign plays the defaults in full, and `scripts/check endurance` a tenth of them. A plain `cargo test` plays a
+/// A campaign plays the defaults in full, and `scripts/check soak` a tenth of them. A plain `cargo test` plays a
 /// thirtieth of the usual seeds and no fresh ones, so its result is the same every time.
 pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
     let number = |what: &str| env::var(format!("{name}_{what}")).ok()?.parse::<u64>().ok();
