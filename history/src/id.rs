@@ -1,6 +1,6 @@
 //! Identifiers: sessions, messages, places in the log, regimes and ballots.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::fmt;
 use std::num::{NonZeroU64, ParseIntError};
 use std::str::FromStr;
@@ -11,8 +11,23 @@ use uuid::Uuid;
 /// One run of one program, named by a UUID. The application creates the UUID at start and never reuses it.
 ///
 /// Messages are numbered within a session, so no counter has to be on disk: a restart begins another session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Session(#[serde(with = "uuid::serde::compact")] Uuid);
+
+/// The order is that of the bytes, which are quicker to compare as one number.
+impl Ord for Session {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.0.as_u128().cmp(&other.0.as_u128())
+    }
+}
+
+impl PartialOrd for Session {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl Session {
     /// Creates the session named by `uuid`, which must never have named another.

@@ -1,5 +1,6 @@
 //! The identity of a peer, its run and its address.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
@@ -19,8 +20,23 @@ const RANDOM_BITS: u32 = 16;
 /// has a new one for each run. Users of gateways have no key, and their ids follow from those of their members.
 ///
 /// The order of ids breaks ties: of two simultaneous dials, the lower id's stays.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PeerId(#[serde(serialize_with = "uuid::serde::compact::serialize", deserialize_with = "read_uuid")] Uuid);
+
+/// The order is that of the bytes, which are quicker to compare as one number.
+impl Ord for PeerId {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.0.as_u128().cmp(&other.0.as_u128())
+    }
+}
+
+impl PartialOrd for PeerId {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl From<PeerId> for u128 {
     fn from(id: PeerId) -> Self {

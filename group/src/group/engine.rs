@@ -359,6 +359,8 @@ impl Engine {
         }
     }
 
+    // Most calls of `drain` find no event, and should not pay for this function's stack frame.
+    #[inline(never)]
     fn handle_timeline(&mut self, event: TimelineEvent) {
         let Self { cx, members, voting, .. } = self;
         match event {

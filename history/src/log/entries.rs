@@ -23,12 +23,13 @@ pub struct Entries<P> {
     pieces: VecDeque<(u64, Piece<P>)>,
     /// The number of entries that have left at the front.
     gone: u64,
+    len: u64,
     weight: usize,
 }
 
 impl<P> Default for Entries<P> {
     fn default() -> Self {
-        Self { pieces: VecDeque::new(), gone: 0, weight: 0 }
+        Self { pieces: VecDeque::new(), gone: 0, len: 0, weight: 0 }
     }
 }
 
@@ -106,7 +107,7 @@ impl<'a, P: Deserialize<'a>> Deserialize<'a> for Entries<P> {
 impl<P> Entries<P> {
     /// Returns the number of entries.
     pub fn len(&self) -> u64 {
-        self.pieces.back().map_or(0, |(end, _)| end - self.gone)
+        self.len
     }
 
     /// Returns true if there are no entries.
@@ -162,7 +163,8 @@ impl<P> Entries<P> {
     /// Adds entries at the end.
     pub fn push(&mut self, piece: Piece<P>) {
         self.weight += piece.weight();
-        self.pieces.push_back((self.gone + self.len() + piece.count(), piece));
+        self.len += piece.count();
+        self.pieces.push_back((self.gone + self.len, piece));
     }
 
     /// Adds entries at the end.
@@ -188,6 +190,7 @@ impl<P> Entries<P> {
             self.weight += rest.weight();
             self.pieces.push_front((end, rest));
         }
+        self.len -= taken.count();
         self.gone = if self.pieces.is_empty() { 0 } else { self.gone + taken.count() };
         Some(taken)
     }
@@ -201,6 +204,7 @@ impl<P> Entries<P> {
 
     /// Removes the entries after the first `len`.
     pub fn truncate(&mut self, len: u64) {
+        self.len = self.len.min(len);
         let len = len.saturating_add(self.gone);
         while self.pieces.back().is_some_and(|(end, _)| *end > len)
             && let Some((end, last)) = self.pieces.pop_back()

@@ -357,36 +357,37 @@ impl<P: Peer> LogMessage<P> {
     /// Returns true if an honest log could have sent the message. Then no number is too great, no list is too long, and
     /// only the leader of a ballot speaks for it.
     pub(crate) fn is_sound(&self, from: P) -> bool {
-        let (lengths, entries): (Vec<u64>, u64) = match self {
+        let fit = |numbers: &[u64]| numbers.iter().all(|number| *number < MAX_NUMBER);
+        let (is_in_range, entries) = match self {
             Self::Prepare(Prepare { ballot, config_index, decided, len, .. }) => {
-                (vec![ballot.round, *config_index, *decided, *len], 0)
+                (fit(&[ballot.round, *config_index, *decided, *len]), 0)
             }
             Self::Promise(Promise { ballot, decided, len, from, entries, left, .. }) => {
-                (vec![ballot.round, *decided, *len, *from, left.map_or(0, |left| left.round)], entries.len())
+                (fit(&[ballot.round, *decided, *len, *from, left.map_or(0, |left| left.round)]), entries.len())
             }
-            Self::More { ballot, from } => (vec![ballot.round, *from], 0),
+            Self::More { ballot, from } => (fit(&[ballot.round, *from]), 0),
             Self::Sync(SyncPiece { ballot, start, from, entries, len, .. }) => {
-                (vec![ballot.round, *start, *from, *len], entries.len())
+                (fit(&[ballot.round, *start, *from, *len]), entries.len())
             }
             Self::Accept { ballot, prev_len, entries, decided } => {
-                (vec![ballot.round, *prev_len, *decided], entries.len())
+                (fit(&[ballot.round, *prev_len, *decided]), entries.len())
             }
-            Self::Accepted { ballot, len } => (vec![ballot.round, *len], 0),
-            Self::Beat(Beat { ballot, len, decided, .. }) => (vec![ballot.round, *len, *decided], 0),
-            Self::Ask { ballot, len, decided, .. } => (vec![ballot.round, *len, *decided], 0),
-            Self::Nack { promised } => (vec![promised.round, promised.regime.number], 0),
-            Self::Stale { chain, decided } => (vec![chain.number, *decided], 0),
-            Self::Fetch { regime, from, .. } => (vec![regime.number, *from], 0),
+            Self::Accepted { ballot, len } => (fit(&[ballot.round, *len]), 0),
+            Self::Beat(Beat { ballot, len, decided, .. }) => (fit(&[ballot.round, *len, *decided]), 0),
+            Self::Ask { ballot, len, decided, .. } => (fit(&[ballot.round, *len, *decided]), 0),
+            Self::Nack { promised } => (fit(&[promised.round, promised.regime.number]), 0),
+            Self::Stale { chain, decided } => (fit(&[chain.number, *decided]), 0),
+            Self::Fetch { regime, from, .. } => (fit(&[regime.number, *from]), 0),
             Self::Learn(Lesson { regime, from, entries, decided, .. }) => {
-                (vec![regime.number, *from, *decided], entries.len())
+                (fit(&[regime.number, *from, *decided]), entries.len())
             }
             Self::Snapshot(piece) if !piece.lineage.is_sound() => return false,
             Self::Snapshot(piece) => {
-                (vec![piece.index, piece.at, piece.of], piece.rows.len().min(MAX_MESSAGE_ENTRIES) as u64)
+                (fit(&[piece.index, piece.at, piece.of]), piece.rows.len().min(MAX_MESSAGE_ENTRIES) as u64)
             }
             Self::Status { standing, .. } if !standing.is_sound() => return false,
-            Self::Status { standing, .. } => (vec![standing.decided], 0),
-            Self::Leaving => (vec![], 0),
+            Self::Status { standing, .. } => (fit(&[standing.decided]), 0),
+            Self::Leaving => (true, 0),
         };
         // Invariant 3: only the peer that a ballot names may lead under it.
         let is_plausible = match self {
@@ -397,7 +398,7 @@ impl<P: Peer> LogMessage<P> {
             | Self::Beat(Beat { ballot, .. }) => ballot.peer == from,
             _ => true,
         };
-        is_plausible && lengths.iter().all(|len| *len < MAX_NUMBER) && entries <= MAX_MESSAGE_ENTRIES as u64
+        is_plausible && is_in_range && entries <= MAX_MESSAGE_ENTRIES as u64
     }
 }
 

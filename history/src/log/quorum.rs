@@ -27,19 +27,25 @@ impl<P: Peer> Config<P> {
     /// Returns true if the voters for which `agrees` holds are a quorum.
     pub(crate) fn is_quorum(&self, rule: QuorumRule, agrees: impl Fn(P) -> bool) -> bool {
         let agreed = self.voters.iter().filter(|voter| agrees(**voter)).count();
-        let half = self.voters.len();
-        match rule {
-            _ if 2 * agreed > half => true,
-            QuorumRule::TieBroken => 2 * agreed == half && agrees(self.tie_breaker),
-            QuorumRule::Strict => false,
-        }
+        self.suffices(rule, agreed, || agrees(self.tie_breaker))
     }
 
     /// Returns the greatest length that a quorum has acknowledged. `acked` is the length that each voter acknowledged.
     pub(crate) fn quorum_index(&self, rule: QuorumRule, acked: impl Fn(P) -> u64) -> u64 {
-        let lengths = self.voters.iter().map(|voter| acked(*voter));
-        let is_carried = |len| self.is_quorum(rule, |voter| acked(voter) >= len);
-        lengths.fold(0, |best, len| if best < len && is_carried(len) { len } else { best })
+        let lengths: Vec<u64> = self.voters.iter().map(|voter| acked(*voter)).collect();
+        let is_carried = |len: &u64| {
+            let agreed = lengths.iter().filter(|other| *other >= len).count();
+            self.suffices(rule, agreed, || acked(self.tie_breaker) >= *len)
+        };
+        lengths.iter().copied().filter(is_carried).max().unwrap_or(0)
+    }
+
+    fn suffices(&self, rule: QuorumRule, agreed: usize, has_tie_breaker: impl FnOnce() -> bool) -> bool {
+        match rule {
+            _ if 2 * agreed > self.voters.len() => true,
+            QuorumRule::TieBroken => 2 * agreed == self.voters.len() && has_tie_breaker(),
+            QuorumRule::Strict => false,
+        }
     }
 
     pub(crate) fn has(&self, peer: P) -> bool {
