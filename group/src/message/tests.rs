@@ -44,6 +44,18 @@ fn every_message_has_its_golden_bytes_and_comes_back_as_it_was() {
     }
 }
 
+#[test]
+fn a_batch_that_is_named_by_its_running_hash_differs_only_in_its_kind() {
+    // The frame's kind, the message's kind, the ballot, two lengths, and three zeros come first.
+    const KIND: usize = 1 + 4 + 48 + 2 * 8 + 3;
+    let (known, _) = golden().into_iter().find(|(message, _)| matches!(message, Message::Compact(_))).unwrap();
+    let mut frame = known.to_frame().unwrap();
+    assert_eq!(std::mem::replace(&mut frame[KIND], 2), 1);
+    let Ok(Incoming::Message(chained)) = read_frame(frame.clone().into()) else { panic!("kind 2 is refused") };
+    assert_eq!(format!("{chained:?}"), format!("{known:?}").replace("Known(", "Chained("));
+    assert_eq!(chained.to_frame().unwrap(), frame);
+}
+
 /// The document serves as test vectors for programs in other languages, and for tests with strange input.
 #[test]
 fn the_documents_have_the_golden_bytes_of_every_message() {
