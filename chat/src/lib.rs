@@ -1,6 +1,6 @@
 //! The chat's features above a [`group::Group`]: rooms, replies, edits, retractions, guests, waiting messages, files and hooks.
 //!
-//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `node`
+//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `folkmoot`
 //! drives it, and is the right choice for most programs.
 //!
 //! Members of version 0.1.0 know none of these features, and may lead or relay at any time. So every message stays an

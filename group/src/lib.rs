@@ -1,6 +1,6 @@
 //! The state machine of one group member: election, membership, chat history and requests. No I/O.
 //!
-//! The crate `node` drives a [`Group`] with sockets and timers, and is the right choice for most programs. This crate
+//! The crate `folkmoot` drives a [`Group`] with sockets and timers, and is the right choice for most programs. This crate
 //! is for programs with a transport or loop of their own, and for simulators.
 //!
 //! # Driving it

@@ -75,7 +75,7 @@ class Node:
         return str((await self.ask("unreact", message=message, **{"with": emoji}))["message"])
 
     async def ack(self, message: str | None = None, *, room: str | None = None) -> Event:
-        """Takes an alert, by default the latest that is not resolved.
+        """Takes an alert, by default the latest that calls you or is untaken.
 
         The reply has the alert's `headline`, and its id as `target`.
         """
