@@ -32,6 +32,7 @@ pub(crate) struct Locked {
     /// The longest wait for the lock, which is zero with `--no-wait`.
     pub(crate) wait: Option<Duration>,
     pub(crate) max_time: Option<Duration>,
+    pub(crate) is_interactive: bool,
     pub(crate) target: Target,
     pub(crate) job: Job,
 }
@@ -77,13 +78,18 @@ pub(super) struct LockArguments {
     #[structopt(long)]
     leave_running: bool,
 
+    /// Give CMD the terminal's stdin even in the background, where a question then fails with 149 instead of
+    /// getting no answer
+    #[structopt(long)]
+    interactive: bool,
+
     #[structopt(flatten)]
     target: TargetOptions,
 }
 
 impl LockArguments {
     pub(super) fn with(self, command: CommandLine) -> Result<Locked, String> {
-        let Self { lock, ttl, stop_after, no_wait, wait, max_time, leave_running, target } = self;
+        let Self { lock, ttl, stop_after, no_wait, wait, max_time, leave_running, interactive, target } = self;
         let name = lock.ok_or("the name of the lock is missing")?;
         let mut options = LockOptions::default();
         options.ttl = ttl.unwrap_or(options.ttl);
@@ -95,6 +101,6 @@ impl LockArguments {
         let leftovers = if leave_running { Leftovers::Leave } else { Leftovers::Await };
         let job = Job { command, restart: Restart::Never, stop_after: options.stop_after, leftovers };
         let wait = wait.or(no_wait.then_some(Duration::ZERO));
-        Ok(Locked { name, ttl, wait, max_time, target: target.into(), job })
+        Ok(Locked { name, ttl, wait, max_time, is_interactive: interactive, target: target.into(), job })
     }
 }

@@ -42,9 +42,14 @@ const TERMINATED: u8 = 128 + 15;
 ///
 /// No member answers, the lock is refused or lost, a time is over, or the command cannot be run.
 pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
-    let job = Supervised::prepare(locked.job.clone(), true)?;
+    // Released scripts run commands such as ssh in the background, and rely on their stdin being empty there.
+    let passes_stdin = locked.is_interactive || !Terminal::withholds_stdin();
+    let job = Supervised::prepare(locked.job.clone(), passes_stdin)?;
     let mut terminal = Terminal::open();
     diagnostics::start(0, false);
+    if !passes_stdin && io::stderr().is_terminal() {
+        stderr::write("in the background the command gets no input: add --interactive if a question should fail");
+    }
     let give_up_at = locked.wait.filter(|wait| !wait.is_zero()).map(|wait| Instant::now() + wait);
     let member = connect(&locked, give_up_at)?;
     let path = member.path().to_owned();

@@ -48,9 +48,19 @@ fn a_pager_behind_the_command_gets_the_terminal_too() {
 }
 
 #[test]
-fn a_question_from_the_background_fails_instead_of_taking_its_default() {
+fn in_the_background_the_command_gets_an_empty_input_as_released_and_the_person_is_told() {
     let mut shell = Shell::start();
-    shell.enter("$LOCK -- sh ask & wait $!");
+    for line in ["$LOCK -- sh ask & wait $!", "sh -c 'timeout 60 $LOCK -- sh ask; exit $?'"] {
+        shell.enter(line);
+        let shown = shell.expect("code 0>");
+        assert!(shown.contains("gets no input") && shown.contains("got <>"), "{shown}");
+    }
+}
+
+#[test]
+fn with_interactive_a_question_from_the_background_fails_instead_of_taking_its_default() {
+    let mut shell = Shell::start();
+    shell.enter("$LOCK --interactive -- sh ask & wait $!");
     let shown = shell.expect("code 149>");
     assert!(shown.contains("from the background") && !shown.contains("got <"), "{shown}");
 }

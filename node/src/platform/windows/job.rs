@@ -14,6 +14,10 @@ impl Terminal {
         None
     }
 
+    pub(crate) fn withholds_stdin() -> bool {
+        false
+    }
+
     pub(crate) fn handle_started(&mut self, _: u32) {}
 
     pub(crate) fn handle_event(&mut self, _: TerminalEvent) -> bool {

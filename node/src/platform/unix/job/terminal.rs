@@ -47,6 +47,11 @@ impl Terminal {
         Some(Self { device, command: None, settings: None, canary: None, is_interrupted: false })
     }
 
+    /// Returns true if stdin is a terminal that this process can neither use nor borrow, because it is in the background.
+    pub(crate) fn withholds_stdin() -> bool {
+        !is_nested() && tcgetpgrp(io::stdin()).is_ok_and(|foreground| Some(foreground) != own_group())
+    }
+
     /// Takes the id of the command's first process.
     pub(crate) fn handle_started(&mut self, head: u32) {
         self.command = head.try_into().ok().and_then(Pid::from_raw);
@@ -167,13 +172,17 @@ fn pass(device: &File, from: Pid, to: Pid) -> bool {
 
 /// Under another `folkmoot lock`, asks for the terminal as any command does, by being suspended. Returns true if it did.
 fn borrow_from_outer_lock() -> bool {
-    let is_nested = env::var_os("FOLKMOOT_FENCE").is_some();
+    let is_nested = is_nested();
     if is_nested {
         let _ = background_signals().thread_unblock();
         let _ = kill_current_process_group(Signal::TTIN);
         let _ = background_signals().thread_block();
     }
     is_nested
+}
+
+fn is_nested() -> bool {
+    env::var_os("FOLKMOOT_FENCE").is_some()
 }
 
 fn background_signals() -> SigSet {
