@@ -43,8 +43,10 @@ impl Ledger {
     /// Reads the tables, after dropping what version 0.1.0 has confirmed again without noting it.
     pub(super) fn open(connection: &Connection, last: u64) -> Result<Self> {
         connection.execute_batch(
-            "DELETE FROM former WHERE EXISTS (SELECT 1 FROM former) AND (session, number) IN
-               (SELECT session, number FROM entries WHERE idx <= (SELECT decided FROM log));
+            "DELETE FROM former WHERE EXISTS
+               (SELECT 1 FROM entries INDEXED BY messages
+                WHERE entries.session = former.session AND entries.number = former.number
+                  AND entries.idx <= (SELECT decided FROM log));
              DELETE FROM displaced WHERE kind = 'line' AND NOT EXISTS
                (SELECT 1 FROM former WHERE (former.session, former.number) = (displaced.session, displaced.number));",
         )?;

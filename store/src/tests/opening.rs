@@ -70,6 +70,21 @@ fn everything_that_was_kept_is_found() {
 }
 
 #[test]
+fn a_start_keeps_only_those_former_messages_that_are_not_confirmed_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    write(&opened, batch(1, vec![append(1, &["a", "b", "c"]), Op::Decided(2)]));
+    wait(opened.store.close());
+    let connect = || Connection::open(directory.path().join("history.db")).unwrap();
+    let copy = "INSERT INTO former SELECT session, number, 9, sent_at, from_id, from_name, text FROM entries";
+    assert_eq!(connect().execute(copy, []), Ok(3));
+
+    wait(Store::open(directory.path()).unwrap().store.close());
+    let left: String = connect().query_row("SELECT group_concat(text) FROM former", [], |row| row.get(0)).unwrap();
+    assert_eq!(left, "c");
+}
+
+#[test]
 fn entries_before_the_latest_snapshot_stay_on_disk_and_out_of_memory() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
