@@ -1,0 +1,224 @@
+"""Each procedure with somebody absent, and with a step forgotten. A cell begins after some work, and passes a night."""
+
+from functools import partial
+
+import steps
+from belongings import Belongings
+from recovery.machines import eventually
+from team import Host, Team
+
+LAPSED = "You were called in the chat, but your sign-in link has ended: ask a member to confirm or renew it."
+
+
+def restore_absent_laptop(team: Team, owned: Belongings) -> None:
+    outlive_backup(team, owned)
+    for host in team.running():
+        host.kill()
+    steps.restore(team, owned)
+    steps.review_access(team.servers[0], owned)
+    finish_day(team, owned)
+    steps.rejoin(team)
+
+
+def restore_forgot_to_stop_a_server(team: Team, owned: Belongings) -> None:
+    alpha, beta, gamma = team.servers
+    outlive_backup(team, owned)
+    for host in (team.laptop, alpha, beta):
+        host.kill()
+    steps.restore(team, owned)
+    steps.review_access(team.servers[0], owned)
+    owned.work(team.servers[0], "beside-the-old")
+    team.servers[0].await_finding("foreign_members")
+    gamma.await_finding("left_behind")
+    steps.replace(team, gamma, "gamma")
+    team.pass_night()
+
+
+def takeover_absent_laptop(team: Team, owned: Belongings) -> None:
+    lose_majority(team, owned)
+    team.pass_night()
+    team.laptop.resume()
+    owned.chat.append("chat doomed")
+
+
+def takeover_forgot_to_empty_old_hosts(team: Team, owned: Belongings) -> None:
+    _, beta, gamma = team.servers
+    lose_majority(team, owned)
+    beta.start()
+    gamma.start()
+    owned.chat.append("chat doomed")
+    owned.check()
+    team.pass_night()
+
+
+def rotation_absent_server_and_laptop(team: Team, owned: Belongings) -> None:
+    alpha, _, gamma = team.servers
+    team.laptop.stop()
+    gamma.stop()
+    owned.dismiss_eli(alpha)
+    steps.rotate(team)
+    alpha.run("web", "new")
+    alpha.run("person", "confirm", "--all")
+    finish_day(team, owned)
+    gamma.take_secret(alpha.secret)
+    gamma.resume()
+    steps.rejoin(team)
+    steps.check_first_secret_is_refused(team)
+
+
+def rotation_forgot_to_confirm_accounts(team: Team, owned: Belongings) -> None:
+    alpha = team.servers[0]
+    team.laptop.stop()
+    owned.dismiss_eli(alpha)
+    steps.rotate(team, confirms=False)
+    steps.rejoin(team)
+    owned.alert(alpha, "lapsed", paged_as=LAPSED)
+    eventually("the lapsed account is paged", owned.check_pages)
+    team.pass_night()
+    alpha.await_finding("lapsed_accounts")
+    alpha.run("person", "confirm", "--all")
+    steps.check_first_secret_is_refused(team)
+
+
+def removal_absent_server(team: Team, owned: Belongings) -> None:
+    alpha, _, gamma = team.servers
+    gamma.stop()
+    steps.remove(alpha, "laptop", owned)
+    team.laptop.await_exit(7)
+    owned.dismiss_eli(alpha)
+    steps.rotate(team)
+    owned.work(alpha, "without-gamma")
+    # Within the hour, a pager that has missed the removal could still page Eli.
+    gamma.take_secret(alpha.secret)
+    gamma.resume()
+    finish_day(team, owned)
+    steps.check_first_secret_is_refused(team)
+
+
+def removal_forgot_to_rotate(team: Team, owned: Belongings) -> None:
+    alpha = team.servers[0]
+    team.laptop.stop()
+    steps.remove(alpha, "laptop", owned)
+    owned.dismiss_eli(alpha)
+    finish_day(team, owned)
+    team.laptop.start()
+    team.laptop.await_exit(7)
+    steps.rotate(team)
+    steps.check_first_secret_is_refused(team)
+
+
+def replacement_absent_laptop(team: Team, owned: Belongings) -> None:
+    team.laptop.stop()
+    owned.dismiss_eli(team.servers[0])
+    owned.work(team.servers[0], "on-old-disks")
+    for old in list(team.servers):
+        steps.await_health(steps.replace(team, old, old.name))
+    finish_day(team, owned)
+    team.laptop.resume()
+
+
+def replacement_forgot_to_remove_old_host(team: Team, owned: Belongings) -> None:
+    alpha = team.servers[0]
+    delta = steps.replace(team, alpha, "delta")
+    owned.dismiss_eli(delta)
+    finish_day(team, owned)
+    alpha.resume()
+    owned.check()
+    alpha.stop()
+    steps.remove(delta, "alpha", owned)
+    steps.await_health(delta)
+
+
+def upgrade_absent_laptop(team: Team, owned: Belongings) -> None:
+    team.laptop.stop()
+    steps.install(team.program, *team.servers)
+    owned.dismiss_eli(team.servers[0])
+    finish_day(team, owned)
+    team.laptop.resume()
+    owned.check()
+    steps.install(team.program, team.laptop)
+
+
+def upgrade_forgot_a_server(team: Team, owned: Belongings) -> None:
+    alpha, beta, _ = team.servers
+    steps.install(team.program, alpha, beta, team.laptop)
+    owned.dismiss_eli(alpha)
+    finish_day(team, owned)
+    alpha.await_finding("mixed_versions")
+
+
+def rollback_absent_laptop(team: Team, owned: Belongings) -> None:
+    team.laptop.stop()
+    owned.dismiss_eli(team.servers[0])
+    steps.install(team.old, *team.servers)
+    finish_day(team, owned)
+    team.laptop.resume()
+
+
+def rollback_forgot_to_drop_an_option(team: Team, owned: Belongings) -> None:
+    alpha, beta, gamma = team.servers
+    gamma.role.append("--notify-repeat=1h")
+    steps.install(team.program, gamma)
+    steps.install(team.old, team.laptop, alpha, beta)
+    gamma.stop()
+    gamma.program = team.old
+    gamma.start()
+    gamma.await_exit(2)
+    owned.dismiss_eli(alpha)
+    finish_day(team, owned)
+    gamma.role.remove("--notify-repeat=1h")
+    gamma.resume()
+
+
+CELLS = [
+    restore_absent_laptop,
+    restore_forgot_to_stop_a_server,
+    takeover_absent_laptop,
+    takeover_forgot_to_empty_old_hosts,
+    rotation_absent_server_and_laptop,
+    rotation_forgot_to_confirm_accounts,
+    removal_absent_server,
+    removal_forgot_to_rotate,
+    replacement_absent_laptop,
+    replacement_forgot_to_remove_old_host,
+    upgrade_absent_laptop,
+    upgrade_forgot_a_server,
+    rollback_absent_laptop,
+    rollback_forgot_to_drop_an_option,
+]
+
+
+def finish_day(team: Team, owned: Belongings) -> None:
+    owned.work(team.servers[0], "afternoon")
+    owned.check()
+    team.pass_night()
+
+
+def write_doomed(team: Team, owned: Belongings, host: Host) -> None:
+    """Does work that the procedure gives up, and waits until the laptop has it."""
+    host.run("say", "chat doomed")
+    for key in ("latest", "doomed"):
+        eventually("the old group writes", partial(host.kv, "PUT", f"app/{key}", "doomed"))
+    owned.run_once(host, "doomed")
+    eventually("the laptop has the writes", lambda: team.laptop.kv("GET", "app/doomed"))
+
+
+def outlive_backup(team: Team, owned: Belongings) -> None:
+    steps.back_up(team)
+    owned.dismiss_eli(team.servers[0])
+    write_doomed(team, owned, team.servers[0])
+
+
+def lose_majority(team: Team, owned: Belongings) -> None:
+    """Only alpha survives, and it has missed the last writes. It takes over with two new hosts, and works on."""
+    alpha, beta, gamma = team.servers
+    alpha.stop()
+    write_doomed(team, owned, beta)
+    for host in team.running():
+        host.kill()
+    alpha.start()
+    for new in (team.successor(beta, "delta"), team.successor(gamma, "epsilon")):
+        new.serve(alpha.secret, *team.servers)
+    steps.take_over(team.servers)
+    owned.dismiss_eli(alpha)
+    owned.work(alpha, "afternoon")
