@@ -27,9 +27,11 @@ class Belongings:
         self.chat: list[str] = []
         self.files: dict[str, str] = {}
         self.private: list[str] = []
+        # Private messages that no backup has, but an old disk may bring back.
+        self.may_return: list[str] = []
         self.pages = {"ana": Counter[str](), "eli": Counter[str]()}
         self.barred: list[str] = []
-        host = team.servers[0]
+        host = team.machines[0]
         self.links = {name: host.ask("person", add=name)["token"] for name in ("ana", "ben", "eli")}
         self.hooks = {name: host.ask("hook", new=name)["token"] for name in ("monitor", "script")}
         self.guest_link = host.ask("web")["link"].split("#")[1]
@@ -45,11 +47,12 @@ class Belongings:
         self.private += [f"member {label}", f"ben {label}"]
         self.pages["ana"][PRIVATE] += 2
         self.say(host, label)
-        for key in ("latest", label):
-            eventually(f"{host.label} writes", partial(host.kv, "PUT", f"app/{key}", label))
-            self.keys[f"app/{key}"] = label
-        self.run_once(host, label)
-        self.runs.append(label)
+        if self.team.servers:
+            for key in ("latest", label):
+                eventually(f"{host.label} writes", partial(host.kv, "PUT", f"app/{key}", label))
+                self.keys[f"app/{key}"] = label
+            self.run_once(host, label)
+            self.runs.append(label)
         self.team.write_private("notes", label)
         self.files[host.run("send", "notes").strip()] = label
         eventually(f"the pages of {label} arrive", self.check_pages)
@@ -77,9 +80,11 @@ class Belongings:
 
     def check(self) -> None:
         """Checks everything at every member that is on."""
-        checks = [self.check_keys, self.check_runs, self.check_chat, self.check_files, self.check_access]
+        checks = [self.check_chat, self.check_access, self.check_files, self.check_private]
+        if self.team.servers:
+            checks += [self.check_keys, self.check_runs]
         for host in self.team.running():
-            for check in [*checks, self.check_private]:
+            for check in checks:
                 eventually(f"{check.__name__} at {host.label}", partial(check, host))
         eventually("check_pages", self.check_pages)
 
@@ -116,7 +121,7 @@ class Belongings:
         with host.request("/events", token=self.links["ana"]) as stream:
             for line in stream:
                 event = json.loads(line.removeprefix(b"data:")) if line.startswith(b"data:") else {}
-                if event.get("event") == "private":
+                if event.get("event") == "private" and event["text"] not in self.may_return:
                     found.append(event["text"])
                 has_begun |= event.get("ref") == "status"
                 if has_begun and (len(found) >= len(self.private) or line.startswith(b":")):

@@ -14,8 +14,9 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+import laptops
+import servers
 from belongings import Belongings
-from cells import CELLS
 from controls import controls
 from paging.crew import command_line, executable
 from team import Team
@@ -30,7 +31,9 @@ def main() -> int:
         "--only", nargs="+", default=[""], metavar="TEXT", help="parts of the names of the cells to run"
     )
     given = parser.parse_args()
-    cells = [cell for cell in (controls, *CELLS) if any(text in cell.__name__ for text in given.only)]
+    cells = [
+        cell for cell in (controls, *servers.CELLS, *laptops.CELLS) if any(text in cell.__name__ for text in given.only)
+    ]
     if not cells:
         parser.error("--only matches no cell")
     passed = sum(play(cell, given.program, given.old) for cell in cells)
@@ -43,9 +46,11 @@ def play(cell: Cell, program: str, old: str) -> bool:
     start = time.monotonic()
     with Team(program, old) as team:
         try:
-            team.found(old if cell.__name__.startswith("upgrade") else program)
+            found = team.found_on_laptops if cell in laptops.CELLS else team.found_on_servers
+            found(old if cell.__name__.startswith("upgrade") else program)
+            team.await_ready()
             owned = Belongings(team)
-            owned.work(team.servers[0], "morning")
+            owned.work(team.machines[0], "morning")
             owned.check()
             cell(team, owned)
             if cell is not controls:

@@ -7,8 +7,14 @@ from team import Host, Team
 from launcher import Process, Refused
 
 
+def finish_day(team: Team, owned: Belongings) -> None:
+    owned.work(team.running()[0], "afternoon")
+    owned.check()
+    team.pass_night()
+
+
 def back_up(team: Team) -> None:
-    team.servers[0].run("backup", "backup.db", "--files=backup-files", "--require-current")
+    team.machines[0].run("backup", "backup.db", "--files=backup-files", "--require-current")
     team.run(team.program, "restore", "backup.db", "--files=backup-files", "--check")
 
 
@@ -124,4 +130,4 @@ def rejoin(team: Team) -> None:
     team.laptop.start()
     eventually("the laptop is alone", lambda: not team.laptop.ask("status")["quorum"])
     team.laptop.stop()
-    team.laptop.open(team.servers[0], "--rejoin")
+    team.laptop.accept_invitation(team.servers[0], "--rejoin")

@@ -1,4 +1,4 @@
-"""Three servers and a laptop on loopback, each with a page, and the servers with a pager."""
+"""The members of one cell, on loopback: three servers and a laptop, or three laptops. Each has a page."""
 
 import os
 import shutil
@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 from recovery.machines import Fleet, Machine, eventually
 
-from launcher import PATIENCE, Refused, Visitor, free_port
+from launcher import PATIENCE, Process, Refused, Visitor, free_port
 
 PAGER = '--notify-person=cat >>"pages-$FOLKMOOT_PERSON.log"'
 
@@ -27,24 +27,35 @@ class Host(Machine):
         """Starts it as a server, with its own copy of the secret."""
         self.take_secret(secret)
         self.role = ["--voters=3", f"--group={self.fleet.group}", f"--secret-file={self.secret}", PAGER]
-        self.role += [f"--web={self.web_port}", *(f"--leader=127.0.0.1:{seed.port}" for seed in seeds)]
+        self.role += [f"--leader=127.0.0.1:{seed.port}" for seed in seeds]
         self.start()
 
-    def open(self, inviter: "Host", *options: str) -> None:
-        """Starts it as a laptop, with a new invitation."""
-        invitation = f"{self.label}.invitation"
-        self.fleet.write_private(invitation, inviter.run("invite", f"--advertise=127.0.0.1:{inviter.port}"))
-        self.role = ["open", self.fleet.group, f"--invite-file={invitation}", "--discover=false", *options]
-        self.role += [f"--web={self.web_port}"]
-        self.start()
-        self.await_ready()
+    def open(self, *options: str) -> None:
+        """Starts it as a laptop. Later starts omit the options."""
+        self.role = ["open", self.fleet.group, "--discover=false"]
+        if not self.fleet.servers:
+            # These addresses stand in for discovery.
+            self.role += [f"--leader=127.0.0.1:{host.port}" for host in self.fleet.running()]
+            self.role.append(PAGER)
+        self.start(*options)
+        eventually(f"{self.label} answers", lambda: self.ask("status"))
+
+    def accept_invitation(self, inviter: "Host", *options: str) -> None:
+        self.fleet.write_private("invitation", inviter.run("invite", f"--advertise=127.0.0.1:{inviter.port}"))
+        self.open("--invite-file=invitation", *options)
 
     def take_secret(self, secret: str) -> None:
         shutil.copy(self.fleet.home / secret, self.fleet.home / self.secret)
 
-    def start(self) -> None:
+    def start(self, *options: str) -> None:
+        command = [self.program, *self.role, *options, f"--name={self.name}", f"--data-dir={self.label}", "--headless"]
+        command += ["--bind=127.0.0.1", f"--port={self.port}", f"--web={self.web_port}", f"--control={self.control}"]
+        # A busy machine must not look like a partition, in which both sides page.
+        command += ["--heartbeat=500", "--timeout=3000", "-v"]
+        if self.fleet.servers:
+            command.append(f"--consul={self.consul_port}")
+        self.runs.append(Process(self.fleet, command))
         self.is_on = True
-        super().start()
 
     def kill(self) -> None:
         self.is_on = False
@@ -100,16 +111,25 @@ class Team(Fleet):
         super().__init__()
         self.program = program
         self.old = old
+        self.servers: list[Host] = []
         self.enter_context(patch.dict(os.environ, HOME=str(self.home), XDG_DATA_HOME=str(self.home)))
 
-    def found(self, program: str) -> None:
+    def found_on_servers(self, program: str) -> None:
         self.run(program, "secret", "new", "first.secret")
         self.servers = [Host(self, name, program) for name in ("alpha", "beta", "gamma")]
         for server in self.servers:
             server.serve("first.secret", *self.servers)
         self.await_ready()
         self.laptop = Host(self, "laptop", program)
-        self.laptop.open(self.servers[0])
+        self.laptop.accept_invitation(self.servers[0])
+
+    def found_on_laptops(self, program: str) -> None:
+        first, *others = [Host(self, name, program) for name in ("kim", "lou", "mia")]
+        first.open("--new")
+        for laptop in others:
+            laptop.accept_invitation(first)
+        eventually("all vote", lambda: first.ask("status")["voters"] == 3)
+        shutil.copy(self.home / first.label / "secret", self.home / "first.secret")
 
     def successor(self, old: Host, name: str) -> Host:
         """Returns a host with an empty disk, which has not started. One with the same name gets the same address."""

@@ -1,4 +1,4 @@
-"""Each procedure with somebody absent, and with a step forgotten. A cell begins after some work, and passes a night."""
+"""The cells for a group with --voters. A cell begins after some work, and passes a night."""
 
 from functools import partial
 
@@ -16,7 +16,7 @@ def restore_absent_laptop(team: Team, owned: Belongings) -> None:
         host.kill()
     steps.restore(team, owned)
     steps.review_access(team.servers[0], owned)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     steps.rejoin(team)
 
 
@@ -29,7 +29,7 @@ def restore_forgot_to_stop_a_server(team: Team, owned: Belongings) -> None:
     steps.review_access(team.servers[0], owned)
     owned.work(team.servers[0], "beside-the-old")
     team.servers[0].await_finding("foreign_members")
-    gamma.await_finding("left_behind")
+    gamma.await_finding("second_group")
     steps.replace(team, gamma, "gamma")
     team.pass_night()
 
@@ -51,6 +51,22 @@ def takeover_forgot_to_empty_old_hosts(team: Team, owned: Belongings) -> None:
     team.pass_night()
 
 
+def takeover_forgot_to_repeat_removals(team: Team, owned: Belongings) -> None:
+    """Only the lost hosts know of the removals, which must hold again once one of them returns."""
+    alpha, beta, _ = team.servers
+    alpha.stop()
+    owned.dismiss_eli(beta)
+    eventually("the others lead", partial(beta.kv, "GET", "app/latest"))
+    steps.remove(beta, "laptop", owned)
+    team.laptop.await_exit(7)
+    go_on_from_alpha(team)
+    team.pass_night()
+    beta.resume()
+    owned.check()
+    team.laptop.start()
+    team.laptop.await_exit(7)
+
+
 def rotation_absent_server_and_laptop(team: Team, owned: Belongings) -> None:
     alpha, _, gamma = team.servers
     team.laptop.stop()
@@ -59,7 +75,7 @@ def rotation_absent_server_and_laptop(team: Team, owned: Belongings) -> None:
     steps.rotate(team)
     alpha.run("web", "new")
     alpha.run("person", "confirm", "--all")
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     gamma.take_secret(alpha.secret)
     gamma.resume()
     steps.rejoin(team)
@@ -91,7 +107,7 @@ def removal_absent_server(team: Team, owned: Belongings) -> None:
     # Within the hour, a pager that has missed the removal could still page Eli.
     gamma.take_secret(alpha.secret)
     gamma.resume()
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     steps.check_first_secret_is_refused(team)
 
 
@@ -100,7 +116,7 @@ def removal_forgot_to_rotate(team: Team, owned: Belongings) -> None:
     team.laptop.stop()
     steps.remove(alpha, "laptop", owned)
     owned.dismiss_eli(alpha)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     team.laptop.start()
     team.laptop.await_exit(7)
     steps.rotate(team)
@@ -113,7 +129,7 @@ def replacement_absent_laptop(team: Team, owned: Belongings) -> None:
     owned.work(team.servers[0], "on-old-disks")
     for old in list(team.servers):
         steps.await_health(steps.replace(team, old, old.name))
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     team.laptop.resume()
 
 
@@ -121,7 +137,7 @@ def replacement_forgot_to_remove_old_host(team: Team, owned: Belongings) -> None
     alpha = team.servers[0]
     delta = steps.replace(team, alpha, "delta")
     owned.dismiss_eli(delta)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     alpha.resume()
     owned.check()
     alpha.stop()
@@ -133,7 +149,7 @@ def upgrade_absent_laptop(team: Team, owned: Belongings) -> None:
     team.laptop.stop()
     steps.install(team.program, *team.servers)
     owned.dismiss_eli(team.servers[0])
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     team.laptop.resume()
     owned.check()
     steps.install(team.program, team.laptop)
@@ -143,7 +159,7 @@ def upgrade_forgot_a_server(team: Team, owned: Belongings) -> None:
     alpha, beta, _ = team.servers
     steps.install(team.program, alpha, beta, team.laptop)
     owned.dismiss_eli(alpha)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     alpha.await_finding("mixed_versions")
 
 
@@ -151,7 +167,7 @@ def rollback_absent_laptop(team: Team, owned: Belongings) -> None:
     team.laptop.stop()
     owned.dismiss_eli(team.servers[0])
     steps.install(team.old, *team.servers)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     team.laptop.resume()
 
 
@@ -165,9 +181,31 @@ def rollback_forgot_to_drop_an_option(team: Team, owned: Belongings) -> None:
     gamma.start()
     gamma.await_exit(2)
     owned.dismiss_eli(alpha)
-    finish_day(team, owned)
+    steps.finish_day(team, owned)
     gamma.role.remove("--notify-repeat=1h")
     gamma.resume()
+
+
+def rollback_after_rotation(team: Team, owned: Belongings) -> None:
+    team.laptop.stop()
+    owned.dismiss_eli(team.servers[0])
+    steps.rotate(team)
+    owned.check()
+    steps.install(team.old, *team.servers)
+    owned.check()
+    steps.finish_day(team, owned)
+    steps.install(team.program, *team.servers)
+
+
+def rollback_after_restore(team: Team, owned: Belongings) -> None:
+    outlive_backup(team, owned)
+    for host in team.running():
+        host.kill()
+    steps.restore(team, owned)
+    steps.review_access(team.servers[0], owned)
+    steps.install(team.old, *team.servers)
+    steps.finish_day(team, owned)
+    steps.rejoin(team)
 
 
 CELLS = [
@@ -175,6 +213,7 @@ CELLS = [
     restore_forgot_to_stop_a_server,
     takeover_absent_laptop,
     takeover_forgot_to_empty_old_hosts,
+    takeover_forgot_to_repeat_removals,
     rotation_absent_server_and_laptop,
     rotation_forgot_to_confirm_accounts,
     removal_absent_server,
@@ -185,13 +224,9 @@ CELLS = [
     upgrade_forgot_a_server,
     rollback_absent_laptop,
     rollback_forgot_to_drop_an_option,
+    rollback_after_rotation,
+    rollback_after_restore,
 ]
-
-
-def finish_day(team: Team, owned: Belongings) -> None:
-    owned.work(team.servers[0], "afternoon")
-    owned.check()
-    team.pass_night()
 
 
 def write_doomed(team: Team, owned: Belongings, host: Host) -> None:
@@ -210,15 +245,20 @@ def outlive_backup(team: Team, owned: Belongings) -> None:
 
 
 def lose_majority(team: Team, owned: Belongings) -> None:
-    """Only alpha survives, and it has missed the last writes. It takes over with two new hosts, and works on."""
-    alpha, beta, gamma = team.servers
+    """Only alpha survives, and it has missed the last writes. The group works on after the takeover."""
+    alpha, beta, _ = team.servers
     alpha.stop()
     write_doomed(team, owned, beta)
+    go_on_from_alpha(team)
+    owned.dismiss_eli(alpha)
+    owned.work(alpha, "afternoon")
+
+
+def go_on_from_alpha(team: Team) -> None:
+    alpha, beta, gamma = team.servers
     for host in team.running():
         host.kill()
     alpha.start()
     for new in (team.successor(beta, "delta"), team.successor(gamma, "epsilon")):
         new.serve(alpha.secret, *team.servers)
     steps.take_over(team.servers)
-    owned.dismiss_eli(alpha)
-    owned.work(alpha, "afternoon")
