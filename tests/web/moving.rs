@@ -181,6 +181,15 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     events.until("alice's page alone", |event| event["pages"].as_array().is_some_and(|pages| pages.len() == 1));
     alice.say("cut off");
     browser.shows("cut off");
+    // The page trusts bob again only once a status has shown that he was not removed.
+    browser.run(
+        "const ask = fetch; window.fetch = async (path, options) => {
+           const answer = await ask(path, options);
+           window.hasStatus ||= options?.body?.includes('status');
+           return answer;
+         }",
+    );
+    browser.until("window.hasStatus");
     browser.types("#text", "/help\n");
     browser.shows("@members");
     alice.kill();
