@@ -16,6 +16,7 @@ use crate::placeholder::WriteFilter;
 use crate::pool::{Baseline, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To, Transmit};
 use crate::pulls;
 use crate::queue::Queue;
+use crate::stranded::Stranded;
 use crate::withholding::Withholding;
 use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
 
@@ -40,6 +41,7 @@ pub struct History<P> {
     naming: Naming<P>,
     inbox: Inbox<P>,
     early: Early,
+    stranded: Stranded,
     authors: AuthorCheck,
     flow: Flow<P>,
     withholding: Withholding<P>,
@@ -69,8 +71,8 @@ impl<P: Peer> History<P> {
         let mut history = Self::with(Log::restore(me, config, durable, now), session, limits, seed, now);
         // The group may have confirmed these lines, though this disk does not say so yet. If this member gives up its
         // log for another, the pool offers them there. In this log they leave the pool when the log decides them again.
-        let waiting = history.log.undecided_lines().flat_map(Batch::lines).collect();
-        history.resume(waiting, now);
+        let waiting = Batch::gather(history.log.undecided_lines().flat_map(Batch::lines));
+        history.take_up(waiting, now);
         history
     }
 
@@ -86,6 +88,7 @@ impl<P: Peer> History<P> {
             naming: Naming::new(),
             inbox: Inbox::new(),
             early: Early::default(),
+            stranded: Stranded::default(),
             authors: AuthorCheck::default(),
             flow: Flow::new(now),
             events: VecDeque::new(),
@@ -104,8 +107,14 @@ impl<P: Peer> History<P> {
 
     /// Takes up lines that the application kept across a restart and does not know to be confirmed.
     pub fn resume(&mut self, lines: Vec<Say>, now: Instant) {
+        let batches = Batch::gather(lines);
+        self.take_up(batches.clone(), now);
+        self.stranded = Stranded::among(batches, &self.pool);
+    }
+
+    fn take_up(&mut self, batches: Vec<Batch>, now: Instant) {
         let me = self.log.me();
-        for lines in Batch::gather(lines) {
+        for lines in batches {
             self.pool.handle_message(me, Message::Lines(lines), now);
         }
         self.pump(now);
@@ -136,7 +145,7 @@ impl<P: Peer> History<P> {
         let lost = |say: &&Say| say.id.number >= self.log.applied().next(say.id.session);
         lines.iter().filter(lost).for_each(|say| self.pool.take_back(say.clone().into(), now));
         // The pool has not passed over the others yet. It expected them from a member that may be gone.
-        self.resume(lines.into_iter().rev().collect(), now);
+        self.take_up(Batch::gather(lines.into_iter().rev()), now);
     }
 
     /// Says a line in its author's session. Fails if the line is too long, or the backlog of unconfirmed lines is full.
@@ -541,6 +550,7 @@ impl<P: Peer> History<P> {
             self.early.skip_overdue(&mut self.pool, now);
         }
         self.early.release(self.log.me(), &mut self.pool, now);
+        self.stranded.release(self.log.me(), &mut self.pool, self.withholding.filter, now);
         if self.queue.propose(&mut self.pool, &mut self.log, now) {
             self.events.push_back(HistoryEvent::Leads);
         }

@@ -72,6 +72,7 @@ mod queue;
 mod salvage;
 mod say;
 mod sha256;
+mod stranded;
 mod withholding;
 
 pub use crate::deprecated::*;

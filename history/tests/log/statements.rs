@@ -347,6 +347,22 @@ fn a_line_that_follows_one_which_only_the_log_has_is_confirmed() {
 }
 
 #[test]
+fn stored_chat_after_a_gap_returns_once_the_gap_closes_and_a_write_does_not() {
+    let pool_after_the_gap = |is_chat: fn(&[u8]) -> bool| {
+        let now = start();
+        let session = Session::new(Uuid::from_u128(1));
+        let mut history = History::join(1_u8, session, Limits::default(), LogConfig::default(), 1, now);
+        history.resume(vec![line(5, 1), line(5, 2)], now);
+        history.repeat_only(is_chat);
+        history.handle_timeout(now + 3600 * SECOND);
+        history.adopt(after_one_line(now).pool().baseline(), now + 3600 * SECOND);
+        history.pool().lines().map(|say| say.id.number).collect::<Vec<_>>()
+    };
+    assert_eq!(pool_after_the_gap(|_| true), [1, 2]);
+    assert!(pool_after_the_gap(|_| false).is_empty());
+}
+
+#[test]
 fn what_is_not_confirmed_piles_up_to_a_bound_and_no_further() {
     let now = start();
     let session = Session::new(Uuid::from_u128(1));
