@@ -180,7 +180,10 @@ fn a_takeover_needs_a_majority_of_disks() {
     let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
     let dave = spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");
-    eventually("the takeover begins", || trio.ask(0, &["takeover", "bob", "carol"]).code == 0);
+    eventually("the takeover begins, and says what to check", || {
+        let ran = trio.ask(0, &["takeover", "bob", "carol"]);
+        ran.code == 0 && ran.stderr.concat().contains("removals and revocations")
+    });
     trio.ask(0, &["say", "after"]);
     eventually("the group confirms", || has_line(&trio, 0, "after"));
     assert_eq!(trio.json(0, "status")["voters"], 3);

@@ -62,6 +62,8 @@ pub(crate) enum Report {
     Matches,
     /// Prints the events that follow it.
     Events,
+    /// Prints it, and says on stderr what to check after a takeover.
+    Takeover,
 }
 
 const fn define(
@@ -244,7 +246,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("takeover", "NAMES", "goes on without members that are dead", |given| {
         Ok(Command::Takeover { lost: given.names("lost")? })
     })
-    .in_shell(&["lost"], "Go on without these voters, which must be dead for good; it may lose messages"),
+    .in_shell(&["lost"], "Go on without these voters, which must be dead for good; it may lose messages")
+    .reports(Report::Takeover),
     define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |given| {
         Ok(if given.switch("current")? { Command::CurrentStatus } else { Command::Status })
     })

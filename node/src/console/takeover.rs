@@ -57,6 +57,7 @@ pub(super) fn ask(
     let question = format!(
         "{missing} cannot be reached{namesakes}. Take over only if you know that they are dead:\n\
          - if they are, the group goes on without them{waiting}; what only they had is lost, even lines that they saw confirmed\n\
+         - removals and revocations that only they knew are undone, so repeat those afterwards\n\
          - if they live, one of the two histories gives way when they are back: its lines are kept, and get other places\n\
          Type `@takeover yes` within {} s to go on without them; anything else leaves it.",
         VALID.as_secs()
@@ -142,7 +143,7 @@ mod tests {
     #[test]
     fn who_asks_reads_who_is_missing_and_what_may_be_lost() {
         let (_, question) = ask(&status(false, Some(("Al", true))), None, Instant::now()).unwrap();
-        for part in ["Bob, Carol", "the 2 messages that wait here", "lost", "`@takeover yes`", "60 s"] {
+        for part in ["Bob, Carol", "the 2 messages that wait here", "lost", "removals", "`@takeover yes`", "60 s"] {
             assert!(question.contains(part), "{part}: {question}");
         }
     }

@@ -23,6 +23,10 @@ const LEADS: u8 = 0;
 const FOLLOWS: u8 = 1;
 const NOBODY_LEADS: u8 = 3;
 
+/// No survivor can know what it has missed, so only the operator can check.
+const AFTER_TAKEOVER: &str = "removals and revocations that only the lost voters knew are undone: check `person list`, \
+                              `hook` and `status`, and repeat them";
+
 /// Asks a member, and prints its answer. Returns the exit code.
 ///
 /// # Errors
@@ -128,6 +132,9 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
             _ => shown,
         };
         print(&text)?;
+        if report == Report::Takeover {
+            stderr::write(AFTER_TAKEOVER);
+        }
     }
     Ok(u8::from(report == Report::Findings && answer.reply::<Verdicts>()?.has_fault(command["cluster"] == true)))
 }
