@@ -57,8 +57,8 @@ const subject = names => `${list(names) || 'the others'} ${names.length === 1 ? 
 
 /** @param {string[]} lost */
 async function takeOver(lost) {
-  const text = `Go on without ${list(lost)} only if you know that they are dead. What only they had is lost, even removals and lines ` +
-    'that they saw confirmed. If they live, one of the two histories gives way when they are back.';
+  const text = `Go on without ${list(lost)} only if you know that they are dead. What only they had is lost, even ` +
+    'removals, and messages that they saw confirmed. If they live, one of the two histories gives way.';
   if (await ask(`Go on without ${list(lost)}?`, [make('p', {}, text)], 'They are dead: go on')) await attempt({ do: 'takeover', lost });
 }
 

@@ -38,7 +38,7 @@ pub struct Listed<'a> {
     pub incarnation: Incarnation,
 }
 
-/// The sizes of what the group state machine keeps. Each has a bound, which `docs/internals/limits.md` names.
+/// The sizes of what the group state machine keeps. Each has a bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sizes {
     /// The kept lines, in bytes with overhead.
