@@ -62,12 +62,10 @@ main() {
   directory=$(mktemp -d "${TMPDIR:-/tmp}/mesh.XXXXXX")
   trap finish EXIT
   trap 'exit 0' INT TERM HUP
-  # A pipe to which nobody writes: reading from it is a pause that needs no process, and that a signal ends.
-  mkfifo "$directory/pause"
   # Others on this machine stay out unless they know this file.
   "$program" secret new "$directory/secret" >/dev/null || fail 'the group got no secret: see above'
   prepare_invitations
-  exec {pause_fd}<>"$directory/pause" {errors}>&2
+  exec {errors}>&2
 
   local i
   for ((i = 0; i < count; i++)); do
@@ -203,7 +201,7 @@ start() {
   fd[$name]=$events
   "$program" --headless --json --control none --name "$name" --group "$group" --secret-file "$directory/secret" \
     --port "${port[$name]}" "${leaders[@]}" \
-    </dev/null >>"$directory/$name.json" 2>"$directory/$name.err" {errors}>&- {pause_fd}>&- &
+    </dev/null >>"$directory/$name.json" 2>"$directory/$name.err" {errors}>&- &
   pid[$name]=$!
 }
 
@@ -472,8 +470,9 @@ tell() {
   printf '%(%T)T  %s\n' -1 "$1"
 }
 
+# `read -t` would save a process, but bash 5.2 can crash if a trap interrupts it, which leaves the peers running.
 pause() {
-  read -r -t "$1" -u "$pause_fd" _ || true
+  sleep "$1" || true
 }
 
 # --- the end ---------------------------------------------------------------------------------------------------------
@@ -482,11 +481,9 @@ pause() {
 finish() {
   local code=$? i
   trap '' INT TERM HUP
-  local -a running
   signal_children TERM
   for ((i = 0; i < FAREWELL; i++)); do
-    jobs -rp >"$directory/running"
-    [[ -s $directory/running ]] || break
+    [[ -n $(jobs -rp) ]] || break
     pause 0.1
   done
   signal_children KILL
@@ -496,10 +493,10 @@ finish() {
   exit "$code"
 }
 
+# Writes no file, because the directory may be gone or its disk full.
 signal_children() {
-  jobs -rp >"$directory/running"
-  mapfile -t running <"$directory/running"
-  if ((${#running[@]})); then kill -s "$1" "${running[@]}" || true; fi
+  local process
+  for process in $(jobs -rp); do kill -s "$1" "$process" || true; done
 } 2>/dev/null
 
 # Started in the background by another script it would be deaf to SIGINT, which bash cannot undo by itself.

@@ -60,6 +60,9 @@ impl Drop for Script {
         while self.0.is_running() && began.elapsed() < PATIENCE {
             thread::sleep(Duration::from_millis(20));
         }
+        if !thread::panicking() {
+            assert_eq!(self.0.exit_code(), 0, "the script may have left its peers running: {:?}", self.0.stderr());
+        }
     }
 }
 
