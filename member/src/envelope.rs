@@ -3,7 +3,8 @@
 
 use group::extension::Extension;
 #[doc(inline)]
-pub use group::tags::{TAG_CLOCK, TAG_DEPOSITS, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK};
+pub use group::tags::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK};
+pub(crate) use group::tags::{TAG_DEPOSITS, TAG_TAKEOVER};
 use overlay::{Class, PeerId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

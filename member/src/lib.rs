@@ -56,9 +56,7 @@ pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
 #[doc(hidden)]
 pub use crate::claims::fuzz_miss;
-pub use crate::envelope::{
-    TAG_CLOCK, TAG_DEPOSITS, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK, envelope_class,
-};
+pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK, envelope_class};
 #[doc(hidden)]
 pub use crate::files::{ExtraCopy, FileDescription};
 pub use crate::holdback::FACTS_TIMEOUT;

@@ -25,7 +25,7 @@ impl Driver<'_> {
             Output::Group(output) => return self.carry_out_for_group(output),
             Output::Send(to, member::TAG_RENEWAL, content) => return self.send_renewal(to[0], &content),
             Output::Send(to, chat::TAG_LATER_FACTS, content) => return self.send_later_facts(&to, content),
-            Output::Send(to, tag @ (member::TAG_DEVICES | member::TAG_DEPOSITS), content) => {
+            Output::Send(to, tag @ (member::TAG_DEVICES | group::tags::TAG_DEPOSITS), content) => {
                 return self.send_copy(to, tag, &content);
             }
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),

@@ -33,7 +33,7 @@ impl Driver<'_> {
 
     /// Sends an envelope that may hold private messages.
     pub(super) fn send_copy(&mut self, mut to: Vec<PeerId>, tag: u16, content: &[u8]) {
-        if tag == member::TAG_DEPOSITS && self.mutations.has(&Mutation::BroadcastDeposits) {
+        if tag == group::tags::TAG_DEPOSITS && self.mutations.has(&Mutation::BroadcastDeposits) {
             to = self.group().reachable().collect();
         }
         let verdict = self.invariants().accounts.check_copy(&to, content);
