@@ -9,7 +9,7 @@ const IDLE = 2 * 60 * 1000;
 let lastInput = hasArrived ? 0 : Date.now();
 
 /** Returns true if the page is uncovered and was used lately. It may stand beside the window that has the focus. */
-export const isInSight = () => !document.hidden && !document.querySelector('dialog[open]') && Date.now() - lastInput < IDLE;
+const isInSight = () => !document.hidden && !document.querySelector('dialog[open]') && Date.now() - lastInput < IDLE;
 
 export const isPresent = () => isInSight() && document.hasFocus();
 

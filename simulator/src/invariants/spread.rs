@@ -316,11 +316,6 @@ impl Spread {
         let run = self.ids.get(&peer).map_or(0, |run| bit(*run));
         self.lines.iter().rev().any(|line| line.id == id && line.shown & run != 0)
     }
-
-    /// Returns the number of lines that were said.
-    pub fn lines(&self) -> usize {
-        self.lines.len()
-    }
 }
 
 #[cfg(test)]

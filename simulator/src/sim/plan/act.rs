@@ -70,8 +70,6 @@ pub enum Act {
     Vote(Whom, usize),
     /// Its owner removes a member, which the number picks.
     Remove(Whom, usize),
-    /// Its owner gives up the member of that host with `remove --lost`, which is refused unless that one is absent.
-    RemoveLost(Whom, HostId),
     /// Its owner lets the peer back in that was removed last.
     Allow(Whom),
     /// Somebody uses a feature of the chat there. The number picks the message, the guest or the recipient.

@@ -80,7 +80,6 @@ impl World {
             Act::Propose(whom) => self.propose(self.select(whom)?),
             Act::Vote(whom, number) => self.vote(self.select(whom)?, number),
             Act::Remove(whom, number) => self.command(self.select(whom)?, |client| client.remove(number))?,
-            Act::RemoveLost(whom, lost) => _ = self.remove_lost(self.select(whom)?, &lost.to_string()),
             Act::Allow(whom) => self.command(self.select(whom)?, |client| client.allow())?,
             Act::Rename(whom, number) => self.command(self.select(whom)?, |client| client.rename(number))?,
             Act::Chat(whom, what, number) => self.command(self.select(whom)?, |client| client.chat(what, number))??,

@@ -1,8 +1,6 @@
 //! Members of a mesh, and peers played by hand on a raw socket, for tests that wait for events and never for time.
 
-// Each test file uses its own part of it, and is a crate of its own.
-#![allow(dead_code, unreachable_pub)]
-#![allow(clippy::unwrap_used)]
+#![allow(unreachable_pub, clippy::unwrap_used)]
 
 pub mod chat;
 pub mod raw;
