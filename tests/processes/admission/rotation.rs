@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::{Cluster, PATIENCE, Peer, eventually};
 use node::{SecretFile, SecretId, Secrets};
 use serde_json::{Value, json};
 
@@ -93,6 +93,31 @@ fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_mem
     }
     let late = mesh.through_first("fay").with("--secret-file", before.path().display()).run();
     assert!(late.code == 4 && late.stderr.join("\n").contains("another secret"), "{late:?}");
+}
+
+#[test]
+fn doctor_names_a_forgotten_drop_and_status_counts_a_voter_that_is_away() {
+    let folder = Folder::new();
+    let mut mesh = Cluster::empty();
+    let current = folder.secret("current");
+    let mut both = current.secrets().clone();
+    both.add(node::Secret::random()).unwrap();
+    let forgotten = SecretFile::create(folder.path("forgotten"), both).unwrap();
+    for (name, file) in [("alice", &current), ("bob", &current), ("carol", &forgotten)] {
+        let launch = mesh.through_first(name).with("--secret-file", file.path().display());
+        mesh.start(launch.with("--data-dir", folder.path(name).display())).ready();
+    }
+    let alice = mesh.peer("alice");
+    let shown = |command: &str| alice.ask(json!({"do": command, "shown": true})).text("shown");
+    eventually("doctor names carol", || shown("doctor").contains("more than one secret is accepted at carol"));
+    eventually("all three vote", || alice.ask(json!({"do": "status"}))["voters"] == 3);
+    assert!(shown("status").contains("which all members accept"));
+
+    // With a quorum, the group would soon drop an absent voter.
+    mesh.peer("bob").kill();
+    mesh.peer("carol").kill();
+    eventually("status names the absent", || shown("status").contains("members accept (unknown for "));
+    eventually("the advice ends", || !shown("doctor").contains("more than one secret"));
 }
 
 /// Returns the secrets that all members accept, as far as this one knows.
