@@ -190,8 +190,10 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     let missing = (!group.has_quorum()).then(|| group.missing_voters());
     let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
-    blame_secrets(&mut findings, &monitor.other_secrets);
     voters::blame_missing(&mut findings, group);
+    if !group.missing_voters().is_empty() {
+        blame_secrets(&mut findings, &monitor.other_secrets);
+    }
     voters::blame_takeover(&mut findings, group);
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));

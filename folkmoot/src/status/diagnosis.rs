@@ -72,6 +72,7 @@ pub(crate) fn diagnose(reachable: &Hosts, missing: Option<Vec<Name>>) -> Vec<Fin
     all.extend(mixed(hosts, |host| Some(host.version.clone()), FindingKind::MixedVersions, "versions"));
     let timeout = |host: &Host| Some(format!("{:?}", host.condition.as_ref()?.timeout));
     all.extend(mixed(hosts, timeout, FindingKind::MixedTimeouts, "timeouts"));
+    all.extend(unfinished_rotation(reachable));
     all.sort_by(|a, b| (a.kind, &a.members).cmp(&(b.kind, &b.members)));
     all.dedup();
     all
@@ -93,9 +94,18 @@ fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     Finding::new(FindingKind::NoQuorum, voters, problem)
 }
 
+/// One member that still accepts the old secret lets its holders in, even if it is only an observer.
+fn unfinished_rotation(hosts: &Hosts) -> Option<Finding> {
+    let members = names(hosts.values().filter(|host| host.secrets.len() > 1));
+    let problem =
+        format!("more than one secret is accepted at {}, so the old one still lets people in", list(&members));
+    (!members.is_empty()).then(|| Finding::new(FindingKind::UnfinishedRotation, members, problem))
+}
+
 /// Adds the addresses that have another secret to a finding of missing voters, who may well be running there.
 pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Address>) {
-    let found = findings.iter_mut().find(|found| found.kind == FindingKind::NoQuorum && !found.members.is_empty());
+    let is_about_voters = |kind| matches!(kind, FindingKind::NoQuorum | FindingKind::QuorumAtRisk);
+    let found = findings.iter_mut().find(|found| is_about_voters(found.kind) && !found.members.is_empty());
     if let Some(found) = found.filter(|_| !refusing.is_empty()) {
         let addresses: Vec<_> = refusing.iter().map(Address::as_str).collect();
         found.problem += &format!("; another secret or group is in use at {}", addresses.join(", "));

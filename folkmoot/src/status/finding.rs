@@ -123,6 +123,8 @@ pub enum FindingKind {
     AlertsFull,
     /// A member without `--keep` lacks the beginning of the history, of which another member has more.
     HistoryGap,
+    /// A member accepts more than one secret, as it should only during a rotation.
+    UnfinishedRotation,
 }
 
 impl Finding {
@@ -155,6 +157,7 @@ impl FindingKind {
                 | Self::FilesElsewhere
                 | Self::WithheldWrites
                 | Self::ForeignMembers
+                | Self::UnfinishedRotation
                 | Self::UnconfirmedAccounts
                 | Self::UnknownCallee
         )
@@ -233,6 +236,7 @@ impl FindingKind {
                 "back up a member that has them before you retire it; to fetch them, start this one with an empty data \
                  directory while all others run; if it does not need them, give it --keep"
             }
+            Self::UnfinishedRotation => "finish the rotation there, whose last step is `folkmoot secret drop`",
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {

@@ -235,11 +235,16 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
 
 /// Says who accepts which secret. So people see when they can go on with the change of one.
 fn secrets(status: &Status) -> Vec<[String; 2]> {
+    // A voter that is away would be locked out by the next step, which is intended only for a removed one.
+    let in_reach = status.links.iter().map(|link| &link.name).chain([&status.name]);
+    let accounted_for: Vec<_> = in_reach.chain(status.barred.iter().map(|barred| &barred.name)).collect();
+    let away: Vec<_> = status.missing.iter().filter(|name| !accounted_for.contains(name)).cloned().collect();
+    let unknown = if away.is_empty() { String::new() } else { format!(" (unknown for {})", list(&away)) };
     // `status.members` also counts guests and gateway clients, who have no secret.
-    let all = status.links.len() + 1;
+    let all = status.links.len() + 1 + away.len();
     let accepted = status.secrets.iter().map(|secret| match secret.members {
         members if members == all => format!("{}, which all members accept", secret.id),
-        members => format!("{}, which {members} of {all} members accept", secret.id),
+        members => format!("{}, which {members} of {all} members accept{unknown}", secret.id),
     });
     let mut texts: Vec<_> = accepted.collect();
     if texts.is_empty() {
