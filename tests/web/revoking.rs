@@ -105,6 +105,23 @@ fn a_command_is_refused_if_its_secret_is_dropped_before_the_body_arrives() {
 }
 
 #[test]
+fn removing_a_guest_names_their_token_from_an_earlier_visit() {
+    let data = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
+    let launch = mesh.launch("alice").with("--web", 0).with("--data-dir", data.path().display());
+    let earlier = Visitor::owner(mesh.start(launch.clone())).user("dora");
+    mesh.peer("alice").leave();
+    let alice = mesh.start(launch);
+    Visitor::owner(alice).user("dora");
+
+    let notice = alice.ask(json!({"do": "remove", "name": "dora"})).text("notice");
+    let id = notice.split("`remove ").nth(1).and_then(|rest| rest.split('`').next()).expect(&notice);
+    let notice = alice.ask(json!({"do": "remove", "name": id})).text("notice");
+    assert!(!notice.contains("can still get in"), "{notice}");
+    assert_eq!(earlier.at(alice).request("POST /do", &[], r#"{"do":"members"}"#).status, 401);
+}
+
+#[test]
 fn nobody_joins_by_a_link_that_is_revoked_before_the_body_arrives() {
     let mesh = mesh(&["alice"]);
     let (alice, join) = (mesh.peer("alice"), r#"{"do":"join","name":"dora"}"#);

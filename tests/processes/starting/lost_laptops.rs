@@ -44,6 +44,33 @@ fn a_newcomer_gives_up_the_laptop_that_took_the_only_vote_home() {
 }
 
 #[test]
+fn a_name_that_two_laptops_have_had_gives_up_neither() {
+    let [ana, stolen, new] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let mut ids = Vec::new();
+    for laptop in [&stolen, &new] {
+        mesh.start(laptop.open(mesh.launch("ben")).with("--invite-file", laptop.receive(&invitation))).ready();
+        until_voters(&mesh, 2);
+        ids.push(mesh.peer("ben").ask(json!({"do": "status"})).text("id"));
+        assert_refused(mesh.peer("ana"), "ben", if ids.len() == 1 { "is here" } else { &ids[0] });
+        mesh.peer("ben").leave();
+        until_voters(&mesh, 1);
+        eventually("ben is away", || mesh.peer("ana").ask(json!({"do": "status"}))["members"] == 1);
+    }
+    for id in &ids {
+        assert_refused(mesh.peer("ana"), "ben", id);
+    }
+
+    let removed = ana.run(&format!("remove {} --lost", ids[0]));
+    assert_eq!(removed.code, 0, "{removed:?}");
+    assert_eq!(ana.run("remove ben --lost").code, 1, "a repetition must spare the new laptop");
+    assert_eq!(ana.run(&format!("allow {}", ids[0])).code, 0);
+    let plain = ana.run("remove ben").stdout.concat();
+    assert!(plain.contains(&format!("can still get in: `remove {}`", ids[0])), "{plain}");
+}
+
+#[test]
 fn a_group_with_fixed_voters_refuses_the_option() {
     let data = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
