@@ -1,6 +1,7 @@
 //! Why a member cannot be given up, or why that has not brought the quorum back.
 
-use group::{AwaitedVoter, Name, RemoveError};
+use group::{AwaitedVoter, Name, RemoveError, Timestamp};
+use overlay::PeerId;
 use thiserror::Error;
 
 /// The reasons why `--lost` does not apply. Nothing has changed.
@@ -23,6 +24,14 @@ pub enum NotLost {
     /// Nobody is known by that name or id.
     #[error("no absent member has that name or id: `status` names the missing voters")]
     Unknown,
+    /// Several members have had the name. These are absent and not removed, and were last seen at these times.
+    #[error("several laptops have had that name, so give the id of the lost one; these are away: {}", last_seen(.0))]
+    Several(Vec<(PeerId, Timestamp)>),
+}
+
+fn last_seen(members: &[(PeerId, Timestamp)]) -> String {
+    let each: Vec<_> = members.iter().map(|(id, seen)| format!("{id} (last seen {seen})")).collect();
+    each.join(", ")
 }
 
 /// The reasons why messages are not confirmed again. Except for the first two, any removal has taken place.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use group::{Message, Name};
+use group::{Message, Name, Timestamp};
 use overlay::PeerId;
 
 use super::Chat;
@@ -21,6 +21,31 @@ impl Chat {
     #[doc(hidden)]
     pub fn is_absent_person(&self, id: PeerId) -> bool {
         id != self.me && self.people.get(id).is_none() && Person::of(id) != Person::HOOK
+    }
+
+    /// Returns the members with data directories that this one has last met under a name, including removed ones. Each
+    /// comes with the time when it last came or went, the earliest first.
+    #[doc(hidden)]
+    pub fn members_called(&self, name: &str) -> Vec<(PeerId, Timestamp)> {
+        let key = Name::key_of(name);
+        let named = self.people.all().filter(|known| known.role == Role::Member && known.name.key() == key);
+        let mut members: Vec<_> = named.map(|known| (known.id, known.seen)).collect();
+        members.sort_by_key(|(_, seen)| *seen);
+        members
+    }
+
+    /// Returns the other guests with a guest's name, or the other members with a member's, who can still get in. They
+    /// are often the same person, in another browser or on another laptop.
+    #[doc(hidden)]
+    pub fn namesakes(&self, id: PeerId) -> Vec<PeerId> {
+        if let Some(seat) = self.guests().seat(Person::of(id)) {
+            let others = self.guests().iter().filter(|guest| guest.person != Person::of(id));
+            let named = others.filter(|guest| guest.name.key() == seat.name.key());
+            return named.map(|guest| guest.person.user_id(guest.home, 0)).collect();
+        }
+        let Some((name, _)) = self.person(id) else { return Vec::new() };
+        let members = self.members_called(name.as_str()).into_iter().map(|(member, _)| member);
+        members.filter(|member| *member != id && *member != self.me && !self.people.is_removed(*member)).collect()
     }
 
     /// Returns whom a name or an id means, apart from accounts. Among absent namesakes, a member with a data directory

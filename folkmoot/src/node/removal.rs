@@ -48,4 +48,10 @@ impl Node {
         let given = given.to_owned();
         self.call(move |cx| cx.member.whom_to_remove(&given)).await
     }
+
+    /// Returns the others with the name of a guest or a member who can still get in.
+    #[doc(hidden)]
+    pub async fn namesakes(&self, id: PeerId) -> Result<Vec<PeerId>, Ended> {
+        self.call(move |cx| cx.member.chat().namesakes(id)).await
+    }
 }

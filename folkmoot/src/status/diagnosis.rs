@@ -109,8 +109,8 @@ pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Addres
     if let Some(found) = found.filter(|_| !refusing.is_empty()) {
         let addresses: Vec<_> = refusing.iter().map(Address::as_str).collect();
         found.problem += &format!("; another secret or group is in use at {}", addresses.join(", "));
-        found.remedy =
-            "check that every member has the group's current secret; never take over from voters that still run";
+        found.remedy = "check that every member has the group's current secret, which a laptop gets by `open --rejoin`; \
+             never take over from voters that still run";
     }
 }
 

@@ -1,7 +1,7 @@
 //! Whom `remove NAME --lost` means.
 
 use chat::Chat;
-use group::{Group, Name, Via};
+use group::{AwaitedVoter, Group, Name, Via};
 use overlay::PeerId;
 
 use crate::identity::{self, Removable};
@@ -23,10 +23,11 @@ pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostM
         return Err(NotLost::FixedVoters);
     }
     let is_meant = |id: PeerId, name: &Name| Name::id_in(given) == Some(id) || Name::key_of(given) == name.key();
-    let awaited = group.awaited().voters.into_iter();
-    let awaited = awaited.filter(|voter| !voter.is_reachable && is_meant(voter.id, &voter.name));
+    let mut awaited = group.awaited().voters;
+    awaited.retain(|voter| !voter.is_reachable && is_meant(voter.id, &voter.name));
+    check_namesakes(given, &awaited, chat, group)?;
     // If several voters had that name, each repetition gives up one more.
-    if let Some(voter) = awaited.min_by_key(|voter| voter.is_removed) {
+    if let Some(voter) = awaited.into_iter().min_by_key(|voter| voter.is_removed) {
         return Ok(LostMember { id: voter.id, name: voter.name });
     }
     if let Some(present) = group.members().into_iter().find(|member| is_meant(member.id, &member.name)) {
@@ -47,4 +48,14 @@ pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostM
     };
     // It may be on its way back in.
     if group.reachable().any(|peer| peer == lost.id) { Err(NotLost::Present(lost.name)) } else { Ok(lost) }
+}
+
+/// Refuses a name that could mean the lost laptop as well as the one that has replaced it. If the group waits for the
+/// earliest laptop with that name, there is no doubt.
+fn check_namesakes(name: &str, awaited: &[AwaitedVoter], chat: &Chat, group: &Group) -> Result<(), NotLost> {
+    let mut members = chat.members_called(name);
+    let [(earliest, _), _, ..] = members[..] else { return Ok(()) };
+    members.retain(|(id, _)| !group.register().is_barred(*id) && !chat.is_here(&id.to_string()));
+    let is_clear = members.is_empty() || awaited.iter().any(|voter| voter.id == earliest);
+    if is_clear { Ok(()) } else { Err(NotLost::Several(members)) }
 }

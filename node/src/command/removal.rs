@@ -64,6 +64,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     if let Some(AwaitedVoter { name, .. }) = awaited_voter(node, |voter| voter.id == removed).await? {
         notice += &format!("; the group still waits for its vote: `remove {name} --lost` gives that up");
     }
+    notice += &remaining_namesakes(node, removed).await?;
     Ok(Reply::Removed { id: removed, notice, hooks, name: given })
 }
 
@@ -100,10 +101,11 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     };
     let owner =
         if has_owner { "; the absent member of that name is not removed: repeat the command for that" } else { "" };
+    let namesakes = remaining_namesakes(node, id).await?;
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&guest_cleared(node, MAY_RETURN), owner, &hooks_kept].concat(),
+        notice: [&guest_cleared(node, MAY_RETURN), &namesakes, owner, &hooks_kept].concat(),
         files,
         unreached,
         hooks,
@@ -115,7 +117,7 @@ pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> 
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR),
+        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR) + &remaining_namesakes(node, id).await?,
         files,
         unreached,
         hooks: Vec::new(),
@@ -125,6 +127,17 @@ pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> 
 
 fn guest_cleared(node: &Node, while_open: &str) -> String {
     [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { while_open }].concat()
+}
+
+/// Returns the addition to the notice about others with the same name. Removing the one that it names shows the next.
+async fn remaining_namesakes(node: &Node, removed: PeerId) -> Result<String, Ended> {
+    Ok(match node.namesakes(removed).await?.as_slice() {
+        [] => String::new(),
+        [only] => format!("; another with that name can still get in: `remove {only}` ends that too"),
+        all @ [first, ..] => {
+            format!("; {} others with that name can still get in: `remove {first}` ends one", all.len())
+        }
+    })
 }
 
 /// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.
