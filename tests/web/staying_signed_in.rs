@@ -45,7 +45,7 @@ fn a_lapsed_page_keeps_what_is_unsent_and_carries_on_once_it_is_confirmed() {
     write_offline(&browser);
     must(alice, json!({"do": "web", "new": true}));
     browser.reload();
-    browser.shows("Your link has ended");
+    browser.shows("Your link has ended. Ask a member for a new one");
     browser.replace_tab(&format!("{}#{token}", page_of(alice)));
     browser.shows("Your link has ended");
     done(&Visitor::owner(alice), &json!({"do": "type", "line": "/person confirm ana"}));

@@ -93,6 +93,32 @@ fn a_firing_four_hours_after_the_acknowledgement_opens_the_alert_again() {
 }
 
 #[test]
+fn an_acknowledgement_from_a_backup_covers_no_firing_after_it() {
+    let mut log = Log::new();
+    let both = log.post(1, "", "[FIRING] A\n[FIRING] B");
+    log.reply(2, "ana", both, "[+] ack");
+    let again = log.post(4, "", "[FIRING] A");
+    // The fact may arrive after the firing, and a second restore must not hide the first.
+    for backups in [&[3][..], &[3, 5]] {
+        log.learn_of_restores(backups);
+        assert_eq!(log.open(), ["A", "B ana"], "{backups:?}");
+    }
+    log.reply(6, "ben", again, "[+] ack");
+    log.post(7, "", "[FIRING] A");
+    assert_eq!(log.open(), ["A ben", "B ana"]);
+}
+
+#[test]
+fn a_removed_member_has_no_alerts() {
+    let mut log = Log::new();
+    let both = log.post(1, "group", BOTH);
+    log.reply(2, "ana", both, "[+] ack");
+    log.reply(3, "ben", both, "[+] ack");
+    log.chat.handle_removed([PeerId::new(Uuid::from_bytes([b'a'; 16]))]);
+    assert_eq!(log.open(), ["A (x=1)", "B (x=1) ben"]);
+}
+
+#[test]
 fn a_full_table_keeps_its_open_alerts_and_frees_the_ended_ones() {
     let mut log = Log::new();
     (0..=MAX_ALERTS).for_each(|nth| _ = log.post(1, "", &format!("[FIRING] host{nth}")));
@@ -113,6 +139,13 @@ impl Log {
     fn new() -> Self {
         let chat = Chat::new(PeerId::new(Uuid::nil()), Vec::new(), testkit::start());
         Self { table: Table::default(), chat, len: 0 }
+    }
+
+    /// Takes the minutes of the backups. Each becomes later fact 21, in the protocol's bytes.
+    fn learn_of_restores(&mut self, minutes: &[u64]) {
+        let fact = |minute: u64| [&21_u32.to_be_bytes()[..], &(minute * 60_000).to_be_bytes()[..]].concat();
+        let records: Vec<_> = minutes.iter().map(|minute| Record::put(Record::LATER, &fact(*minute), &())).collect();
+        self.chat = Chat::new(PeerId::new(Uuid::nil()), records, testkit::start());
     }
 
     fn post(&mut self, minute: u64, series: &str, text: &str) -> MessageId {

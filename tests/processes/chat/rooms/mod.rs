@@ -7,6 +7,7 @@ mod calls;
 mod edits;
 mod lasting;
 mod open_alerts;
+mod orphaned_alerts;
 mod pages;
 mod refusals;
 mod shell;

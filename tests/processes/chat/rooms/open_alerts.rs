@@ -11,7 +11,8 @@ use super::calls::{account, pages};
 use super::{Crew, column, done, entries, react};
 
 /// Appends the call to a file for its recipient. It fails for the account `broken`.
-const COMMAND: &str = r#"[ "$FOLKMOOT_PERSON" != broken ] && cat >>"$FOLDER/${FOLKMOOT_PERSON:-$FOLKMOOT_NAME}.pages""#;
+pub(super) const COMMAND: &str =
+    r#"[ "$FOLKMOOT_PERSON" != broken ] && cat >>"$FOLDER/${FOLKMOOT_PERSON:-$FOLKMOOT_NAME}.pages""#;
 
 #[test]
 fn every_member_lists_open_alerts_before_taken_ones_and_the_newest_first() {
@@ -331,7 +332,7 @@ fn the_name_of_a_file_calls_nobody() {
 }
 
 /// Starts alice with these options, and creates a hook.
-fn alone(options: &[(&str, &str)]) -> (Crew, Hook) {
+pub(super) fn alone(options: &[(&str, &str)]) -> (Crew, Hook) {
     let mut crew = Crew::of(&[]);
     let launch = crew.host("alice").env("FOLDER", crew.home.path().display());
     let alice = crew.mesh.start(options.iter().fold(launch, |launch, (option, value)| launch.with(option, value)));
@@ -342,7 +343,7 @@ fn alone(options: &[(&str, &str)]) -> (Crew, Hook) {
 }
 
 /// Posts a text, and returns the id of its message.
-fn post(peer: &Peer, hook: &Hook, text: &str) -> String {
+pub(super) fn post(peer: &Peer, hook: &Hook, text: &str) -> String {
     assert_eq!(hook.post(peer, text).status, 200);
     peer.wait(text, |event| event.is("message") && event.text("text").ends_with(text)).text("id")
 }
@@ -359,7 +360,7 @@ fn post_group(peer: &Peer, hook: &Hook, firing: &[(&str, &str)]) -> String {
 }
 
 /// Posts a text with a query in the URL, and returns the answer.
-fn post_with(peer: &Peer, hook: &Hook, query: &str, text: &str) -> String {
+pub(super) fn post_with(peer: &Peer, hook: &Hook, query: &str, text: &str) -> String {
     let head = format!("POST /hooks/{}?{query} HTTP/1.0\r\nHost: localhost\r\n", hook.token());
     let request = format!("{head}Content-Type: text/plain\r\nContent-Length: {}\r\n\r\n{text}", text.len());
     let answer = exchange(Visitor::owner(peer).port(), request.as_bytes());
@@ -376,13 +377,13 @@ fn alerts(peer: &Peer) -> Vec<Value> {
     done(peer, json!({"do": "alerts"}))["alerts"].as_array().unwrap().clone()
 }
 
-fn id_of(peer: &Peer, headline: &str) -> String {
+pub(super) fn id_of(peer: &Peer, headline: &str) -> String {
     alerts(peer).iter().find(|alert| alert["headline"] == headline).unwrap()["id"].as_str().unwrap().to_owned()
 }
 
 /// Waits until the list has exactly these states and headlines, in this order.
 #[track_caller]
-fn until_listed(peer: &Peer, wanted: &[&str]) {
+pub(super) fn until_listed(peer: &Peer, wanted: &[&str]) {
     let describe = |alert: &Value| ["state", "headline"].map(|field| alert[field].as_str().unwrap()).join(" ");
     let listed = || alerts(peer).iter().map(describe).collect::<Vec<_>>();
     eventually(&format!("{} lists {wanted:?} instead of {:?}", peer.name(), listed()), || listed() == wanted);

@@ -1,0 +1,99 @@
+//! Alerts that outlast their group, their taker, their hook or the fallback.
+
+use mesh_tests::http::Hook;
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Outcome, PATIENCE, program};
+use serde_json::json;
+
+use super::calls::{account, pages};
+use super::open_alerts::{COMMAND, alone, id_of, post, post_with, until_listed};
+use super::{Crew, column, done, react};
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_newcomer_to_a_restored_group_repeats_all_alerts_but_those_of_the_backup() {
+    let (mut crew, hook) = alone(&[]);
+    crew.confirm(&post(crew.mesh.peer("alice"), &hook, "[FIRING] Mail\n@bob look"));
+    restore(&mut crew);
+    post(crew.mesh.peer("restored"), &hook, "[FIRING] Disk\n@bob look");
+
+    let launch = crew.host("bob").env("FOLDER", crew.home.path().display());
+    let bob = crew.mesh.start(launch.with("--notify", COMMAND).with("--notify-repeat", "1s"));
+    bob.ready();
+    until_listed(bob, &["open Disk", "open Mail"]);
+    eventually_within(3 * PATIENCE, "bob is paged three times", || pages(&crew, "bob").len() >= 3);
+    for summary in column(&pages(&crew, "bob"), "summary") {
+        assert!(summary.contains("Disk") && !summary.contains("Mail"), "{summary}");
+    }
+}
+
+#[test]
+fn a_taken_alert_from_a_backup_is_open_when_it_fires_again() {
+    let (mut crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    assert_eq!(post_with(alice, &hook, "key=db1&state=firing", "Disk"), "ok");
+    crew.confirm(&done(alice, json!({"do": "ack"})).text("message"));
+    restore(&mut crew);
+
+    let restored = crew.mesh.peer("restored");
+    until_listed(restored, &["taken Disk"]);
+    assert_eq!(post_with(restored, &hook, "key=db1&state=firing", "Disk again"), "ok");
+    until_listed(restored, &["open Disk again"]);
+    done(restored, json!({"do": "ack"}));
+    until_listed(restored, &["taken Disk again"]);
+}
+
+#[test]
+fn the_alert_of_a_removed_member_is_open_again() {
+    let crew = Crew::with_rooms(&["alice", "bob", "carol"], &[]);
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| crew.mesh.peer(name));
+    let message = post(alice, &Hook::create(alice, "monitor"), "[FIRING] Disk\n@carol look");
+    crew.confirm(&message);
+    crew.confirm(&react(carol, &message, "ack"));
+    until_listed(alice, &["taken Disk"]);
+    eventually("carol is removed", || alice.ask(json!({"do": "remove", "name": "carol"})).is("reply"));
+    for peer in [alice, bob] {
+        until_listed(peer, &["open Disk"]);
+    }
+}
+
+#[test]
+fn revoking_a_hook_names_its_open_alerts_and_closes_none() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    post(alice, &hook, "[FIRING] Disk");
+    post(alice, &Hook::create(alice, "cron"), "[FIRING] Mail");
+    let [disk, mail] = ["Disk", "Mail"].map(|headline| id_of(alice, headline));
+    let said = crew.output("alice", &["hook", "revoke", "Monitor"]);
+    assert!(said.contains(disk.get(..8).unwrap()) && said.contains("alerts close") && !said.contains("Mail"), "{said}");
+    assert_eq!(done(alice, json!({"do": "hook", "revoke": "cron"}))["alerts"][0]["id"], mail);
+    until_listed(alice, &["open Mail", "open Disk"]);
+}
+
+#[test]
+fn removing_the_fallback_warns_and_fails_doctor_until_the_name_has_an_account() {
+    let (crew, _) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "boss")]);
+    let alice = crew.mesh.peer("alice");
+    let has_fault = || done(alice, json!({"do": "doctor"}))["findings"].to_string().contains("paging_failed");
+    account(alice, "eli");
+    assert!(!crew.output("alice", &["person", "remove", "eli"]).contains("--notify-fallback"));
+    assert!(!has_fault());
+    for removal in [&["person", "remove", "boss"][..], &["remove", "boss"]] {
+        account(alice, "boss");
+        done(alice, json!({"do": "person", "renew": "boss"}));
+        eventually("the fallback is in order", || !has_fault());
+        assert!(crew.output("alice", removal).contains("--notify-fallback"), "{removal:?}");
+        eventually("doctor finds the fault", has_fault);
+        assert_eq!(crew.run("alice", &["doctor", "--cluster"]).code, 1);
+    }
+}
+
+/// Replaces alice by the member `restored`, which starts from her backup.
+fn restore(crew: &mut Crew) {
+    crew.output("alice", &["backup", "backup.db"]);
+    crew.mesh.peer("alice").kill();
+    let mut restore = program::clean(program::node());
+    restore.args(["restore", "backup.db", "--data-dir", "restored"]).current_dir(&crew.home);
+    assert_eq!(Outcome::of("restore", &mut restore).code, 0);
+    crew.start_with("restored", &[]);
+}
