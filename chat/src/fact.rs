@@ -102,6 +102,8 @@ pub(crate) enum Later {
     /// Accounts were confirmed away from the first secret to the second. A member that accepts both, and has yet to
     /// promote the second, must not move them back.
     SecretSucceeded([u8; 5], [u8; 5]),
+    /// The group was restored from a backup of this time, so it may have lost the resolutions of older alerts.
+    RestoredTo(Timestamp),
 }
 
 /// A file with the message that brings it.

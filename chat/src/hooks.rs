@@ -72,6 +72,8 @@ pub(crate) struct Hooks {
     /// A revocation may arrive before its hook.
     revoked: BTreeSet<HookId>,
     restores: BTreeMap<HookId, Restores>,
+    /// The times to which restores have taken the group back.
+    restore_points: BTreeSet<Timestamp>,
     bindings: BTreeMap<HookId, Binding>,
 }
 
@@ -133,8 +135,16 @@ impl Hooks {
         restores.confirmed = restores.confirmed.max(number);
     }
 
-    pub(crate) fn has_been_restored(&self) -> bool {
-        !self.restores.is_empty()
+    pub(crate) fn note_restore_point(&mut self, time: Timestamp) {
+        self.restore_points.insert(time);
+    }
+
+    pub(crate) fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
+        self.restore_points.range(..=later).next_back().is_some_and(|point| earlier < *point)
+    }
+
+    pub(crate) fn has_had_any(&self) -> bool {
+        !self.live.is_empty() || !self.revoked.is_empty()
     }
 
     pub(crate) fn latest_restore(&self, id: HookId) -> u64 {

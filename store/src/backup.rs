@@ -33,7 +33,7 @@ use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{charter, names, records, schema, unsigned, verify};
+use super::{charter, names, schema, unsigned, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -180,7 +180,7 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Resul
         if label::lacks_facts(connection)? {
             warn!("this backup lacks retractions, hooks or the topic, which were damaged at the member that wrote it");
         }
-        records::write(connection, &facts::chat(connection)?.records_of_restore())?;
+        facts::mark_as_restored(connection)?;
         found_new_group(connection)?;
     }
     connection.execute_batch("DROP TABLE IF EXISTS backup; DROP TABLE IF EXISTS backup_state")?;

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use group::{Name, Now};
+use group::{Name, Now, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -142,10 +142,16 @@ impl Chat {
         Some(Report::parse(body, &self.hook_author(alert.hook).ok()?, series_of(&alert.key)))
     }
 
-    /// Returns true if any hook has ever come from a backup.
+    /// Returns true if the group was restored from a backup that was taken between two times.
     #[doc(hidden)]
-    pub fn has_been_restored(&self) -> bool {
-        self.facts.hooks().has_been_restored()
+    pub fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
+        self.facts.hooks().was_restored_between(earlier, later)
+    }
+
+    /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
+    #[doc(hidden)]
+    pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {
+        self.facts.hooks().has_had_any().then(|| LaterFact::new(&Later::RestoredTo(time)).record(true))
     }
 
     /// Returns the records that a restore adds to those of its backup. They mark every hook as restored.

@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Instant, SystemTime};
 
 use chat::{Chat, Record};
+use group::Timestamp;
 use overlay::PeerId;
 use rusqlite::Connection;
 
+use super::label;
 use crate::columns::{self, Unread};
 use crate::{records, salvage};
 
@@ -28,6 +30,17 @@ pub(super) fn copy(directory: &Path, source: &Connection, target: &Connection) -
     facts.retain(|record| [Record::MESSAGE, Record::LATER].contains(&&*record.kind));
     records::write(target, &facts)?;
     Ok(!has_set_facts_aside(directory))
+}
+
+/// Adds the facts that tell the group of its restore.
+pub(super) fn mark_as_restored(backup: &Connection) -> columns::Result<()> {
+    let chat = chat(backup)?;
+    // The label has whole seconds, and its writer's clock may have been ahead. No new alert must look older than it.
+    let rounded_up = Timestamp::from_millis(label::taken_at(backup)?.as_millis().saturating_add(1000));
+    let mut marks = chat.records_of_restore();
+    marks.extend(chat.record_of_restore_point(rounded_up.min(Timestamp::from(SystemTime::now()))));
+    records::write(backup, &marks)?;
+    Ok(())
 }
 
 /// Returns the chat that a member would have after starting on a backup.

@@ -222,11 +222,11 @@ impl Pager {
 
     fn open_rounds(&mut self, cx: &Context<'_>) {
         // A table that is being built lacks acknowledgements and resolutions.
-        if let Some((rounds, since)) = self.rounds.as_mut().zip(self.since)
+        if let Some(rounds) = &mut self.rounds
             && cx.group.is_member()
             && cx.board.is_current(cx.group)
         {
-            rounds.open(&mut self.calls, || self.role.recipients(cx.view()), since, cx.view(), cx.now);
+            rounds.open(&mut self.calls, || self.role.recipients(cx.view()), cx.view(), cx.now);
         }
     }
 

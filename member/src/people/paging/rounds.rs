@@ -34,20 +34,19 @@ impl Rounds {
         Self { interval, considered: BTreeMap::new(), idle_at: None }
     }
 
-    /// Opens the calls of the rounds that have begun. `since` is when this member became a pager.
+    /// Opens the calls of the rounds that have begun.
     pub(super) fn open<'a>(
         &mut self,
         calls: &mut Calls,
         recipients: impl FnOnce() -> Recipients<'a>,
-        since: Timestamp,
         view: View<'_>,
         now: Now,
     ) {
         let recipients = LazyCell::new(recipients);
-        // No backup says since when its member has paged, so what is older may have ended long ago.
-        let earliest = view.chat.has_been_restored().then_some(since);
         let may_repeat = |row: &Row| {
-            let is_recent = row.is_fresh(now.wall) && earliest <= Some(row.latest().stamp.sent_at);
+            // An alert from a backup may have ended long ago.
+            let is_recent =
+                row.is_fresh(now.wall) && !view.chat.was_restored_between(row.latest().stamp.sent_at, now.wall);
             // Nobody at another member could stop the pages for an alert whose end only this one has missed.
             let is_doubtful =
                 view.table.losses.gap.zip(row.latest().stamp.index).is_some_and(|((gap, _), at)| at <= gap);
