@@ -187,6 +187,10 @@ impl People {
         self.removed.contains(&id)
     }
 
+    pub(crate) fn removed(&self) -> impl Iterator<Item = PeerId> {
+        self.removed.iter().copied()
+    }
+
     pub(crate) fn all(&self) -> impl Iterator<Item = &Known> {
         self.present.values().chain(self.away.values())
     }

@@ -192,6 +192,12 @@ impl Chat {
             .collect()
     }
 
+    /// Returns true for the owner of a member that the group has removed.
+    #[doc(hidden)]
+    pub fn is_removed_member(&self, person: Person) -> bool {
+        self.people.removed().any(|member| Person::of(member) == person)
+    }
+
     /// Returns an author's private messages that wait, after the latest that no longer do.
     pub fn kept(&self, author: Person) -> Vec<Kept> {
         self.mailbox.of(author)
