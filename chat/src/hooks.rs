@@ -94,6 +94,13 @@ impl Hook {
     pub fn is_author(name: &Name) -> bool {
         name.key().ends_with(MARK)
     }
+
+    /// Returns true if a hook's name, which may have its mark, means this author.
+    #[doc(hidden)]
+    pub fn is_author_named(author: &Name, name: &str) -> bool {
+        let key = Name::key_of(name);
+        author.key() == key || author.key() == key + MARK
+    }
 }
 
 impl Hooks {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
 use member::Member;
-use member::board::View;
+use member::board::{OpenAlert, View};
 use transport::runtime;
 
 use super::Node;
@@ -111,6 +111,14 @@ impl Hooks<'_> {
         let late = || HistoryError::Short("this member is still reading its history for alerts: try again".into());
         runtime::timeout(ALERTS_TIMEOUT, known).await.ok_or_else(late)??;
         Ok(self.0.call(|cx| ask(cx.member.open_alerts(cx.now))).await?)
+    }
+
+    /// Returns the open alerts of the hooks with a name, as far as the member has read its history.
+    #[doc(hidden)]
+    pub async fn alerts_of(self, name: &str) -> Result<Vec<OpenAlert>, Ended> {
+        let mut alerts = self.0.call(|cx| cx.member.open_alerts(cx.now).list()).await?;
+        alerts.retain(|alert| Hook::is_author_named(&alert.hook, name));
+        Ok(alerts)
     }
 
     /// Checks that a token is a hook's.

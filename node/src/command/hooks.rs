@@ -31,7 +31,10 @@ impl HookCommand {
                 let unreached = node.hooks().move_to(&name, &room).await?;
                 return Ok(Reply::Room(RoomReply::HookMoved { unreached, name, room }));
             }
-            Self::Revoke(name) => HookReply::Revoked { unreached: node.hooks().revoke(&name).await?, name },
+            Self::Revoke(name) => {
+                let unreached = node.hooks().revoke(&name).await?;
+                HookReply::Revoked { unreached, alerts: node.hooks().alerts_of(&name).await?, name }
+            }
             Self::Confirm(name) => HookReply::Confirmed { unreached: node.hooks().confirm(&name).await?, name },
         }))
     }

@@ -301,7 +301,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Room(reply)) => reply.text(),
         Ok(Reply::Alerts(reply)) => reply.text(now),
-        Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local)),
+        Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local, now)),
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {

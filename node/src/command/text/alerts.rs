@@ -46,7 +46,7 @@ impl AlertReply {
     }
 }
 
-fn list(alerts: &[OpenAlert], now: Timestamp) -> String {
+pub(super) fn list(alerts: &[OpenAlert], now: Timestamp) -> String {
     let mut rows = vec![["id", "age", "room", "calls", "taken by", "alert"].map(String::from)];
     rows.extend(alerts.iter().map(|alert| row(alert, alerts, now)));
     if alerts.is_empty() { "no alert is open".into() } else { table(&rows) }
@@ -71,7 +71,7 @@ fn room_of(alert: &OpenAlert) -> &str {
     alert.room.as_ref().map_or(RoomName::MAIN, RoomName::as_str)
 }
 
-fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(alerts.iter().map(|alert| {
         json!({
             "id": alert.id.to_string(),

@@ -1,12 +1,18 @@
 //! The replies about hooks, for programs and for people.
 
 use folkmoot::text::escape;
-use folkmoot::{Hook, Name};
+use folkmoot::{Hook, Name, Timestamp};
+use member::board::OpenAlert;
 use serde::Serialize;
 
+use super::alerts::{list, of_alerts};
 use super::notices;
 use super::shown::Shown;
 use crate::command::fields;
+
+/// The notice above a revoked hook's alerts. A key or a group identifies an alert only within one hook.
+const STILL_OPEN: &str = "its alerts stay open and may go on paging, even if a new hook resolves them: \
+                          `alerts close ID` ends each";
 
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
@@ -30,23 +36,28 @@ pub(crate) enum HookReply {
     },
     Revoked {
         unreached: Vec<Name>,
+        #[serde(serialize_with = "of_alerts", skip_serializing_if = "Vec::is_empty")]
+        alerts: Vec<OpenAlert>,
         #[serde(skip)]
         name: String,
     },
 }
 
 impl HookReply {
-    pub(crate) fn shown(&self, is_local: fn(&str) -> bool) -> Shown {
-        let changed = |name, how, unreached| {
-            Shown::Answer(format!("the hook {} is {how}{}", escape(name), notices::unreached(unreached)))
-        };
+    pub(crate) fn shown(&self, is_local: fn(&str) -> bool, now: Timestamp) -> Shown {
+        let changed =
+            |name, how, unreached| format!("the hook {} is {how}{}", escape(name), notices::unreached(unreached));
         match self {
             Self::Listed { hooks } => Shown::Answer(notices::hooks(hooks)),
             Self::Created { urls, unreached, .. } => {
                 notices::hook_created(urls, urls.iter().any(|url| is_local(url)), unreached)
             }
-            Self::Confirmed { name, unreached } => changed(name, "confirmed", unreached),
-            Self::Revoked { name, unreached } => changed(name, "revoked", unreached),
+            Self::Confirmed { name, unreached } => Shown::Answer(changed(name, "confirmed", unreached)),
+            Self::Revoked { name, unreached, alerts } => {
+                let open =
+                    if alerts.is_empty() { String::new() } else { format!("\n{STILL_OPEN}\n{}", list(alerts, now)) };
+                Shown::Answer(changed(name, "revoked", unreached) + &open)
+            }
         }
     }
 }
