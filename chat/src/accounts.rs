@@ -85,7 +85,7 @@ pub enum AccountError {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Accounts {
     all: BTreeMap<Person, Account>,
-    /// The people by the keys of their reserved names.
+    /// The people by the keys of their reserved names, including those who were removed.
     names: BTreeMap<String, BTreeSet<Person>>,
     removed: BTreeSet<Person>,
     /// The account that has replaced each renewed one. If a partition has made two, the lesser counts.
@@ -109,8 +109,8 @@ impl Account {
 
 impl Accounts {
     pub(crate) fn add(&mut self, account: Account) {
+        self.names.entry(account.name.key()).or_default().insert(account.person());
         if !self.is_removed(account.person()) {
-            self.names.entry(account.name.key()).or_default().insert(account.person());
             self.all.insert(account.person(), account);
         }
     }
@@ -158,6 +158,10 @@ impl Accounts {
 
     pub(crate) fn named<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Account> + use<'a> {
         self.names.get(&Name::key_of(name)).into_iter().flatten().filter_map(|person| self.get(*person))
+    }
+
+    pub(crate) fn ever_named(&self, name: &str) -> Option<&BTreeSet<Person>> {
+        self.names.get(&Name::key_of(name))
     }
 
     pub(crate) fn is_removed(&self, person: Person) -> bool {

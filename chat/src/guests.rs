@@ -166,6 +166,12 @@ impl Guests {
         self.reserved(name).or_else(lapsed)
     }
 
+    /// Returns true if a name has had accounts, and all of them were removed.
+    #[doc(hidden)]
+    pub fn is_name_removed(&self, name: &str) -> bool {
+        self.accounts.ever_named(name).is_some_and(|people| people.iter().all(|person| self.is_removed(*person)))
+    }
+
     /// Returns the accounts that can sign in, and one lapsed account for each other name.
     #[doc(hidden)]
     pub fn all_accounts(&self) -> impl Iterator<Item = &Account> {

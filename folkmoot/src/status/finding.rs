@@ -95,7 +95,7 @@ pub enum FindingKind {
     RestoredHooks,
     /// Accounts can no longer sign in, because their guest URL has ended.
     LapsedAccounts,
-    /// This member's `--notify-person` command has failed.
+    /// This member's `--notify-person` command has failed, or its fallback was removed.
     PagingFailed,
     /// The first audit of this member's data directory has not finished, so damage there may still be unknown.
     AuditPending,

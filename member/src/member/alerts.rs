@@ -56,6 +56,12 @@ impl Member {
         self.people.fallback().filter(|name| self.chat().guests().account_named(name.as_str()).is_none())
     }
 
+    /// Returns the name of the fallback, if its account was removed.
+    #[doc(hidden)]
+    pub fn removed_fallback(&self) -> Option<&Name> {
+        self.unknown_fallback().filter(|name| self.chat().guests().is_name_removed(name.as_str()))
+    }
+
     /// Shows the board a message on its way to the driver, and adds what the board knows about it.
     pub(super) fn follow_alerts(&mut self, output: &mut Output, now: Now) {
         let chat = self.chat.get();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
+use folkmoot::{Account, Ended, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
@@ -26,7 +26,8 @@ impl PeopleCommand {
                 return Ok(Reply::Alerts(AlertReply::Paged { paged: test_page::send(node, &name).await? }));
             }
             Self::Remove(name) => {
-                PeopleReply::Removed { unreached: node.people().remove(&name).await?, closed: is_closed(), name }
+                let unreached = node.people().remove(&name).await?;
+                PeopleReply::Removed { unreached, closed: is_closed(), notice: fallback_notice(node).await?, name }
             }
             Self::SetClosed(closes) => PeopleReply::Switched {
                 spread: node.durably(node.people().set_closed(closes)).await?,
@@ -34,6 +35,13 @@ impl PeopleCommand {
             },
         }))
     }
+}
+
+/// Returns the warning for a removal that leaves this member without its fallback.
+pub(super) async fn fallback_notice(node: &Node) -> Result<Option<String>, Ended> {
+    let removed = node.hooks().removed_fallback().await?;
+    Ok(removed
+        .map(|name| format!("--notify-fallback still names {name}, so alerts may page nobody: change it on each host")))
 }
 
 /// Returns the guest URL of this member's page.

@@ -103,9 +103,10 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
         if has_owner { "; the absent member of that name is not removed: repeat the command for that" } else { "" };
     let namesakes = remaining_namesakes(node, id).await?;
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
+    let fallback = super::people::fallback_notice(node).await?.map(|notice| format!("; {notice}")).unwrap_or_default();
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&guest_cleared(node, MAY_RETURN), &namesakes, owner, &hooks_kept].concat(),
+        notice: [&guest_cleared(node, MAY_RETURN), &namesakes, owner, &hooks_kept, &fallback].concat(),
         files,
         unreached,
         hooks,

@@ -41,6 +41,8 @@ pub(crate) enum PeopleReply {
         name: String,
         closed: bool,
         unreached: Vec<Name>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        notice: Option<String>,
     },
     Switched {
         #[serde(flatten)]
@@ -83,12 +85,13 @@ impl PeopleReply {
             Self::Confirmed { outcome, secret, is_rotating } => {
                 Shown::Answer(confirmed(outcome, secret.as_deref().filter(|_| *is_rotating)))
             }
-            Self::Removed { name, closed, unreached } => Shown::Answer(format!(
-                "{} is signed out on every device{}{}\n{}",
+            Self::Removed { name, closed, unreached, notice } => Shown::Answer(format!(
+                "{} is signed out on every device{}{}\n{}{}",
                 escape(name),
                 notices::unreached(unreached),
                 if unreached.is_empty() { "" } else { MAY_BE_RENEWED },
-                door(closed)
+                door(closed),
+                notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default()
             )),
             Self::Switched { state: Closed { closed: true }, spread } => {
                 Shown::Answer(format!("{CLOSED}, and nobody is signed out{}", gaps(spread, "it still admits guests")))
