@@ -35,7 +35,7 @@ const DATE_CHECK = 2000;
 
 /** @type {Partial<Record<State, string>>} What the page says of an account's link that has ended. */
 const ENDINGS = {
-  lapsed: 'Your link has ended. Ask a member to confirm your account, and this page carries on by itself.',
+  lapsed: 'Your link has ended. Ask a member for a new one. If they confirm the old one instead, this page carries on by itself.',
   replaced: 'Your link has been replaced. Open the new one, or ask a member for it.',
 };
 
