@@ -9,6 +9,7 @@ mod examples;
 mod faults;
 mod fencing;
 mod founding;
+mod hosts;
 mod jobs;
 mod library;
 mod linearizable;

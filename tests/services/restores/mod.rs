@@ -1,13 +1,11 @@
 //! A restore founds a new group, which keeps the members of the original out and names them.
 
-mod hosts;
-
 use std::fs;
 
 use mesh_tests::places::eventually;
 use serde_json::json;
 
-use self::hosts::Hosts;
+use crate::hosts::Hosts;
 use crate::trio::fails;
 
 #[test]

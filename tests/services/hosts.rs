@@ -14,18 +14,18 @@ use tempfile::TempDir;
 use crate::locks::http::Api;
 use crate::trio::{query, spawn};
 
-pub(super) struct Hosts {
+pub(crate) struct Hosts {
     members: BTreeMap<char, Process>,
     ports: BTreeMap<char, u16>,
     apis: BTreeMap<char, Api>,
     voters: usize,
     home: TempDir,
-    pub(super) group: String,
+    pub(crate) group: String,
 }
 
 impl Hosts {
     /// Founds a group whose key reads `saved`, and writes `backup.db`.
-    pub(super) fn backed_up(founders: &str) -> Self {
+    pub(crate) fn backed_up(founders: &str) -> Self {
         let mut hosts = Self {
             members: BTreeMap::new(),
             ports: "abcdlox".chars().map(|host| (host, ports::free())).collect(),
@@ -43,7 +43,7 @@ impl Hosts {
     }
 
     /// Starts or restarts servers, with the `listed` hosts in `--leader`.
-    pub(super) fn start(&mut self, hosts: &str, listed: &str) {
+    pub(crate) fn start(&mut self, hosts: &str, listed: &str) {
         let leaders: Vec<_> = listed.chars().map(|host| format!("--leader {}", self.address(host))).collect();
         for host in hosts.chars() {
             let api = self.apis[&host].0;
@@ -54,11 +54,11 @@ impl Hosts {
         }
     }
 
-    pub(super) fn launch(&mut self, host: char, options: &str) {
+    pub(crate) fn launch(&mut self, host: char, options: &str) {
         self.replace(host, &format!("--group {} --secret-file secret {options}", self.group));
     }
 
-    pub(super) fn open(&mut self, host: char, options: &str) {
+    pub(crate) fn open(&mut self, host: char, options: &str) {
         self.replace(host, &format!("open {} --discover=false {options}", self.group));
     }
 
@@ -69,64 +69,64 @@ impl Hosts {
         self.members.insert(host, spawn(&host.to_string(), &mut self.command(&line)));
     }
 
-    pub(super) fn wipe(&mut self, hosts: &str) {
+    pub(crate) fn wipe(&mut self, hosts: &str) {
         for host in hosts.chars() {
             self.members.remove(&host);
             fs::remove_dir_all(self.path(&host.to_string())).unwrap();
         }
     }
 
-    pub(super) fn restore(&self, host: char, backup: &str) {
+    pub(crate) fn restore(&self, host: char, backup: &str) {
         let outcome = Outcome::of("restore", &mut self.command(&format!("restore {backup} --data-dir {host}")));
         assert_eq!(outcome.code, 0, "{outcome:?}");
     }
 
-    pub(super) fn take_over(&self, hosts: &str, lost: &str) {
+    pub(crate) fn take_over(&self, hosts: &str, lost: &str) {
         let line = format!("takeover {lost}");
         eventually("the takeover begins", || hosts.chars().any(|host| self.run(host, &line).code == 0));
     }
 
-    pub(super) fn put(&self, host: char, value: &str) {
+    pub(crate) fn put(&self, host: char, value: &str) {
         eventually("the key is set", || self.is_up(host) && self.apis[&host].call("PUT kv/key", value).status == 200);
     }
 
-    pub(super) fn get(&self, host: char) -> String {
+    pub(crate) fn get(&self, host: char) -> String {
         let read = || self.apis[&host].call("GET kv/key?raw", "");
         eventually("the key can be read", || self.is_up(host) && read().status == 200);
         read().body
     }
 
     /// Waits until `doctor` has a finding of this kind.
-    pub(super) fn finding(&self, host: char, kind: &str) -> Value {
+    pub(crate) fn finding(&self, host: char, kind: &str) -> Value {
         let find = || self.ask(host, "doctor")["findings"].as_array()?.iter().find(|it| it["kind"] == kind).cloned();
         eventually(&format!("{host} reports {kind}"), || find().is_some());
         find().unwrap()
     }
 
-    pub(super) fn run(&self, host: char, line: &str) -> Outcome {
+    pub(crate) fn run(&self, host: char, line: &str) -> Outcome {
         Outcome::of(line, self.command(line).env("FOLKMOOT_CONTROL", format!("{host}.sock")))
     }
 
-    pub(super) fn succeed(&self, host: char, line: &str) -> String {
+    pub(crate) fn succeed(&self, host: char, line: &str) -> String {
         let outcome = self.run(host, line);
         assert_eq!(outcome.code, 0, "{line}: {outcome:?}");
         outcome.stdout.join("\n")
     }
 
-    pub(super) fn assert_refuses(&self, host: char, line: &str, why: &str) {
+    pub(crate) fn assert_refuses(&self, host: char, line: &str, why: &str) {
         let outcome = self.run(host, line);
         assert!(outcome.code == 1 && outcome.stderr.concat().contains(why), "{line}: {outcome:?}");
     }
 
-    pub(super) fn member(&self, host: char) -> &Process {
+    pub(crate) fn member(&self, host: char) -> &Process {
         &self.members[&host]
     }
 
-    pub(super) fn address(&self, host: char) -> String {
+    pub(crate) fn address(&self, host: char) -> String {
         format!("127.0.0.1:{}", self.ports[&host])
     }
 
-    pub(super) fn path(&self, name: &str) -> PathBuf {
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.home.path().join(name)
     }
 
