@@ -19,6 +19,7 @@ mod one_at_a_time;
 mod power;
 mod preload;
 mod restores;
+mod retiring;
 mod stale_copies;
 mod state;
 mod trio;

@@ -1,5 +1,5 @@
 //! Regained copies: at rest, a file that any member holds is at three members and on three disks, or at all that have
-//! room. Its sender is never told of a copy that was not made.
+//! room. With fixed voters, one of them holds it if any has room. Its sender is never told of a copy that was not made.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +29,8 @@ pub struct Store<'a> {
     pub has_room: bool,
     /// True if its files survive a restart.
     pub has_disk: bool,
+    /// True if the voters are fixed, and it is one of them.
+    pub is_voter: bool,
 }
 
 impl Copies {
@@ -76,6 +78,10 @@ impl Copies {
             let is_needed = |store: &Store<'_>| copies < PROMISED || store.has_disk && on_disk < PROMISED;
             if copies > 0 && others.iter().any(|store| store.has_room && is_needed(store)) {
                 return Err(format!("regained copies: {file} has only {copies}, and {on_disk} on disk"));
+            }
+            let lacks_voter = copies > 0 && !holders.iter().any(|store| store.is_voter);
+            if lacks_voter && others.iter().any(|store| store.has_room && store.is_voter) {
+                return Err(format!("regained copies: no voter holds {file}"));
             }
         }
         Ok(())

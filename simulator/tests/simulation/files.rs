@@ -8,7 +8,8 @@ use simulator::sim::{HostId, Identity, Mutation, Start, World};
 
 use crate::alerts::{disturb, pick};
 use crate::schedules::{ms, secs};
-use crate::services::{must_catch, play_all};
+use crate::services::{loud_world, must_catch, play_all};
+use crate::voters::{voters, with_spares};
 
 /// A copy of this size takes a second.
 const MEGABYTE: u64 = 1_000_000;
@@ -106,6 +107,45 @@ fn a_full_member_is_asked_ever_less_often_and_gets_its_copy_once_it_has_room() {
     assert_eq!(world.sent(&["FileRequest"]), 0);
 }
 
+#[test]
+fn one_of_the_three_copies_of_a_new_file_is_on_a_voter_with_room() {
+    let (mut world, hosts) = service(3, 7);
+    world.set_room_for_files(hosts[0], false);
+    let files = [(); 40].map(|()| world.send_file(hosts[6], 1).unwrap());
+    world.run(secs(2));
+    for holders in files.map(|file| world.holders(file)) {
+        assert!(holders.len() == 3 && hosts[1..3].iter().any(|voter| holders.contains(voter)), "{holders:?}");
+    }
+}
+
+#[test]
+fn the_voter_that_remains_gets_every_file() {
+    let (mut world, hosts) = service(5, 5);
+    let files: Vec<_> = hosts.iter().cycle().take(20).map(|host| world.send_file(*host, 1).unwrap()).collect();
+    world.run(secs(1));
+    assert_eq!(world.set_voters(hosts[0], 1), Some(Ok(())));
+    world.run(secs(1));
+    world.must_regain_copies(secs(15));
+    let voter = voters(&world, hosts[0])[0];
+    assert!(files.iter().all(|file| world.holders(*file).contains(&voter)));
+}
+
+#[test]
+fn a_removed_holder_is_replaced_at_once() {
+    for is_running in [true, false] {
+        let (mut world, hosts) = service(3, 5);
+        let file = world.send_file(hosts[4], 1).unwrap();
+        world.run(secs(1));
+        if !is_running {
+            world.crash(hosts[4]);
+            world.run(secs(3));
+        }
+        world.remove_host(hosts[0], hosts[4]);
+        world.run(secs(2));
+        assert_eq!(world.holders(file).iter().filter(|host| **host != hosts[4]).count(), 3);
+    }
+}
+
 /// A partition or a death leaves a repair with one new copy instead of two. Its holder is first in line, but has no
 /// pass due, so the other must not leave the rest to it.
 #[test]
@@ -136,6 +176,15 @@ fn play(seed: u64) {
     world.run(secs(2));
     world.must_settle();
     world.must_regain_copies(secs(240));
+}
+
+/// Starts a group whose first hosts are its fixed voters, and waits until no repair is due.
+fn service(seats: usize, size: usize) -> (World, Vec<HostId>) {
+    let (mut world, founders) = loud_world(1, seats);
+    world.repair_files();
+    let (mut world, hosts) = with_spares((world, founders), size);
+    world.run(secs(12));
+    (world, hosts)
 }
 
 /// Starts a group, and waits until the repairs that its start has caused are over.

@@ -151,7 +151,7 @@ fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
 }
 
 /// Founds a group, and adds spares until it has `size` members.
-fn with_spares((mut world, mut hosts): (World, Vec<HostId>), size: usize) -> (World, Vec<HostId>) {
+pub(crate) fn with_spares((mut world, mut hosts): (World, Vec<HostId>), size: usize) -> (World, Vec<HostId>) {
     recover(&mut world, &hosts);
     hosts.resize_with(size, || world.add_host());
     settle(&mut world, &hosts);
@@ -182,7 +182,7 @@ fn goal(world: &World, host: HostId) -> Option<(usize, bool)> {
 }
 
 /// Returns the running voters, as a host knows them.
-fn voters(world: &World, host: HostId) -> Vec<HostId> {
+pub(crate) fn voters(world: &World, host: HostId) -> Vec<HostId> {
     world
         .group(host)
         .expect("it runs")

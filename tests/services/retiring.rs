@@ -1,0 +1,135 @@
+//! An operator who retires hosts keeps the shared files, or is told what is at stake.
+
+use std::fs;
+use std::time::Duration;
+
+use mesh_tests::places::{eventually, eventually_within};
+
+use crate::hosts::Hosts;
+use crate::trio::fails;
+
+/// Time enough for a repair and its first retry.
+const REPAIR: Duration = Duration::from_secs(60);
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_spares_of_a_shrunk_group_can_go_once_no_file_is_at_risk() {
+    let mut hosts = Hosts::backed_up("abc");
+    hosts.start("x", "abc");
+    await_health(&hosts, 'x');
+    // Each voter lacks about a third of them.
+    let files: Vec<_> = (0..24).map(|number| send(&hosts, 'x', &format!("file {number}"))).collect();
+    hosts.succeed('a', "voters 1");
+    let leader = || "abc".chars().find(|host| hosts.run(*host, "leader --check").code == 0);
+    eventually("the voter leads", || leader().is_some());
+    let voter = leader().unwrap();
+    // Beside its spares, a sole voter always has the finding `quorum_at_risk`.
+    let is_at_risk = || hosts.run(voter, "doctor --json").stdout.concat().contains("files_at_risk");
+    eventually_within(REPAIR, "no file is at risk", || !is_at_risk());
+    hosts.wipe(&"abcx".replace(voter, ""));
+    for (number, file) in files.iter().enumerate() {
+        assert_eq!(hosts.succeed(voter, &format!("fetch {file} --output -")), format!("file {number}"));
+    }
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_refused_file_with_one_copy_fails_only_the_doctor_of_the_cluster() {
+    for quota in ["1KiB", "0"] {
+        let mut hosts = Hosts::backed_up("abc");
+        limit(&mut hosts, 'b', quota);
+        limit(&mut hosts, 'c', quota);
+        await_health(&hosts, 'b');
+        send(&hosts, 'a', &"large".repeat(1000));
+        hosts.finding('b', "files_at_risk");
+        for host in ['a', 'b'] {
+            assert!(!hosts.succeed(host, "doctor").contains("healthy"));
+            assert_eq!(hosts.run(host, "doctor --cluster").code, 1);
+        }
+    }
+}
+
+#[test]
+fn a_refused_file_with_two_copies_is_advice() {
+    let mut hosts = Hosts::backed_up("abc");
+    limit(&mut hosts, 'b', "1KiB");
+    await_health(&hosts, 'b');
+    send(&hosts, 'a', &"large".repeat(1000));
+    hosts.finding('b', "refused_files");
+    await_health(&hosts, 'b');
+}
+
+#[test]
+fn a_removal_has_the_lost_copy_replaced_at_once() {
+    let mut hosts = Hosts::backed_up("a");
+    join(&mut hosts, 'b', "1MiB");
+    let file = send(&hosts, 'a', "minutes");
+    join(&mut hosts, 'c', "1MiB");
+    assert!(!hosts.succeed('c', "remove b").contains("only copy"));
+    eventually_within(Duration::from_secs(4), "c has a copy", || hosts.path(&format!("c/files/{file}")).exists());
+}
+
+#[test]
+fn removing_the_last_holder_of_a_file_says_how_to_get_it_back() {
+    let mut hosts = Hosts::backed_up("a");
+    hosts.launch('a', "--voters 1 --data-dir a --locks --file-quota 0");
+    await_chat(&hosts, 'a');
+    join(&mut hosts, 'b', "1MiB");
+    let file = send(&hosts, 'b', "minutes");
+    let reply = hosts.succeed('a', "remove b");
+    assert!(reply.contains("the only copy in reach of 1 shared file"), "{reply}");
+    fails(hosts.member('b'), 7, "removed");
+
+    let id = reply.split(' ').skip_while(|word| !word.ends_with("allow")).nth(1).unwrap();
+    hosts.succeed('a', &format!("allow {id}"));
+    join(&mut hosts, 'b', "1MiB");
+    assert_eq!(hosts.succeed('a', &format!("fetch {file} --output -")), "minutes");
+}
+
+#[test]
+fn a_group_that_was_founded_again_fails_doctor() {
+    let mut hosts = Hosts::backed_up("a");
+    hosts.start("x", "x");
+    hosts.put('x', "second");
+    hosts.start("a", "ax");
+    let found = hosts.finding('x', "second_group");
+    assert!(found["problem"].as_str().unwrap().contains("jobs can run twice"), "{found}");
+    assert_eq!(hosts.run('x', "doctor").code, 1);
+}
+
+#[test]
+fn a_removal_without_a_quorum_names_the_voters_that_do_not_know() {
+    let mut hosts = Hosts::backed_up("abc");
+    hosts.wipe("bc");
+    hosts.finding('a', "no_quorum");
+    let reply = hosts.succeed('a', "remove c");
+    assert!(reply.contains("the absent voters (b) do not know of this yet"), "{reply}");
+}
+
+/// Starts a spare beside the sole voter `a`.
+fn join(hosts: &mut Hosts, host: char, quota: &str) {
+    let leader = hosts.address('a');
+    hosts.launch(host, &format!("--voters 1 --data-dir {host} --locks --leader {leader} --file-quota {quota}"));
+    await_chat(hosts, host);
+}
+
+/// Restarts one of three voters with a quota.
+fn limit(hosts: &mut Hosts, host: char, quota: &str) {
+    let leader = hosts.address('a');
+    hosts.launch(host, &format!("--voters 3 --data-dir {host} --locks --leader {leader} --file-quota {quota}"));
+    await_chat(hosts, host);
+}
+
+fn await_chat(hosts: &Hosts, host: char) {
+    eventually("it chats", || hosts.run(host, "say hello").code == 0);
+}
+
+fn await_health(hosts: &Hosts, host: char) {
+    eventually_within(REPAIR, "doctor passes", || hosts.run(host, "doctor --cluster").code == 0);
+}
+
+/// Shares a file of one line, and returns its id.
+fn send(hosts: &Hosts, host: char, line: &str) -> String {
+    fs::write(hosts.path("shared"), format!("{line}\n")).unwrap();
+    hosts.succeed(host, "send shared")
+}
