@@ -82,6 +82,12 @@ impl Register {
         self.decisions.iter().filter(|decision| decision.bars).map(|decision| &decision.peer)
     }
 
+    /// Returns the count of decisions and the number of the latest: a cheap way to notice that there is a new one.
+    #[doc(hidden)]
+    pub fn revision(&self) -> (usize, u64) {
+        (self.decisions.len(), self.last_number())
+    }
+
     /// Returns the used part of the room for decisions. Once that is 1, each further one forgets the oldest.
     pub fn usage(&self) -> f64 {
         self.decisions.len() as f64 / MAX_DECISIONS as f64

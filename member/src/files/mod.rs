@@ -3,13 +3,14 @@
 //! Both begin with a [survey] of who holds what, followed by a [placement] of the missing copies. The member only
 //! decides who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
 //!
-//! The laptops of a saved group also take [extras].
+//! With fixed voters, one copy is on [a voter](seats). The laptops of a saved group also take [extras].
 
 mod census;
 mod extras;
 mod placement;
 mod questions;
 mod repair;
+mod seats;
 mod survey;
 
 use std::collections::BTreeMap;
@@ -28,6 +29,7 @@ use self::extras::Extras;
 use self::placement::Placement;
 use self::questions::{File, Occasion, Questions, Task};
 use self::repair::Repair;
+use self::seats::Seats;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::output::{Outbox, Output};
@@ -51,7 +53,10 @@ pub(crate) struct Files {
     repair: Option<Repair>,
     /// `None` unless this is a laptop of a group without fixed voters.
     extras: Option<Extras>,
-    /// The number of removed members at the last poll.
+    seats: Seats,
+    /// The revision of the group's register at the last poll.
+    revision: Option<(usize, u64)>,
+    /// The number of removed members in that revision.
     removed: Option<usize>,
 }
 
@@ -74,6 +79,8 @@ impl Files {
             was_complete: false,
             repair,
             extras,
+            seats: Seats::default(),
+            revision: None,
             removed: None,
         }
     }
@@ -117,11 +124,13 @@ impl Files {
     }
 
     /// Follows the reachable peers and takes their answers. Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, now: Instant) -> bool {
-        if let Extension::Contact(_) | Extension::Lost(_) = extension
-            && let Some(repair) = &mut self.repair
-        {
-            repair.schedule(now);
+    pub(crate) fn handle_extension(&mut self, extension: &Extension, group: &Group, now: Instant) -> bool {
+        match (extension, &mut self.repair) {
+            (Extension::Contact(_), Some(repair)) => repair.handle_contact(now),
+            // A pass that began with the removal may still have counted that member's copies.
+            (Extension::Lost(peer), Some(repair)) if group.register().is_barred(*peer) => repair.handle_removal(now),
+            (Extension::Lost(_), Some(repair)) => repair.schedule(now),
+            _ => {}
         }
         match (extension, &mut self.extras) {
             (Extension::Contact(_), Some(extras)) => extras.schedule(now),
@@ -146,7 +155,7 @@ impl Files {
 
     pub(crate) fn handle_check(&mut self, is_held: bool, outbox: &mut Outbox, now: Instant) {
         if let Some(repair) = &mut self.repair {
-            repair.handle_check(is_held, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
+            repair.handle_check(is_held, &self.seats, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
         }
     }
 
@@ -162,21 +171,24 @@ impl Files {
         }
     }
 
-    pub(crate) fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self, group: &Group) -> bool {
         self.rpc.is_idle()
             && self.censuses.is_empty()
             && self.extras.is_none()
             && self.repair.as_ref().is_none_or(Repair::is_idle)
+            && self.seats.are_current(group)
+            && self.revision == Some(group.register().revision())
     }
 
     /// Takes the next step for any file. Returns true if there was one.
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        self.follow_group(group, now.instant);
         if let Some(ended) = self.rpc.poll(now.instant) {
             self.handle_answer(&ended, outbox, now.instant);
             return true;
         }
         let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now.instant);
-        self.repair.as_mut().is_some_and(|repair| repair.poll(&mut questions, now.instant))
+        self.repair.as_mut().is_some_and(|repair| repair.poll(&self.seats, &mut questions, now.instant))
             || self.poll_extras(chat, group, outbox, now)
             || self.poll_censuses(chat, group, outbox, now.instant)
     }
@@ -187,6 +199,25 @@ impl Files {
             .earliest(self.repair.as_ref().and_then(Repair::poll_timeout))
             .earliest(self.extras.as_ref().and_then(Extras::poll_timeout))
             .earliest(self.censuses.values().map(|census| census.deadline).min())
+    }
+
+    /// Schedules a repair if the fixed voters have changed, or a member was removed.
+    fn follow_group(&mut self, group: &Group, now: Instant) {
+        if !self.seats.are_current(group) {
+            self.seats = Seats::of(group);
+            if let Some(repair) = &mut self.repair {
+                repair.schedule(now);
+            }
+        }
+        let revision = group.register().revision();
+        if self.revision.replace(revision) != Some(revision) {
+            let removed = group.register().barred().count();
+            if self.removed.replace(removed).is_some_and(|before| before < removed)
+                && let Some(repair) = &mut self.repair
+            {
+                repair.handle_removal(now);
+            }
+        }
     }
 
     fn handle_answer(&mut self, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {
@@ -228,12 +259,6 @@ impl Files {
         // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
         self.extras.take_if(|_| group.charter().is_some());
         let Some(extras) = &mut self.extras else { return false };
-        let removed = group.register().barred().count();
-        if self.removed.replace(removed).is_some_and(|before| before < removed)
-            && let Some(repair) = &mut self.repair
-        {
-            repair.handle_removal(now.instant);
-        }
         extras.poll(chat, &mut Questions::new(&mut self.rpc, Task::Extras, outbox, now.instant), now)
     }
 
@@ -264,8 +289,8 @@ impl Files {
             && survey.is_complete()
         {
             let spread = match occasion {
-                Occasion::Upload(_) => survey.spread(file.id, self.has_disk),
-                Occasion::Discard(_) if survey.has_holder(file.id) => survey.spread_among_peers(file.id),
+                Occasion::Upload(_) => survey.spread(file.id, self.has_disk, &self.seats),
+                Occasion::Discard(_) if survey.has_holder(file.id) => survey.spread_among_peers(file.id, &self.seats),
                 Occasion::Discard(_) => return,
             };
             let mut questions = Questions::new(&mut self.rpc, Task::Copy(occasion), outbox, now);

@@ -63,7 +63,15 @@ impl Placement {
     }
 
     fn ask_candidates(&mut self, questions: &mut Questions<'_>) {
-        while let Some(&Candidate { peer, has_disk }) = self.unasked.front()
+        // The voter comes first, so that its copy is one of the three.
+        if self.spread.needs_voter
+            && !self.copying().any(|candidate| candidate.is_voter)
+            && let Some(index) = self.unasked.iter().position(|candidate| candidate.is_voter)
+            && let Some(voter) = self.unasked.remove(index)
+        {
+            self.ask(voter.peer, 0, questions);
+        }
+        while let Some(&Candidate { peer, has_disk, .. }) = self.unasked.front()
             && self.planned().needs(has_disk)
         {
             self.unasked.pop_front();
@@ -74,10 +82,14 @@ impl Placement {
     /// Returns the copies that there will be if all those under way succeed.
     fn planned(&self) -> Copies {
         let mut copies = self.spread.copies;
-        for candidate in self.spread.lacking.iter().filter(|candidate| self.under_way.contains_key(&candidate.peer)) {
+        for candidate in self.copying() {
             copies.add(candidate.has_disk);
         }
         copies
+    }
+
+    fn copying(&self) -> impl Iterator<Item = &Candidate> {
+        self.spread.lacking.iter().filter(|candidate| self.under_way.contains_key(&candidate.peer))
     }
 
     fn ask(&mut self, peer: PeerId, lost: usize, questions: &mut Questions<'_>) {

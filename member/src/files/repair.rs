@@ -8,12 +8,16 @@ use overlay::PeerId;
 
 use super::placement::Placement;
 use super::questions::{File, Questions, Task};
+use super::seats::Seats;
 use super::survey::{FILES_AT_ONCE, Survey};
 use crate::output::Output;
 use crate::rpc::Ended;
 
 /// The time after a change among the members before copies are counted again. A member that restarts is back by then.
 const REPAIR_DELAY: Duration = Duration::from_secs(10);
+
+/// The time that a returning member gets to reach all others. It may hear of a removal from the first that it meets.
+const CONTACT_DELAY: Duration = Duration::from_secs(1);
 
 /// The pause before another pass, if one has left a file short of copies that a reachable member might take. It doubles
 /// each time, because that member may be full for good.
@@ -35,6 +39,7 @@ pub(super) struct Repair {
     pass: Option<Pass>,
     /// True if a member was removed since the last pass began.
     has_removal: bool,
+    last_contact: Option<Instant>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -67,7 +72,7 @@ enum Step {
 
 impl Repair {
     pub(super) fn new(me: PeerId, has_disk: bool, has_extras: bool) -> Self {
-        Self { me, has_disk, has_extras, due: None, passes: 0, pass: None, has_removal: false }
+        Self { me, has_disk, has_extras, due: None, passes: 0, pass: None, has_removal: false, last_contact: None }
     }
 
     /// Notes that copies may be missing, or have become possible.
@@ -76,9 +81,16 @@ impl Repair {
         self.begin_by(now + REPAIR_DELAY);
     }
 
+    pub(super) fn handle_contact(&mut self, now: Instant) {
+        self.last_contact = Some(now);
+        self.schedule(now);
+    }
+
+    /// Skips the usual delay, because a removed member is not coming back.
     pub(super) fn handle_removal(&mut self, now: Instant) {
         self.has_removal = true;
-        self.schedule(now);
+        self.passes = 0;
+        self.begin_by(self.last_contact.map_or(now, |contact| now.max(contact + CONTACT_DELAY)));
     }
 
     pub(super) fn handle_list(&mut self, files: VecDeque<File>) {
@@ -88,11 +100,11 @@ impl Repair {
         }
     }
 
-    pub(super) fn handle_check(&mut self, is_held: bool, questions: &mut Questions<'_>) {
+    pub(super) fn handle_check(&mut self, is_held: bool, seats: &Seats, questions: &mut Questions<'_>) {
         if let Some(pass) = &mut self.pass
             && let Step::Checking(file) = pass.step
         {
-            let spread = pass.survey.spread(file.id, self.has_disk);
+            let spread = pass.survey.spread(file.id, self.has_disk, seats);
             pass.step = if is_held { Step::Placing(Placement::begin(file, spread, questions)) } else { Step::Choosing };
         }
     }
@@ -114,7 +126,7 @@ impl Repair {
     }
 
     /// Takes the next step. Returns true if there was one.
-    pub(super) fn poll(&mut self, questions: &mut Questions<'_>, now: Instant) -> bool {
+    pub(super) fn poll(&mut self, seats: &Seats, questions: &mut Questions<'_>, now: Instant) -> bool {
         let Some(pass) = &mut self.pass else {
             if self.due.take_if(|due| *due <= now).is_some() {
                 let follows_removal = std::mem::take(&mut self.has_removal);
@@ -130,7 +142,7 @@ impl Repair {
                 pass.step = Step::Choosing;
             }
             Step::Choosing if pass.survey.is_complete() => {
-                if let Some(file) = pass.next_to_repair(self.me, self.has_disk) {
+                if let Some(file) = pass.next_to_repair(self.me, self.has_disk, seats) {
                     pass.step = Step::Checking(file);
                     questions.ask_driver(Output::CheckFile(file.id));
                 } else if pass.unsurveyed.is_empty() {
@@ -180,9 +192,9 @@ impl Pass {
         }
     }
 
-    fn next_to_repair(&mut self, me: PeerId, has_disk: bool) -> Option<File> {
+    fn next_to_repair(&mut self, me: PeerId, has_disk: bool, seats: &Seats) -> Option<File> {
         while let Some(file) = self.batch.pop_front() {
-            if !self.survey.spread(file.id, has_disk).is_short() {
+            if !self.survey.spread(file.id, has_disk, seats).is_short() {
                 continue;
             }
             // It is enough that the first holder in line acts. But that one may have got its copy after its own pass, so

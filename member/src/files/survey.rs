@@ -5,6 +5,7 @@ use chat::file::{COPIES, Copies, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
+use super::seats::Seats;
 
 /// The most files in one survey.
 pub(super) const FILES_AT_ONCE: usize = 256;
@@ -22,6 +23,8 @@ pub(super) struct Spread {
     pub(super) copies: Copies,
     /// The peers that lack the file, in the order in which they should get a copy.
     pub(super) lacking: Vec<Candidate>,
+    /// True if the voters are fixed, and none is known to hold the file.
+    pub(super) needs_voter: bool,
     /// True if a peer did not answer. It may lack the file, and have a disk.
     is_partial: bool,
 }
@@ -30,6 +33,7 @@ pub(super) struct Spread {
 pub(super) struct Candidate {
     pub(super) peer: PeerId,
     pub(super) has_disk: bool,
+    pub(super) is_voter: bool,
 }
 
 impl Survey {
@@ -50,28 +54,34 @@ impl Survey {
     }
 
     /// Returns the spread of a file that this member holds, on disk or in memory.
-    pub(super) fn spread(&self, file: FileId, has_disk: bool) -> Spread {
-        let mut spread = self.spread_among_peers(file);
+    pub(super) fn spread(&self, file: FileId, has_disk: bool, seats: &Seats) -> Spread {
+        let mut spread = self.spread_among_peers(file, seats);
+        spread.needs_voter &= !seats.include_me();
         spread.copies.add(has_disk);
         spread
     }
 
-    pub(super) fn spread_among_peers(&self, file: FileId) -> Spread {
+    pub(super) fn spread_among_peers(&self, file: FileId, seats: &Seats) -> Spread {
         let mut copies = Copies::default();
         let mut lacking = Vec::new();
         for (peer, holdings) in &self.answers {
             if holdings.files.contains(&file) {
                 copies.add(holdings.has_disk);
             } else {
-                lacking.push(Candidate { peer: *peer, has_disk: holdings.has_disk });
+                lacking.push(Candidate { peer: *peer, has_disk: holdings.has_disk, is_voter: seats.include(*peer) });
             }
         }
         lacking.sort_by_cached_key(|candidate| rank(file, candidate.peer, candidate.has_disk));
-        Spread { copies, lacking, is_partial: self.answers.len() < self.asked }
+        let needs_voter = seats.are_fixed() && !self.holders(file).any(|holder| seats.include(holder));
+        Spread { copies, lacking, needs_voter, is_partial: self.answers.len() < self.asked }
     }
 
     pub(super) fn has_holder(&self, file: FileId) -> bool {
-        self.answers.iter().any(|(_, holdings)| holdings.files.contains(&file))
+        self.holders(file).next().is_some()
+    }
+
+    pub(super) fn holders(&self, file: FileId) -> impl Iterator<Item = PeerId> {
+        self.answers.iter().filter(move |(_, holdings)| holdings.files.contains(&file)).map(|(peer, _)| *peer)
     }
 
     /// Returns true if another holder would ask this member for a copy, were it not for the one on its disk.
@@ -97,12 +107,15 @@ impl Spread {
     pub(super) fn handle_stored(&mut self, peer: PeerId) {
         for holder in self.lacking.extract_if(.., |candidate| candidate.peer == peer) {
             self.copies.add(holder.has_disk);
+            self.needs_voter &= !holder.is_voter;
         }
     }
 
     /// Returns true if a member in reach may lack a copy that it should have.
     pub(super) fn is_short(&self) -> bool {
-        self.lacking.iter().any(|candidate| self.copies.needs(candidate.has_disk))
-            || self.is_partial && self.copies.needs(true)
+        self.lacking
+            .iter()
+            .any(|candidate| self.copies.needs(candidate.has_disk) || self.needs_voter && candidate.is_voter)
+            || self.is_partial && (self.copies.needs(true) || self.needs_voter)
     }
 }

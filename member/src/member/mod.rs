@@ -265,7 +265,7 @@ impl Member {
             || self.takeovers.handle_extension(&extension, group, outbox, now)
             || self.durability.handle_extension(&extension, now.instant)
             || self.inquiries.handle_extension(&extension, work, group, outbox, now.instant)
-            || files.handle_extension(&extension, now.instant);
+            || files.handle_extension(&extension, group, now.instant);
         if !is_taken {
             chat.handle_extension(extension, group, outbox, now);
         }

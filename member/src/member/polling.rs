@@ -143,7 +143,7 @@ impl Member {
             || scope.covers(self.edits.is_idle()) && self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || scope.covers(self.operations.is_idle()) && self.operations.poll(work, group, outbox, now)
             || scope.covers(self.takeovers.is_idle()) && self.takeovers.poll(group, outbox, now)
-            || scope.covers(self.files.is_idle()) && self.files.poll(chat.get(), group, outbox, now)
+            || scope.covers(self.files.is_idle(group)) && self.files.poll(chat.get(), group, outbox, now)
             || scope.covers(self.board.is_idle(group)) && self.poll_board(now)
             || is_regular && self.with_people(now, People::poll)
             || scope.covers(self.durability.is_idle())
@@ -161,7 +161,7 @@ impl Member {
             .earliest(scope.timeout(self.edits.is_idle(), || self.edits.poll_timeout()))
             .earliest(scope.timeout(self.operations.is_idle(), || self.operations.poll_timeout()))
             .earliest(scope.timeout(self.takeovers.is_idle(), || self.takeovers.poll_timeout()))
-            .earliest(scope.timeout(self.files.is_idle(), || self.files.poll_timeout()))
+            .earliest(scope.timeout(self.files.is_idle(&self.group), || self.files.poll_timeout()))
             .earliest(scope.timeout(self.durability.is_idle(), || self.durability.poll_timeout()))
             .earliest(scope.timeout(self.inquiries.is_idle(), || self.inquiries.poll_timeout()))
     }
