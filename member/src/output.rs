@@ -15,7 +15,7 @@ use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
 use crate::lost::GiveUpError;
-use crate::reports::{HostAnswer, PassedOver, Settlement};
+use crate::reports::{FileCount, HostAnswer, PassedOver, Settlement};
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
@@ -172,7 +172,7 @@ pub enum Output {
     FindLacking(u64, Vec<FileId>),
     /// The number of [missing files](crate::Member::count_missing_files), unless the member has not learnt of them yet.
     #[doc(hidden)]
-    FilesCounted(u64, Option<usize>),
+    FilesCounted(u64, Option<FileCount>),
     /// The verdict on its [readiness](crate::Member::check_readiness).
     #[doc(hidden)]
     Readiness(u64, Result<(), Unready>),

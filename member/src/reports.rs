@@ -41,6 +41,17 @@ pub struct Lack {
     pub was_refused: bool,
 }
 
+/// The shared files that a member lacks, as far as that matters. Each is counted once at most.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct FileCount {
+    /// Those that need a copy here, because they are not known to have enough.
+    pub missing: usize,
+    /// Those that have too few copies, but do not fit this member's small quota.
+    pub refused: usize,
+    /// Those that would be lost with the spares, or with their only holder.
+    pub at_risk: usize,
+}
+
 /// What a member knows about its own host. The order of the fields is part of the protocol.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct HostReport {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::OptionFuture;
 use group::Now;
 use member::Member;
-use member::reports::HostReport;
+use member::reports::{FileCount, HostReport};
 use transport::runtime::{spawn_blocking, timeout};
 
 use super::calls::Context;
@@ -24,7 +24,7 @@ pub(crate) struct Examination {
     free_bytes: Option<u64>,
     free_inodes: Option<u64>,
     log_base: Option<u64>,
-    missing_files: Option<usize>,
+    missing_files: Option<FileCount>,
 }
 
 impl Examination {
@@ -59,7 +59,9 @@ impl Examination {
         let intact = outputs.storage.as_ref().filter(|storage| storage.damage().is_none());
         let mut findings = outputs.layers.concerns.map(|concerns| concerns(me)).unwrap_or_default();
         findings.extend(intact.and_then(|storage| defects::diagnose_pending(group, &storage.audit_report())));
-        findings.extend(files::diagnose_missing(me, self.missing_files));
+        findings.extend(files::diagnose_missing(me, self.missing_files.map(|count| count.missing)));
+        findings.extend(self.missing_files.and_then(|count| files::diagnose_at_risk(me, count.at_risk)));
+        findings.extend(self.missing_files.and_then(|count| files::diagnose_refused(me, count.refused)));
         findings.extend(self.free_bytes.and_then(|free| capacity::diagnose_disk(me, free)));
         findings.extend(self.free_inodes.and_then(|free| capacity::diagnose_inodes(me, free)));
         findings

@@ -6,7 +6,7 @@ use group::fitness::Bottleneck;
 use group::service::Unready;
 use group::{Defects, Ended, Name};
 use member::Member;
-use member::reports::PassedOver;
+use member::reports::{FileCount, PassedOver};
 use member::work::WorkStatus;
 use overlay::PeerId;
 use store::AuditReport;
@@ -112,6 +112,14 @@ impl Node {
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
         Ok(self.ask_member::<Result<(), Unready>>(Member::check_readiness).await?.err())
+    }
+
+    /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
+    #[doc(hidden)]
+    pub async fn files_only_at(&self, holder: PeerId) -> Result<usize, Ended> {
+        let count: Option<FileCount> =
+            self.ask_member(move |member, request, now| member.count_files_only_at(request, holder, now)).await?;
+        Ok(count.map_or(0, |count| count.at_risk))
     }
 
     /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.

@@ -25,3 +25,21 @@ pub(crate) fn diagnose_missing(me: &Name, count: Option<usize>) -> Option<Findin
     };
     Some(Finding::new(FindingKind::MissingFiles, vec![me.clone()], problem))
 }
+
+pub(crate) fn diagnose_at_risk(me: &Name, count: usize) -> Option<Finding> {
+    let problem = match count {
+        0 => return None,
+        1 => format!("{me} lacks a shared file that has only one copy, or none on a voter"),
+        _ => format!("{me} lacks {count} shared files that have only one copy, or none on a voter"),
+    };
+    Some(Finding::new(FindingKind::FilesAtRisk, vec![me.clone()], problem))
+}
+
+pub(crate) fn diagnose_refused(me: &Name, count: usize) -> Option<Finding> {
+    let problem = match count {
+        0 => return None,
+        1 => format!("{me} has no room for a shared file that is on fewer than three disks"),
+        _ => format!("{me} has no room for {count} shared files that are on fewer than three disks"),
+    };
+    Some(Finding::new(FindingKind::RefusedFiles, vec![me.clone()], problem))
+}

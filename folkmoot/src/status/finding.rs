@@ -125,6 +125,10 @@ pub enum FindingKind {
     HistoryGap,
     /// A member accepts more than one secret, as it should only during a rotation.
     UnfinishedRotation,
+    /// With fixed voters, this member lacks shared files that no voter holds, or has refused some that have one copy.
+    FilesAtRisk,
+    /// This member's small quota has no room for shared files that have too few copies.
+    RefusedFiles,
 }
 
 impl Finding {
@@ -137,7 +141,7 @@ impl Finding {
     /// Returns the form in which it travels to another member.
     pub(crate) fn into_text(self) -> HostFinding {
         let Self { kind, problem, remedy, .. } = self;
-        HostFinding { kind: kind.to_string(), problem, remedy: remedy.into(), advice: kind.is_advice() }
+        HostFinding { kind: kind.to_string(), problem, remedy: remedy.into(), advice: !kind.fails_cluster() }
     }
 }
 
@@ -160,7 +164,15 @@ impl FindingKind {
                 | Self::UnfinishedRotation
                 | Self::UnconfirmedAccounts
                 | Self::UnknownCallee
+                | Self::FilesAtRisk
+                | Self::RefusedFiles
         )
+    }
+
+    /// Returns true if it fails `doctor --cluster`, which operators wait for before they retire a host.
+    #[doc(hidden)]
+    pub fn fails_cluster(self) -> bool {
+        !self.is_advice() || self == Self::FilesAtRisk
     }
 
     /// Returns a key that sorts the most serious kinds first.
@@ -220,6 +232,8 @@ impl FindingKind {
             Self::MissingFiles => {
                 "wait for the copies before you retire another host, and check its file space if this lasts"
             }
+            Self::FilesAtRisk => "retire no host until the copies are made, and raise its --file-quota if this lasts",
+            Self::RefusedFiles => "raise its --file-quota before you retire a host that holds them",
             Self::WithheldWrites => {
                 "check the keys and jobs that its clients used around the takeover; a restart clears this advice"
             }

@@ -2,14 +2,16 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Chat, FileId};
+use chat::Chat;
 use group::Group;
+use overlay::PeerId;
 
 use super::questions::{Questions, Task};
+use super::seats::Seats;
 use super::survey::Survey;
 use crate::holdback::has_facts;
 use crate::output::Output;
-use crate::reports::Lack;
+use crate::reports::{FileCount, Lack};
 use crate::rpc::Ended;
 
 /// How long a caller waits. The files that no survey has covered by then count as missing.
@@ -26,6 +28,8 @@ pub(super) enum Purpose {
         is_spare: bool,
     },
     Diagnosis,
+    /// This peer is about to be removed. The files that only it holds are at risk.
+    Removal(PeerId),
 }
 
 #[derive(Clone, Debug)]
@@ -42,10 +46,10 @@ enum Phase {
     /// The driver says which of them it lacks.
     Listing,
     Surveying {
-        unsurveyed: Vec<FileId>,
-        batch: Vec<FileId>,
+        unsurveyed: Vec<Lack>,
+        batch: Vec<Lack>,
         survey: Survey,
-        short: usize,
+        count: FileCount,
     },
 }
 
@@ -55,11 +59,20 @@ impl Census {
     }
 
     /// Takes the driver's answer. With a quota that is too small for some files, refusing one is no fault.
-    pub(super) fn handle_lacking(&mut self, lacking: &[Lack], has_small_quota: bool) {
-        let may_refuse = has_small_quota || self.purpose != Purpose::Diagnosis;
-        let unsurveyed =
-            lacking.iter().filter(|lack| !(lack.was_refused && may_refuse)).map(|lack| lack.file).collect();
-        self.phase = Phase::Surveying { unsurveyed, batch: Vec::new(), survey: Survey::default(), short: 0 };
+    pub(super) fn handle_lacking(&mut self, lacking: &[Lack], has_small_quota: bool, takes_copies: bool) {
+        let mut unsurveyed = lacking.to_vec();
+        match self.purpose {
+            Purpose::Readiness { .. } => unsurveyed.retain(|lack| !lack.was_refused),
+            Purpose::Diagnosis | Purpose::Removal(_) => {
+                for lack in &mut unsurveyed {
+                    lack.was_refused = !takes_copies || lack.was_refused && has_small_quota;
+                }
+            }
+        }
+        // Surveys begin at the end, and the refused files must not use up the time of the others.
+        unsurveyed.sort_by_key(|lack| !lack.was_refused);
+        self.phase =
+            Phase::Surveying { unsurveyed, batch: Vec::new(), survey: Survey::default(), count: FileCount::default() };
     }
 
     pub(super) fn handle_answer(&mut self, ended: &Ended<Task>) {
@@ -69,21 +82,30 @@ impl Census {
     }
 
     /// Takes the next steps. Returns true once the [count](Self::count) is final.
-    pub(super) fn advance(&mut self, request: u64, chat: &Chat, group: &Group, questions: &mut Questions<'_>) -> bool {
+    pub(super) fn advance(
+        &mut self,
+        request: u64,
+        chat: &Chat,
+        group: &Group,
+        seats: &Seats,
+        questions: &mut Questions<'_>,
+    ) -> bool {
         match &mut self.phase {
             Phase::AwaitingFacts if has_facts(chat, group) => {
                 let shared = chat.files().filter(|file| !chat.bringers(*file).is_empty());
                 questions.ask_driver(Output::FindLacking(request, shared.collect()));
                 self.phase = Phase::Listing;
             }
-            Phase::Surveying { unsurveyed, batch, survey, short } => {
+            Phase::Surveying { unsurveyed, batch, survey, count } => {
                 while survey.is_complete() {
-                    *short += batch.iter().filter(|file| survey.relies_on_own_copy(**file)).count();
+                    for lack in batch.iter().filter(|lack| survey.has_holder(lack.file)) {
+                        self.purpose.tally(*lack, survey, seats, count);
+                    }
                     *batch = unsurveyed.split_off(unsurveyed.len().saturating_sub(COUNT_BATCH));
                     if batch.is_empty() {
                         return true;
                     }
-                    *survey = Survey::begin(batch.clone(), questions);
+                    *survey = Survey::begin(batch.iter().map(|lack| lack.file).collect(), questions);
                 }
             }
             Phase::AwaitingFacts | Phase::Listing => {}
@@ -92,9 +114,31 @@ impl Census {
     }
 
     /// Returns `None` until this member knows which files there are.
-    pub(super) fn count(&self) -> Option<usize> {
-        let Phase::Surveying { unsurveyed, batch, survey, short } = &self.phase else { return None };
+    pub(super) fn count(&self, seats: &Seats) -> Option<FileCount> {
+        let Phase::Surveying { unsurveyed, batch, survey, count } = &self.phase else { return None };
+        let mut count = *count;
+        // No answer names an unsurveyed file, so it counts as one with too few copies.
+        for lack in batch.iter().chain(unsurveyed) {
+            self.purpose.tally(*lack, survey, seats, &mut count);
+        }
+        Some(count)
+    }
+}
+
+impl Purpose {
+    /// Adds a file to the count, if the answers so far give a reason.
+    fn tally(self, lack: Lack, survey: &Survey, seats: &Seats, count: &mut FileCount) {
+        let holders: Vec<_> = survey.holders(lack.file).collect();
         // One silent peer casts no doubt on a file of which the others have enough copies.
-        Some(short + unsurveyed.len() + batch.iter().filter(|file| survey.has_few_copies(**file)).count())
+        let is_short = survey.has_few_copies(lack.file);
+        let is_last_copy = seats.are_fixed() && holders.len() == 1;
+        let is_only_on_spares = seats.include_me() && !holders.iter().any(|holder| seats.include(*holder));
+        match self {
+            Self::Removal(member) => count.at_risk += usize::from(holders == [member]),
+            _ if is_short && !lack.was_refused => count.missing += 1,
+            Self::Diagnosis if is_last_copy || is_only_on_spares => count.at_risk += 1,
+            Self::Diagnosis if is_short => count.refused += 1,
+            Self::Diagnosis | Self::Readiness { .. } => {}
+        }
     }
 }

@@ -33,7 +33,7 @@ use self::seats::Seats;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::output::{Outbox, Output};
-use crate::reports::Lack;
+use crate::reports::{FileCount, Lack};
 use crate::rpc::{Ended, Rpc};
 use crate::setup::Setup;
 
@@ -110,16 +110,20 @@ impl Files {
     }
 
     pub(crate) fn count_missing(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
-        if self.takes_copies {
+        if self.takes_copies || self.has_disk && self.seats.are_fixed() {
             self.censuses.insert(request, Census::new(Purpose::Diagnosis, now));
         } else {
-            outbox.push_back(Output::FilesCounted(request, Some(0)));
+            outbox.push_back(Output::FilesCounted(request, Some(FileCount::default())));
         }
+    }
+
+    pub(crate) fn count_only_at(&mut self, request: u64, holder: PeerId, now: Instant) {
+        self.censuses.insert(request, Census::new(Purpose::Removal(holder), now));
     }
 
     pub(crate) fn handle_lacking(&mut self, request: u64, lacking: &[Lack], has_small_quota: bool) {
         if let Some(census) = self.censuses.get_mut(&request) {
-            census.handle_lacking(lacking, has_small_quota);
+            census.handle_lacking(lacking, has_small_quota, self.takes_copies);
         }
     }
 
@@ -239,12 +243,15 @@ impl Files {
     fn poll_censuses(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
         self.censuses.retain(|&request, census| {
             let mut questions = Questions::new(&mut self.rpc, Task::Census(request), outbox, now);
-            if now < census.deadline && !census.advance(request, chat, group, &mut questions) {
+            if now < census.deadline && !census.advance(request, chat, group, &self.seats, &mut questions) {
                 return true;
             }
-            outbox.push_back(match (census.purpose, census.count()) {
-                (Purpose::Diagnosis, count) => Output::FilesCounted(request, count),
-                (Purpose::Readiness { is_spare }, Some(0)) => {
+            outbox.push_back(match (census.purpose, census.count(&self.seats)) {
+                (Purpose::Diagnosis, None) if !self.takes_copies => {
+                    Output::FilesCounted(request, Some(FileCount::default()))
+                }
+                (Purpose::Diagnosis | Purpose::Removal(_), count) => Output::FilesCounted(request, count),
+                (Purpose::Readiness { is_spare }, Some(FileCount { missing: 0, .. })) => {
                     self.was_complete |= !is_spare;
                     Output::Readiness(request, group.readiness(now))
                 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use group::Now;
+use overlay::PeerId;
 
 use super::Member;
 use crate::catch_up::CatchUp;
@@ -32,6 +33,11 @@ impl Member {
     /// Counts the files that need a copy here. [`Output::FilesCounted`] follows.
     pub fn count_missing_files(&mut self, request: u64, now: Now) {
         self.files.count_missing(request, &mut self.outbox, now.instant);
+    }
+
+    /// Counts the files of which only this peer has a copy in reach, as those at risk. [`Output::FilesCounted`] follows.
+    pub fn count_files_only_at(&mut self, request: u64, holder: PeerId, now: Now) {
+        self.files.count_only_at(request, holder, now.instant);
     }
 
     /// Asks the other hosts for their findings. [`Output::HostsAnswered`] follows.

@@ -60,7 +60,8 @@ impl DoctorReply {
 impl Verdicts {
     /// Returns true if a finding is more than advice. A kind from a later release counts as a fault.
     pub(crate) fn has_fault(&self, counts_other_hosts: bool) -> bool {
-        self.findings.iter().any(|finding| !matches!(finding, Finding::Known { kind } if kind.is_advice()))
+        let is_fault = |kind: FindingKind| if counts_other_hosts { kind.fails_cluster() } else { !kind.is_advice() };
+        self.findings.iter().any(|finding| !matches!(finding, Finding::Known { kind } if !is_fault(*kind)))
             || counts_other_hosts && self.elsewhere.iter().any(|finding| !finding.advice)
     }
 }

@@ -1,6 +1,7 @@
 //! A file gets three copies, and regains them after its holders have died.
 
 use group::service::Unready;
+use member::reports::FileCount;
 use member::{Member, Output};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -128,6 +129,22 @@ fn the_voter_that_remains_gets_every_file() {
     world.must_regain_copies(secs(15));
     let voter = voters(&world, hosts[0])[0];
     assert!(files.iter().all(|file| world.holders(*file).contains(&voter)));
+}
+
+#[test]
+fn a_voter_counts_a_file_that_only_spares_hold_until_it_has_a_copy() {
+    let (mut world, hosts) = service(1, 4);
+    world.set_room_for_files(hosts[0], false);
+    let file = world.send_file(hosts[1], 1).unwrap();
+    world.announce_file(hosts[1], file).unwrap();
+    world.run(secs(2));
+    world.set_room_for_files(hosts[0], true);
+    for at_risk in [1, 0] {
+        let wanted = FileCount { at_risk, ..FileCount::default() };
+        let answer = world.inquire(hosts[0], Member::count_missing_files);
+        assert!(matches!(&answer, Some(Output::FilesCounted(_, Some(count))) if *count == wanted), "{answer:?}");
+        world.must_regain_copies(secs(60));
+    }
 }
 
 #[test]

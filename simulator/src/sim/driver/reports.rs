@@ -28,6 +28,7 @@ impl Driver<'_> {
                 self.check(verdict);
             }
             Output::CaughtUp(request, _)
+            | Output::FilesCounted(request, _)
             | Output::Readiness(request, _)
             | Output::HostsAnswered(request, _)
             | Output::LeadExplained(request, _) => self.invariants().verdicts.note(request, output.clone()),
