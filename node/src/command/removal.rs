@@ -39,6 +39,11 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let status = node.status().await?;
     let holder = node.present().await?.into_iter().find(|member| member.name.key() == name.key());
     let is_here = holder.as_ref().is_some_and(|holder| holder.id != status.id && id.is_none_or(|id| id == holder.id));
+    // After the ban, nobody can ask it what it holds.
+    let last_copies = match &holder {
+        Some(holder) if is_here => node.files_only_at(holder.id).await?,
+        _ => 0,
+    };
     if is_here && node.needs_vote_of(name.clone()).await? {
         return Err(CommandError::NeededVoter(name));
     }
@@ -58,14 +63,44 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     // A leader without a data directory only leaves. Its successor records the ban.
     let was_leader = holder.is_some_and(|holder| holder.id == removed && holder.leader);
     if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
-        node.remove_member(removed, name).await?;
+        node.remove_member(removed, name.clone()).await?;
     }
     let (hooks, mut notice) = ways_back(node).await?;
+    notice += &files_taken(last_copies);
+    notice += &unaware_voters(node, &name).await?;
     if let Some(AwaitedVoter { name, .. }) = awaited_voter(node, |voter| voter.id == removed).await? {
         notice += &format!("; the group still waits for its vote: `remove {name} --lost` gives that up");
     }
     notice += &remaining_namesakes(node, removed).await?;
     Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+}
+
+/// Returns the addition to the notice about a member that had the last copy of this many files.
+fn files_taken(count: usize) -> String {
+    let files = match count {
+        0 => return String::new(),
+        1 => "1 shared file".to_owned(),
+        _ => format!("{count} shared files"),
+    };
+    format!(
+        "; it had the only copy in reach of {files}: to recover from that, allow it, start it with its data directory, \
+         and wait until `folkmoot doctor --cluster` reports nothing about files"
+    )
+}
+
+/// Returns the addition to the notice if the absent voters could go on with the removed member.
+async fn unaware_voters(node: &Node, removed: &Name) -> Result<String, Ended> {
+    let status = node.status().await?;
+    let absent: Vec<_> = status.missing.into_iter().filter(|voter| voter.key() != removed.key()).collect();
+    // Laptops are rarely all open, and pass a removal on as they meet.
+    if status.quorum || absent.is_empty() || node.is_among_laptops().await? {
+        return Ok(String::new());
+    }
+    Ok(format!(
+        "; there is no quorum, and the absent voters ({}) do not know of this yet: keep this member running until they \
+         are back",
+        list(&absent)
+    ))
 }
 
 /// Finds one of the voters that `--lost` could give up.
