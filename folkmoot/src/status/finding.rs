@@ -111,7 +111,7 @@ pub enum FindingKind {
     WithheldWrites,
     /// A group that was restored from a backup answers, and none of this member's own voters does.
     LeftBehind,
-    /// A restore has left two groups in reach of each other, and the other may have a quorum.
+    /// A restore or a second founding has left two groups in reach of each other, and the other may have a quorum.
     SecondGroup,
     /// Members of another group are in reach and kept out, such as those from before a restore.
     ForeignMembers,

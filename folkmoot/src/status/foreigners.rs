@@ -40,7 +40,7 @@ fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     let kind = if may_be_successor && !group.reaches_a_voter() {
         problem += ", and none of this member's own voters answers";
         FindingKind::LeftBehind
-    } else if *may_have_quorum && *relation != Relation::Unrelated && !is_laptop {
+    } else if *may_have_quorum && !is_laptop {
         problem += ", and may have a quorum of their own, so jobs can run twice";
         FindingKind::SecondGroup
     } else {
