@@ -110,6 +110,25 @@ fn an_ambiguous_handle_changes_nothing_and_names_both_messages() {
 }
 
 #[test]
+fn a_start_shows_the_latest_unconfirmed_messages_and_leads_to_the_rest() {
+    let home = tempfile::tempdir().unwrap();
+    let mut mesh = without_carol(home.path());
+    let launch = with_disk(&mesh, "Bob", home.path());
+    say_all(mesh.peer("Alice"), 0..150);
+    // The first start gets them from Alice, and the second from its own disk.
+    for _ in 0..2 {
+        let mut bob = terminal(&launch);
+        let screen = bob.exp_string("**50 earlier messages are not shown: /history").unwrap();
+        assert_eq!(screen.matches("] line ").count(), 100, "{screen}");
+        assert!(screen.contains("] line 149"), "{screen}");
+        bob.send_line("/history 150").unwrap();
+        expect(&mut bob, &["] line 0", "] line 149"]);
+        leave(bob);
+    }
+    mesh.start(launch).hears("line 0");
+}
+
+#[test]
 fn an_unconfirmed_call_is_listed_and_paged_once() {
     let home = tempfile::tempdir().unwrap();
     let mut mesh = without_carol(home.path());
