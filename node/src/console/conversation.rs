@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use folkmoot::mention::{self, Callee};
-use folkmoot::{Event, Name, PeerId};
+use folkmoot::{Event, MessageId, Name, PeerId};
 
 use super::confirmations::WaitingLines;
 use super::quorum::Quorum;
@@ -97,6 +97,11 @@ impl Conversation {
         shown
     }
 
+    /// Notes a message that gets no line.
+    pub(super) fn omit(&mut self, id: MessageId, now: Instant) {
+        self.ticks.said(id, now);
+    }
+
     /// Returns the time at which lines may be due without an event. To look earlier changes nothing.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.ticks.poll_timeout().into_iter().chain(self.quorum.poll_timeout()).chain(self.earlier).min()
@@ -133,7 +138,7 @@ impl Conversation {
 
 #[cfg(test)]
 mod tests {
-    use folkmoot::{Index, Message, MessageId, Timestamp};
+    use folkmoot::{Index, Message, Timestamp};
 
     use super::*;
 

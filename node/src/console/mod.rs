@@ -6,6 +6,7 @@
 mod answers;
 mod attendant;
 mod awaited;
+mod backlog;
 mod complete;
 mod confirmations;
 mod conversation;
@@ -48,6 +49,7 @@ use std::time::Instant;
 
 use attendant::Attendant;
 use awaited::AwaitedNotices;
+use backlog::{Backlog, Burst};
 use conversation::Conversation;
 use folkmoot::{Event, Node, Update, Via};
 use futures::channel::mpsc;
@@ -131,6 +133,8 @@ struct Console {
     /// True if a person types the input, even where the output is redirected.
     is_typed: bool,
     secrets: SecretGuard,
+    /// While it holds updates, all other lines wait too, since those would bury them.
+    backlog: Backlog,
     conversation: Conversation,
     thread: Thread,
     transcript: Transcript,
@@ -149,6 +153,131 @@ struct Console {
 
 impl FrontEnd for Console {
     fn show(&mut self, update: Update) {
+        // Messages may be left out only while the notice that counts them is still to come.
+        if !self.attendant.as_ref().is_some_and(|attendant| attendant.reading.is_counting()) {
+            self.show_now(update);
+        } else if let Some(update) = self.backlog.handle(update, Instant::now()) {
+            self.show_now(update);
+        }
+    }
+
+    fn poll_timeout(&self) -> Option<Instant> {
+        if let Some(due) = self.backlog.poll_timeout() {
+            return Some(due);
+        }
+        let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
+        let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
+        let unread = self.attendant.as_ref().and_then(|attendant| attendant.unread.poll_timeout());
+        let save = self.attendant.as_ref().and_then(|attendant| attendant.reading.poll_timeout());
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread, save]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    fn handle_timeout(&mut self, now: Instant) {
+        if self.backlog.poll_timeout().is_some_and(|due| now < due) {
+            return;
+        }
+        self.release_backlog();
+        let mut shown = self.conversation.handle_timeout(now);
+        shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
+        shown.extend(self.attendant.iter_mut().flat_map(|attendant| attendant.list_unread(now)));
+        self.print(None, shown, now);
+        if let Some(attendant) = &mut self.attendant {
+            attendant.reading.handle_timeout(now);
+            attendant.missed.handle_timeout(self.conversation.callee(), now);
+        }
+    }
+
+    async fn work(&mut self) {
+        if self.backlog.poll_timeout().is_some() {
+            return future::pending().await;
+        }
+        let Some(attendant) = &mut self.attendant else { return future::pending().await };
+        let awaited = self.awaited.as_mut().map_or(Either::Right(future::pending()), |it| Either::Left(it.next()));
+        let shown = futures::select_biased! {
+            shown = attendant.next().fuse() => shown,
+            shown = self.transcript.next().fuse() => shown,
+            shown = awaited.fuse() => shown,
+        };
+        self.print(None, shown, Instant::now());
+    }
+
+    async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
+        self.release_backlog();
+        let mut departure = match input {
+            Input::Line(draft) => self.submit(draft, tasks).await,
+            Input::TooLong => {
+                self.complain(&format!("the line is longer than {MAX_LINE_BYTES} bytes: nothing was sent"))
+            }
+            Input::NotUtf8 => self.complain("the line is not UTF-8: nothing was sent"),
+            Input::End => Some(ExitReason::EndOfInput),
+            Input::Interrupted => Some(ExitReason::Signal),
+        };
+        if let Some(attendant) = self.attendant.as_mut().filter(|_| departure.is_some())
+            && let Some(warning) = attendant.warn_of_leaving(!tasks.is_empty()).await
+        {
+            departure = self.complain(&warning);
+        }
+        if departure.is_none() {
+            self.prompt();
+        }
+        departure
+    }
+
+    async fn prepare_to_leave(&mut self) {
+        self.release_backlog();
+        if let Some(attendant) = &mut self.attendant {
+            let undelivered = attendant.undelivered.refresh(&self.node);
+            future::join3(undelivered, attendant.missed.finish(), attendant.reading.finish()).await;
+        }
+    }
+
+    fn bye(&mut self, why: &ExitReason) {
+        self.release_backlog();
+        self.numbering.take().into_iter().flat_map(Numbering::finish).for_each(|shown| self.printer.show(&shown));
+        if let Some(attendant) = &mut self.attendant {
+            let can_return = !matches!(why, ExitReason::Removed | ExitReason::Fault);
+            if let Some(farewell) = attendant.undelivered.farewell(can_return) {
+                self.printer.complain(farewell);
+            }
+            attendant.terminal.finish();
+        }
+    }
+}
+
+impl Console {
+    fn new(member: &Member, printer: Printer, attendant: Option<Attendant>) -> Self {
+        let node = member.node.clone();
+        let transcript = Transcript::new(node.clone(), attendant.is_some());
+        let rooms = Rooms::new(&node, now());
+        if let Some(attendant) = &attendant {
+            attendant.terminal.present.set_rooms(rooms.names());
+        }
+        let conversation = Conversation::new(node.id(), member.callee.clone());
+        let numbering = attendant.is_some().then(|| Numbering::new(node.id()));
+        let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
+        Self {
+            node,
+            rooms,
+            transcript,
+            printer,
+            attendant,
+            is_typed,
+            secrets: SecretGuard::new(member.opened.map(|_| member.node.group().to_owned())),
+            backlog: Backlog::new(now()),
+            conversation,
+            thread,
+            numbering,
+            asked: None,
+            question: None,
+            awaited: None,
+            kept: String::new(),
+        }
+    }
+
+    fn show_now(&mut self, update: Update) {
         let now = Instant::now();
         if self.attendant.as_mut().is_some_and(|attendant| attendant.unread.holds_back(&update, now)) {
             return;
@@ -190,105 +319,17 @@ impl FrontEnd for Console {
         self.print(event.as_ref(), shown, now);
     }
 
-    fn poll_timeout(&self) -> Option<Instant> {
-        let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
-        let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
-        let unread = self.attendant.as_ref().and_then(|attendant| attendant.unread.poll_timeout());
-        let save = self.attendant.as_ref().and_then(|attendant| attendant.reading.poll_timeout());
-        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread, save]
-            .into_iter()
-            .flatten()
-            .min()
-    }
-
-    fn handle_timeout(&mut self, now: Instant) {
-        let mut shown = self.conversation.handle_timeout(now);
-        shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
-        shown.extend(self.attendant.iter_mut().flat_map(|attendant| attendant.list_unread(now)));
-        self.print(None, shown, now);
+    /// Shows the end of the backlog, if one is held back.
+    fn release_backlog(&mut self) {
+        let Some(Burst { omitted, shown }) = self.backlog.release() else { return };
         if let Some(attendant) = &mut self.attendant {
-            attendant.reading.handle_timeout(now);
-            attendant.missed.handle_timeout(self.conversation.callee(), now);
+            attendant.reading.recount(&omitted);
         }
-    }
-
-    async fn work(&mut self) {
-        let Some(attendant) = &mut self.attendant else { return future::pending().await };
-        let awaited = self.awaited.as_mut().map_or(Either::Right(future::pending()), |it| Either::Left(it.next()));
-        let shown = futures::select_biased! {
-            shown = attendant.next().fuse() => shown,
-            shown = self.transcript.next().fuse() => shown,
-            shown = awaited.fuse() => shown,
-        };
-        self.print(None, shown, Instant::now());
-    }
-
-    async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
-        let mut departure = match input {
-            Input::Line(draft) => self.submit(draft, tasks).await,
-            Input::TooLong => {
-                self.complain(&format!("the line is longer than {MAX_LINE_BYTES} bytes: nothing was sent"))
-            }
-            Input::NotUtf8 => self.complain("the line is not UTF-8: nothing was sent"),
-            Input::End => Some(ExitReason::EndOfInput),
-            Input::Interrupted => Some(ExitReason::Signal),
-        };
-        if let Some(attendant) = self.attendant.as_mut().filter(|_| departure.is_some())
-            && let Some(warning) = attendant.warn_of_leaving(!tasks.is_empty()).await
-        {
-            departure = self.complain(&warning);
+        for message in omitted {
+            self.conversation.omit(message.id, Instant::now());
         }
-        if departure.is_none() {
-            self.prompt();
-        }
-        departure
-    }
-
-    async fn prepare_to_leave(&mut self) {
-        if let Some(attendant) = &mut self.attendant {
-            let undelivered = attendant.undelivered.refresh(&self.node);
-            future::join3(undelivered, attendant.missed.finish(), attendant.reading.finish()).await;
-        }
-    }
-
-    fn bye(&mut self, why: &ExitReason) {
-        self.numbering.take().into_iter().flat_map(Numbering::finish).for_each(|shown| self.printer.show(&shown));
-        if let Some(attendant) = &mut self.attendant {
-            let can_return = !matches!(why, ExitReason::Removed | ExitReason::Fault);
-            if let Some(farewell) = attendant.undelivered.farewell(can_return) {
-                self.printer.complain(farewell);
-            }
-            attendant.terminal.finish();
-        }
-    }
-}
-
-impl Console {
-    fn new(member: &Member, printer: Printer, attendant: Option<Attendant>) -> Self {
-        let node = member.node.clone();
-        let transcript = Transcript::new(node.clone(), attendant.is_some());
-        let rooms = Rooms::new(&node, now());
-        if let Some(attendant) = &attendant {
-            attendant.terminal.present.set_rooms(rooms.names());
-        }
-        let conversation = Conversation::new(node.id(), member.callee.clone());
-        let numbering = attendant.is_some().then(|| Numbering::new(node.id()));
-        let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
-        Self {
-            node,
-            rooms,
-            transcript,
-            printer,
-            attendant,
-            is_typed,
-            secrets: SecretGuard::new(member.opened.map(|_| member.node.group().to_owned())),
-            conversation,
-            thread,
-            numbering,
-            asked: None,
-            question: None,
-            awaited: None,
-            kept: String::new(),
+        for update in shown {
+            self.show_now(update);
         }
     }
 

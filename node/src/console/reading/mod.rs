@@ -62,6 +62,8 @@ pub(super) struct Reading {
     survey: Option<LocalBoxFuture<'static, Surveyed>>,
     /// The messages shown meanwhile.
     shown: BTreeSet<MessageId>,
+    /// Those that arrived meanwhile, and were left out.
+    omitted: BTreeSet<MessageId>,
     file: Option<RecordFile<Marks>>,
     save_at: Option<Instant>,
 }
@@ -86,6 +88,7 @@ impl Reading {
             has_marked: false,
             started_at,
             shown: BTreeSet::new(),
+            omitted: BTreeSet::new(),
             file,
             save_at: Some(Instant::now()),
         }
@@ -111,6 +114,20 @@ impl Reading {
         lines
     }
 
+    /// Begins the count again after a burst of old messages, of which these are left out.
+    pub(super) fn recount(&mut self, omitted: &[Message]) {
+        for message in omitted {
+            self.omitted.insert(message.id);
+            self.advance_marks(message);
+        }
+        self.survey = Some(survey_start(self.node.clone(), self.reader.clone()).boxed_local());
+    }
+
+    /// Returns true until the start has said what it left out.
+    pub(super) fn is_counting(&self) -> bool {
+        self.survey.is_some()
+    }
+
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         // A run that is killed before it has said what it left out must not record that as read.
         self.save_at.filter(|_| self.file.is_some() && self.survey.is_none())
@@ -128,6 +145,7 @@ impl Reading {
         let outcome = survey.await;
         self.survey = None;
         let shown = std::mem::take(&mut self.shown);
+        let omitted = std::mem::take(&mut self.omitted);
         match outcome {
             Ok((length, tally)) => {
                 // The history may have been restored from a backup since the last run.
@@ -135,7 +153,11 @@ impl Reading {
                     mark.index = length;
                     self.marks.rewind(length);
                 }
-                tally.summary(&shown, self.left_at.as_ref(), self.started_at).into_iter().map(notice).collect()
+                tally
+                    .summary(&shown, &omitted, self.left_at.as_ref(), self.started_at)
+                    .into_iter()
+                    .map(notice)
+                    .collect()
             }
             Err(error) => {
                 let why = error.to_string();
@@ -211,10 +233,7 @@ impl Reading {
             }
             self.shown.insert(message.id);
         }
-        self.marks.shown.add(message.id);
-        if message.earlier && self.left_at.is_none() {
-            self.marks.before_joining.add(message.id);
-        }
+        self.advance_marks(message);
         if Reaction::of(&message.text, annotation).is_some() {
             return Vec::new();
         }
@@ -228,6 +247,13 @@ impl Reading {
             lines.push(Shown::Rule(MARKER.into()));
         }
         lines
+    }
+
+    fn advance_marks(&mut self, message: &Message) {
+        self.marks.shown.add(message.id);
+        if message.earlier && self.left_at.is_none() {
+            self.marks.before_joining.add(message.id);
+        }
     }
 
     fn save(&mut self) {

@@ -73,22 +73,33 @@ impl Tally {
         self.count(mark.index, self.entries.iter().filter(|entry| entry.room == room && entry.is_unread(mark)))
     }
 
-    /// Returns the notices for a terminal that has started and `shown` some messages. Its last run ended at `left_at`.
-    pub(super) fn summary(&self, shown: &BTreeSet<MessageId>, left_at: Option<&Mark>, start: Timestamp) -> Vec<String> {
+    /// Returns the notices for a terminal that has `shown` and `omitted` some messages. Its last run ended at `left_at`.
+    pub(super) fn summary(
+        &self,
+        shown: &BTreeSet<MessageId>,
+        omitted: &BTreeSet<MessageId>,
+        left_at: Option<&Mark>,
+        start: Timestamp,
+    ) -> Vec<String> {
         // A later message that is not shown yet is on its way to the screen.
         let oldest_shown = self.entries.iter().rposition(|entry| shown.contains(&entry.id));
         let since_start = || self.entries.iter().take_while(|entry| entry.sent_at >= start).count();
-        let left_out = &self.entries[oldest_shown.map_or_else(since_start, |position| position + 1)..];
-        let omitted = self.count(0, left_out.iter().filter(|entry| !entry.is_reaction));
-        if omitted.found == 0 {
+        let reached = oldest_shown.map_or_else(since_start, |position| position + 1);
+        // Messages need not arrive in the history's order, so an omitted one may stand between shown ones.
+        let all = self.entries.iter().enumerate();
+        let left_out: Vec<_> =
+            all.filter(|(position, entry)| *position >= reached || omitted.contains(&entry.id)).collect();
+        let entries = || left_out.iter().map(|(_, entry)| *entry);
+        let total = self.count(0, entries().filter(|entry| !entry.is_reaction));
+        if total.found == 0 {
             return Vec::new();
         }
-        let notice = omitted.not_shown("earlier");
+        let notice = total.not_shown("earlier");
         if let Some(mark) = left_at
-            && let Some(oldest) = left_out.iter().rposition(|entry| entry.is_unread(mark))
+            && let Some((oldest, _)) = left_out.iter().rfind(|(_, entry)| entry.is_unread(mark))
         {
-            let unread = self.count(mark.index, left_out.iter().filter(|entry| entry.is_unread(mark)));
-            let rows = self.entries.len() - left_out.len() + oldest + 1;
+            let unread = self.count(mark.index, entries().filter(|entry| entry.is_unread(mark)));
+            let rows = oldest + 1;
             return vec![format!("{notice}, {unread} of them unread"), format!("/history {rows} goes back that far")];
         }
         vec![format!("{notice}: /history N shows the last N")]
@@ -130,12 +141,24 @@ mod tests {
         let mut tally = ten_messages();
         let start = Timestamp::from_millis(1);
         assert_eq!(
-            tally.summary(&[id(8), id(9)].into(), Some(&read_through(4)), start),
+            tally.summary(&[id(8), id(9)].into(), &BTreeSet::new(), Some(&read_through(4)), start),
             ["7 earlier messages are not shown, 3 of them unread", "/history 6 goes back that far"]
         );
-        assert!(tally.summary(&[id(1)].into(), None, start).is_empty());
+        assert!(tally.summary(&[id(1)].into(), &BTreeSet::new(), None, start).is_empty());
         tally.unknown_through = 1;
-        assert!(tally.summary(&BTreeSet::new(), None, start)[0].starts_with("at least 10 earlier messages"));
+        assert!(
+            tally.summary(&BTreeSet::new(), &BTreeSet::new(), None, start)[0]
+                .starts_with("at least 10 earlier messages")
+        );
+    }
+
+    #[test]
+    fn an_omitted_message_between_shown_ones_is_counted() {
+        let shown = [id(1), id(10)].into();
+        assert_eq!(
+            ten_messages().summary(&shown, &[id(6)].into(), Some(&read_through(4)), Timestamp::from_millis(1)),
+            ["1 earlier message is not shown, 1 of them unread", "/history 5 goes back that far"]
+        );
     }
 
     fn id(number: u64) -> MessageId {
