@@ -39,6 +39,18 @@ fn the_command_gets_the_answer_in_a_substitution_and_after_suspending_itself_as_
 }
 
 #[test]
+fn a_nested_command_that_asks_at_once_gets_the_terminal_every_time() {
+    let mut shell = Shell::start();
+    // The question races with the start of the inner lock's threads.
+    for _ in 0..100 {
+        shell.enter("$LOCK -- sh -c '$F lock b --interactive -- sh ask; echo inner $?' | cat");
+        shell.answer("n");
+        let shown = shell.expect("code 0>");
+        assert!(shown.contains("inner 0") && !shown.contains("from the background"), "{shown}");
+    }
+}
+
+#[test]
 fn a_pager_behind_the_command_gets_the_terminal_too() {
     let mut shell = Shell::start();
     shell.enter("$LOCK -- sh -c 'sh ask >&2; while echo; do sleep 0.1; done' | { read line; sh ask </dev/tty; }");
