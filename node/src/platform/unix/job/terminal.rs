@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, IsTerminal as _};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{env, thread};
+use std::{env, mem, thread};
 
 use nix::sys::signal::{SIGTTIN, SIGTTOU, SigSet};
 use nix::unistd;
@@ -33,6 +33,7 @@ pub(crate) struct Terminal {
     canary: Option<Canary>,
     /// True if the command has had a Ctrl-C that has missed this process group.
     is_interrupted: bool,
+    serves_neighbours: bool,
 }
 
 impl Terminal {
@@ -44,7 +45,14 @@ impl Terminal {
         let device = Arc::new(File::open("/dev/tty").ok()?);
         // This process must keep renewing its lock while its group is in the background.
         background_signals().thread_block().ok()?;
-        Some(Self { device, command: None, settings: None, canary: None, is_interrupted: false })
+        Some(Self {
+            device,
+            command: None,
+            settings: None,
+            canary: None,
+            is_interrupted: false,
+            serves_neighbours: false,
+        })
     }
 
     /// Returns true if stdin is a terminal that this process can neither use nor borrow, because it is in the background.
@@ -56,13 +64,10 @@ impl Terminal {
     pub(crate) fn handle_started(&mut self, head: u32) {
         self.command = head.try_into().ok().and_then(Pid::from_raw);
         let Some(command) = self.command else { return };
-        let device = self.device.clone();
-        // The system suspends a neighbour that wants the terminal, such as a pager, by signalling this whole group.
-        let _ = thread::Builder::new().name("terminal".into()).spawn(move || {
-            while background_signals().wait().is_ok() {
-                pass(&device, command, getpgrp());
-            }
-        });
+        // A thread that is just starting could take the signal with which this process borrows from an outer lock.
+        if !is_nested() || tcgetpgrp(&self.device) == Ok(getpgrp()) {
+            self.serve_neighbours(command);
+        }
         // Typed at a prompt and outside a pipeline, this process has no such neighbours.
         if getpgrp() == getpid() && io::stdout().is_terminal() {
             self.lend(command);
@@ -115,7 +120,25 @@ impl Terminal {
                 self.canary = Canary::start(Some(command.as_raw_nonzero().get())).ok();
             }
         }
-        pass(&self.device, getpgrp(), command) || pass(&self.device, command, command)
+        let is_lent = pass(&self.device, getpgrp(), command) || pass(&self.device, command, command);
+        if is_lent {
+            self.serve_neighbours(command);
+        }
+        is_lent
+    }
+
+    /// Starts the thread that takes the terminal back for other processes of this group, unless it runs.
+    fn serve_neighbours(&mut self, command: Pid) {
+        if mem::replace(&mut self.serves_neighbours, true) {
+            return;
+        }
+        let device = self.device.clone();
+        // The system suspends a neighbour that wants the terminal, such as a pager, by signalling this whole group.
+        let _ = thread::Builder::new().name("terminal".into()).spawn(move || {
+            while background_signals().wait().is_ok() {
+                pass(&device, command, getpgrp());
+            }
+        });
     }
 }
 
