@@ -51,6 +51,20 @@ fn a_nested_command_that_asks_at_once_gets_the_terminal_every_time() {
 }
 
 #[test]
+fn an_outdated_request_for_the_terminal_does_not_stop_a_nested_command() {
+    let mut shell = Shell::start();
+    let middle = "export MIDDLE=$$ OUTER=$(cut -d' ' -f4 /proc/$PPID/stat); $F lock b -- sh inner; exit $?";
+    // The outer lock hears of the suspension only when that is over, as with one that is reported twice.
+    let inner = "sh ask; kill -STOP $OUTER; kill -TTIN $MIDDLE; sleep 1; kill -CONT $MIDDLE $OUTER; sleep 1; sh ask";
+    fs::write(shell.trio.path("middle"), middle).unwrap();
+    fs::write(shell.trio.path("inner"), inner).unwrap();
+    shell.enter("sh -c '$LOCK --ttl 1h -- sh middle; exit $?'");
+    shell.answer("first");
+    shell.answer("second");
+    shell.expect("code 0>");
+}
+
+#[test]
 fn a_pager_behind_the_command_gets_the_terminal_too() {
     let mut shell = Shell::start();
     shell.enter("$LOCK -- sh -c 'sh ask >&2; while echo; do sleep 0.1; done' | { read line; sh ask </dev/tty; }");
