@@ -197,6 +197,18 @@ fn waits_for_terminal(id: Pid) -> bool {
     signal.is_some_and(is_sent_to_background)
 }
 
+/// Returns true if descendants of this process are in the process group, and none of those is suspended.
+pub(super) fn is_running(group: Pid) -> bool {
+    let mut members = descendants(process::getpid());
+    members.retain(|process| process.group == group);
+    !members.is_empty() && !members.iter().any(|process| is_suspended(process.id))
+}
+
+fn is_suspended(id: Pid) -> bool {
+    let stat = fs::read(format!("/proc/{}/stat", id.as_raw_nonzero())).unwrap_or_default();
+    String::from_utf8_lossy(&stat).rsplit_once(") ").is_some_and(|(_, rest)| rest.starts_with(['T', 't']))
+}
+
 /// Returns this process's group, unless its leader is outside the PID namespace.
 pub(super) fn own_group() -> Option<Pid> {
     Pid::from_raw(nix::unistd::getpgrp().as_raw())

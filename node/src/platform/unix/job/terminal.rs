@@ -16,7 +16,7 @@ use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr,
 use transport::clock::uptime;
 
 use super::canary::Canary;
-use super::family::{Family, own_group};
+use super::family::{Family, is_running, own_group};
 use crate::platform::orders::TerminalEvent;
 
 /// The usual time between two searches for a process that waits for the terminal.
@@ -78,7 +78,7 @@ impl Terminal {
     pub(crate) fn handle_event(&mut self, event: TerminalEvent) -> bool {
         let Some(command) = self.command else { return true };
         match event {
-            TerminalEvent::Wanted => return self.lend(command) || borrow_from_outer_lock() && self.lend(command),
+            TerminalEvent::Wanted => return self.handle_request(command),
             TerminalEvent::Suspended if pass(&self.device, command, getpgrp()) => {
                 // This returns after `fg` or `bg`. The supervisor keeps the deadline meanwhile.
                 let _ = kill_current_process_group(Signal::TSTP);
@@ -109,6 +109,16 @@ impl Terminal {
         if self.is_interrupted && (code != 0 || getpgrp() != getpid()) {
             let _ = kill_current_process_group(Signal::INT);
         }
+    }
+
+    /// Returns false if the command waits for the terminal in vain.
+    fn handle_request(&mut self, command: Pid) -> bool {
+        if self.lend(command) {
+            return true;
+        }
+        // One suspension can be reported twice. By the second time, a nested lock may have passed the terminal on.
+        let is_outdated = self.settings.is_some() && is_running(command);
+        is_outdated || borrow_from_outer_lock() && self.lend(command)
     }
 
     /// Returns true if the command has the terminal afterwards.
