@@ -5,10 +5,17 @@ use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
-use std::{env, fs, io};
+use std::time::{Duration, Instant};
+use std::{env, fs, io, thread};
 
 /// The name by which the program knows that it is that process.
 const REPORTER: &CStr = c"run-reporter";
+
+/// The longest wait for systemd to move it out of the caller's unit. After that it may end with the unit.
+const MOVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The time between two looks at whether it has moved.
+const MOVE_POLL: Duration = Duration::from_millis(10);
 
 /// Starts this program again as a reporter.
 pub(crate) fn start_reporter(arguments: &[OsString]) -> io::Result<()> {
@@ -16,7 +23,34 @@ pub(crate) fn start_reporter(arguments: &[OsString]) -> io::Result<()> {
     let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
     let mut command = Command::new(program);
     command.arg0(OsStr::from_bytes(REPORTER.to_bytes())).args(arguments).current_dir("/").process_group(0);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
+    let reporter = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    if env::var_os("INVOCATION_ID").is_some() {
+        move_to_own_scope(reporter.id())?;
+    }
+    Ok(())
+}
+
+/// Asks systemd, which ends a unit's remaining processes with it, to give a process a unit of its own.
+///
+/// Unlike `systemd-run`, this leaves the process running if systemd refuses.
+fn move_to_own_scope(id: u32) -> io::Result<()> {
+    let scope = format!("folkmoot-run-reporter-{id}.scope");
+    let mut call = Command::new("busctl");
+    call.arg(if rustix::process::geteuid().is_root() { "--system" } else { "--user" });
+    call.args(["--allow-interactive-authorization=no", "call"]);
+    call.args(["org.freedesktop.systemd1", "/org/freedesktop/systemd1", "org.freedesktop.systemd1.Manager"]);
+    call.args(["StartTransientUnit", "ssa(sv)a(sa(sv))", scope.as_str(), "fail"]);
+    // One property, which lists one process, and no auxiliary units.
+    call.args(["1", "PIDs", "au", "1", id.to_string().as_str(), "0"]);
+    let mut call = call.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    // systemd answers before it moves the process.
+    let is_in_unit = || fs::read_to_string(format!("/proc/{id}/cgroup")).is_ok_and(|groups| !groups.contains(&scope));
+    let began = Instant::now();
+    while is_in_unit() && began.elapsed() < MOVE_TIMEOUT && call.try_wait()?.is_none_or(|status| status.success()) {
+        thread::sleep(MOVE_POLL);
+    }
+    call.kill()?;
+    call.wait().map(drop)
 }
 
 /// Returns the arguments, if this process was started as a reporter. It must not have opened any file yet.
