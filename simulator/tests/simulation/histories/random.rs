@@ -202,7 +202,8 @@ impl Plan {
                 self.clients.act(&mut self.world, host, &mut self.dice);
             }
             if !is_partition {
-                let stop = self.pick(&[World::crash, World::power_off, World::pause]);
+                let stops = [World::crash, World::power_off, World::pause];
+                let stop = self.pick(&stops);
                 stop(&mut self.world, host);
             }
             let back_at = if is_partition || self.dice.random() { back_at } else { self.time_of_return() };
