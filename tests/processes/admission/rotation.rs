@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mesh_tests::{Cluster, PATIENCE, Peer, eventually};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, PATIENCE, Peer};
 use node::{SecretFile, SecretId, Secrets};
 use serde_json::{Value, json};
 
