@@ -67,6 +67,7 @@ impl Attendant {
         self.missed.handle(update, callee, now);
         match update {
             Update::Kept(kept) => self.undelivered.handle_state(kept.id, kept.state),
+            Update::Event(Event::Disk { trouble }) => self.undelivered.handle_disk(trouble.is_some()),
             Update::Authors
             | Update::Guests
             | Update::Moving(_)

@@ -17,12 +17,19 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Clone)]
 pub(super) struct Undelivered {
     messages: Arc<Mutex<Vec<Kept>>>,
-    has_disk: bool,
+    disk: Disk,
+}
+
+#[derive(Clone, Copy)]
+enum Disk {
+    Absent,
+    Working,
+    Failed,
 }
 
 impl Undelivered {
     pub(super) fn new(has_disk: bool) -> Self {
-        Self { messages: Arc::default(), has_disk }
+        Self { messages: Arc::default(), disk: if has_disk { Disk::Working } else { Disk::Absent } }
     }
 
     pub(super) async fn refresh(&self, node: &Node) {
@@ -51,22 +58,33 @@ impl Undelivered {
         self.lock().retain(|kept| kept.id != id || state == KeptState::Waiting);
     }
 
-    /// Returns the warning for somebody who can still stay, if a message waits.
+    pub(super) fn handle_disk(&mut self, has_failed: bool) {
+        self.disk = if has_failed { Disk::Failed } else { Disk::Working };
+    }
+
+    /// Returns the warning for somebody who can still stay, if a message waits or the disk has failed.
     pub(super) fn warning(&self) -> Option<String> {
-        let list = self.list(if self.has_disk {
-            "if you leave, these private messages stay undelivered until you start again"
-        } else {
-            "if you leave, these private messages are lost, because this member has no data directory"
-        })?;
-        Some(format!("{list}\nto leave anyway, repeat @exit, Ctrl-C or Ctrl-D"))
+        let warning = match self.disk {
+            Disk::Working => {
+                self.list("if you leave, these private messages stay undelivered until you start again")?
+            }
+            Disk::Absent => {
+                self.list("if you leave, these private messages are lost, because this member has no data directory")?
+            }
+            Disk::Failed => "the disk is full or has failed: if you leave before it works again, whatever this member \
+                             holds only in memory is lost, unless another member has it"
+                .into(),
+        };
+        Some(format!("{warning}\nto leave anyway, repeat @exit, Ctrl-C or Ctrl-D"))
     }
 
     /// Returns the last words of a member that has left, if a message waits.
     pub(super) fn farewell(&self, can_return: bool) -> Option<String> {
-        self.list(match (self.has_disk, can_return) {
-            (true, true) => "still undelivered, and waiting for your next start",
-            (true, false) => "still undelivered, and lost unless this member can rejoin",
-            (false, _) => "undelivered, and now lost",
+        self.list(match self.disk {
+            Disk::Working if can_return => "still undelivered, and waiting for your next start",
+            Disk::Working => "still undelivered, and lost unless this member can rejoin",
+            Disk::Failed => "undelivered, and lost if they were written after the disk failed",
+            Disk::Absent => "undelivered, and now lost",
         })
     }
 

@@ -153,6 +153,19 @@ fn a_signal_names_the_messages_that_wait_for_the_next_start() {
 }
 
 #[test]
+fn leaving_asks_first_while_the_disk_has_failed() {
+    let mesh = Cluster::empty();
+    let home = tempfile::tempdir().unwrap();
+    let mut bob = open(&mesh.launch("Bob").with("--data-dir", home.path().join("bob").display()));
+    std::fs::remove_file(home.path().join("bob/lock")).unwrap();
+    bob.send_line("only in memory").unwrap();
+    expect(&mut bob, &["the disk takes nothing"]);
+    bob.send_line("@exit").unwrap();
+    expect(&mut bob, &["only in memory is lost", "leave anyway"]);
+    leave(bob);
+}
+
+#[test]
 fn a_message_on_its_way_does_not_hold_up_leaving() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = open(&mesh.through_first("Bob"));
