@@ -30,6 +30,11 @@ impl Console {
             }
             return None;
         }
+        // A terminal's other questions take a plain `yes`, so people type it here too.
+        if asked.is_some() && self.attendant.is_some() && draft.trim().eq_ignore_ascii_case("yes") {
+            self.obey(Typed::Command(Command::Takeover { lost: vec![draft] }), asked, tasks).await;
+            return None;
+        }
         let names = known_names(&draft, &self.node).await;
         if let Some(attendant) = &mut self.attendant
             && let Some(given) = shorthand::arguments(&draft, &["show"], &names)

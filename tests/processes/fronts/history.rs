@@ -109,7 +109,7 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
     bob.exp_regex("\\] half a line.*%[a-z]{6}").unwrap();
     bob.send_line("@takeover").unwrap();
     bob.exp_string("Take over only if you know").unwrap();
-    bob.send_line("@takeover yes").unwrap();
+    bob.send_line("yes").unwrap();
     bob.exp_string("going on without").unwrap();
     super::terminal_without_quorum::until_numbered(&mut bob, "half a line");
     bob.send_line("@exit").unwrap();
