@@ -22,7 +22,8 @@ pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
         kind: FindingKind::NearLimit,
         members: vec![me.clone()],
         problem: format!("{me} has only {} free on the disk of its data directory", chat::file::size(free_bytes)),
-        remedy: "free some space there, discard files that `folkmoot files` lists, or limit the history with --keep",
+        remedy: "free some space there, discard files that `folkmoot files` lists, or, with --voters, limit the \
+                 history by --keep",
     })
 }
 
