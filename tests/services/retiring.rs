@@ -3,7 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
+use mesh_tests::http::attempt;
 use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::ports;
 
 use crate::hosts::Hosts;
 use crate::trio::fails;
@@ -104,6 +106,29 @@ fn a_removal_without_a_quorum_names_the_voters_that_do_not_know() {
     hosts.finding('a', "no_quorum");
     let reply = hosts.succeed('a', "remove c");
     assert!(reply.contains("the absent voters (b) do not know of this yet"), "{reply}");
+}
+
+#[test]
+fn a_replacement_without_locks_is_not_ready() {
+    let mut hosts = Hosts::backed_up("abc");
+    hosts.wipe("c");
+    let page = ports::free();
+    let options = format!("--voters 3 --data-dir c --leader {} --web {page}", hosts.address('a'));
+    let ready = || attempt(page, b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    hosts.launch('c', &options);
+    eventually("it says why", || ready().is_ok_and(|answer| answer.status == 503 && answer.body.contains("--locks")));
+    hosts.launch('c', &format!("{options} --locks"));
+    eventually("it is ready", || ready().is_ok_and(|answer| answer.status == 200));
+    hosts.wipe("b");
+    hosts.put('a', "with the new voter");
+}
+
+#[test]
+fn a_sole_voter_is_advised_to_list_its_spare() {
+    let mut hosts = Hosts::backed_up("a");
+    join(&mut hosts, 'b', "1GiB");
+    let found = hosts.finding('a', "outdated_voters");
+    assert!(found["problem"].as_str().unwrap().contains("a would found an empty group"), "{found}");
 }
 
 /// Starts a spare beside the sole voter `a`.

@@ -198,6 +198,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
+    findings.extend(voters::diagnose_lone_founder(group));
     findings.extend(voters::diagnose_lag(group, now.instant));
     findings.extend(host_findings(member, outputs, now));
     bottlenecks::diagnose(group, &mut findings);

@@ -38,7 +38,11 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let detail = group.damage().filter(|_| peer == group.me().id).map(|what| format!(" ({what})"));
     let problem = format!("the data directory of {name} is damaged{}", detail.unwrap_or_default());
     let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
-    if group.history().log().voters().len() < 3 {
+    let log = group.history().log();
+    if log.fixed_voters().is_some() && log.voters() == [peer] && !log.spares().is_empty() {
+        found.remedy = "run `folkmoot step-down` with the name of a spare, and then restart it cleanly, which passes \
+                        its seat to that spare";
+    } else if log.voters().len() < 3 {
         found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
                         out what you need, then restore a backup or join another member with an empty directory";
     }

@@ -67,7 +67,7 @@ pub enum FindingKind {
     Certificate,
     /// This member's `--notify` command has failed, so that somebody may not have been paged.
     NotifyFailed,
-    /// This member was started with an earlier number of voters.
+    /// This member was started with an earlier number of voters, or a sole voter does not list its spares.
     OutdatedVoters,
     /// A change of the number of voters has lost the spares that it needs.
     ResizeStalled,
@@ -210,7 +210,7 @@ impl FindingKind {
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to an earlier version",
             Self::OutdatedVoters => {
-                "update --voters, and list all voters in --leader; that can wait for the next restart"
+                "update --voters, and list all voters and spares in --leader; that can wait for the next restart"
             }
             Self::ResizeStalled => "start them, or call the change off by `folkmoot voters` with the present number",
             Self::LacksLocks => "start or restart them with --locks, one at a time",

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use group::Group;
-use group::service::Unready;
+use group::service::{Level, Unready};
 
 use super::finding::{Finding, FindingKind, list};
 
@@ -62,4 +62,14 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
         )
     };
     Some(Finding { kind, members, problem, remedy: kind.remedy() })
+}
+
+/// Reports a member that would ignore the spares of a sole voter if it lost its disk.
+pub(crate) fn diagnose_lone_founder(group: &Group) -> Option<Finding> {
+    // At level 1, a member may be too old to say what it lists.
+    let has_spare = group.voters() == 1 && group.level() >= Level::TWO && !group.history().log().spares().is_empty();
+    let name = group.lone_founder().filter(|_| has_spare)?;
+    let problem = format!("{name} would found an empty group if it lost its disk, because it lists no other member");
+    let remedy = "list the voter and its spares in --leader there";
+    Some(Finding { kind: FindingKind::OutdatedVoters, members: vec![name], problem, remedy })
 }

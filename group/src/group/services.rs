@@ -213,7 +213,8 @@ impl Group {
     }
 
     /// Returns a founder or voter in reach that is not known to have another member to join through.
-    fn lone_founder(&self) -> Option<Name> {
+    #[doc(hidden)]
+    pub fn lone_founder(&self) -> Option<Name> {
         let Engine { gate, members, .. } = &self.engine;
         let is_lone = |peer: &PeerId| {
             if *peer == self.me().id {

@@ -129,7 +129,9 @@ impl Group {
     pub fn readiness(&self, now: Instant) -> Result<(), Unready> {
         let (Engine { layers, saved, .. }, log) = (&self.engine, self.history().log());
         let is_seated = log.config().is_some_and(|(_, config)| config.voters.contains(&log.me()));
-        let is_spare = !is_seated && log.disk_state().has_history && !saved.is_lacking();
+        // A member without the state machine withholds its disk from the log, but may well be meant for a seat.
+        let is_stateless = saved.is_lacking() && self.engine.cx.timeline.has_disk() && !self.is_observer(log.me());
+        let is_spare = !is_seated && (log.disk_state().has_history || is_stateless);
         let is_current = layers.lag.is_current(log, now) && log.config().is_some();
         let require = |holds: bool, otherwise| if holds { Ok(()) } else { Err(otherwise) };
         require(self.machine_fault().is_none(), Unready::Stopped)?;
@@ -143,7 +145,8 @@ impl Group {
             require(!log.disk_state().has_failed, Unready::Disk)?;
             require(is_current && !layers.checkup.has_overwhelmed_disk(), Unready::Behind)?;
             require(!saved.is_restoring(), Unready::Restoring)?;
-            require(!is_spare || layers.has_seen_all_voters || log.missing_voters().is_empty(), Unready::Unseated)?;
+            let unseated = if is_stateless { Unready::Stateless } else { Unready::Unseated };
+            require(!is_spare || layers.has_seen_all_voters || log.missing_voters().is_empty(), unseated)?;
         }
         Ok(())
     }

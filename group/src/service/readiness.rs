@@ -43,4 +43,7 @@ pub enum Unready {
     /// Its state machine has been busy with one task for too long.
     #[error("this member's state machine is blocked")]
     Blocked,
+    /// A voter has been missing since this member came, and this member lacks the state machine to take its seat.
+    #[error("this member cannot replace the missing voter, because it lacks --locks or the group's state machine")]
+    Stateless,
 }

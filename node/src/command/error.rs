@@ -99,7 +99,10 @@ pub(crate) enum CommandError {
     Vote(#[from] VoteError),
     #[error(transparent)]
     Takeover(#[from] TakeoverError),
-    #[error("a takeover needs a majority of --voters: start {0} more with an empty --data-dir first")]
+    #[error(
+        "a takeover needs a majority of --voters: start {0} more with an empty --data-dir first, and with \
+         --locks if the group has locks"
+    )]
     TooFewDisks(usize),
     /// A refused takeover, and a finding about another group in reach.
     #[error("{0}; {1}")]

@@ -145,6 +145,10 @@ impl Timeline {
         &self.history
     }
 
+    pub(crate) fn has_disk(&self) -> bool {
+        self.delivery.has_disk()
+    }
+
     /// Returns the history for its inputs. The timeline alone takes its outputs.
     pub(super) fn history_mut(&mut self) -> &mut History<PeerId> {
         &mut self.history
