@@ -4,6 +4,7 @@ use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
+use crate::hosts::Hosts;
 use crate::trio::{Trio, event, spawn};
 
 #[test]
@@ -35,6 +36,27 @@ fn a_hung_spare_is_named_even_after_the_group_has_dropped_it() {
     assert!(dave.signal(Signal::KILL));
     assert_eq!(trio.ask(0, &["remove", "dave"]).code, 0);
     eventually("all is well", || doctor(&trio).contains("looks healthy"));
+}
+
+#[test]
+fn hosts_that_lack_the_options_for_people_get_advice_until_they_have_them() {
+    let options = ["--web=0", "--notify-person=true", "--notify-repeat=5min"];
+    let mut hosts = Hosts::backed_up("abc");
+    let await_report = |hosts: &Hosts, text: &str| {
+        eventually(text, || {
+            let outcome = hosts.run('a', "doctor --cluster");
+            outcome.code == 0 && outcome.stdout.concat().contains(text)
+        });
+    };
+    hosts.start_with("c", "abc", &options);
+    eventually("c is back", || hosts.run('c', "doctor --cluster").stdout.concat().contains("looks healthy"));
+    hosts.succeed('c', "person add ana");
+    await_report(&hosts, "only c pages people");
+    await_report(&hosts, "only c keeps people's private messages");
+    hosts.start_with("b", "abc", &options[..2]);
+    await_report(&hosts, "--notify-repeat differs: 300s (c); unset (b)");
+    hosts.start_with("b", "abc", &options);
+    await_report(&hosts, "looks healthy");
 }
 
 #[test]

@@ -44,12 +44,17 @@ impl Hosts {
 
     /// Starts or restarts servers, with the `listed` hosts in `--leader`.
     pub(crate) fn start(&mut self, hosts: &str, listed: &str) {
-        let leaders: Vec<_> = listed.chars().map(|host| format!("--leader {}", self.address(host))).collect();
+        self.start_with(hosts, listed, &[]);
+    }
+
+    pub(crate) fn start_with(&mut self, hosts: &str, listed: &str, further: &[&str]) {
+        let mut options: Vec<_> = listed.chars().map(|host| format!("--leader {}", self.address(host))).collect();
+        options.extend(further.iter().map(ToString::to_string));
         for host in hosts.chars() {
             let api = self.apis[&host].0;
             self.launch(
                 host,
-                &format!("--voters {} --data-dir {host} --consul {api} {}", self.voters, leaders.join(" ")),
+                &format!("--voters {} --data-dir {host} --consul {api} {}", self.voters, options.join(" ")),
             );
         }
     }

@@ -36,6 +36,32 @@ fn a_message_arrives_while_its_senders_laptop_is_closed_and_the_sender_hears_so_
 }
 
 #[test]
+fn a_message_that_only_spares_hold_moves_to_the_voter_and_outlasts_them() {
+    let mut crew = Crew::with(&["alice"], |launch, _| launch.with("--voters", 1));
+    let start = |crew: &mut Crew, name: &str| {
+        let launch = crew.launch(name).with("--voters", 1);
+        crew.mesh.start(launch).ready();
+    };
+    start(&mut crew, "bob");
+    start(&mut crew, "carol");
+    crew.mesh.all_linked();
+    for spare in ["bob", "carol"] {
+        eventually("the spare is ready", || Visitor::owner(crew.peer(spare)).get("/ready").status == 200);
+    }
+    let ana = account(crew.peer("bob"), "ana");
+    crew.peer("alice").kill();
+    crew.output("bob", "msg --keep ana on two spares", 0);
+    eventually("the other spare has it", || holds(&crew.path("carol"), b"on two spares"));
+
+    start(&mut crew, "alice");
+    eventually("the voter has it", || holds(&crew.path("alice"), b"on two spares"));
+    crew.peer("bob").kill();
+    crew.peer("carol").kill();
+    let mut device = ana.at(crew.peer("alice")).follow_as_device();
+    device.until("the message", |event| event["text"] == "on two spares");
+}
+
+#[test]
 fn a_repeat_with_the_same_key_gets_the_first_id_even_after_a_restart() {
     let mut crew = Crew::of(&["alice"]);
     let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));

@@ -7,7 +7,8 @@ use simulator::sim::{HostId, Identity, Mutation, Probe, Program, World};
 
 use crate::alerts::{disturb, pick};
 use crate::schedules::{ms, secs};
-use crate::services::{must_catch, play_all};
+use crate::services::{loud_world, must_catch, play_all};
+use crate::voters::{voters, with_spares};
 
 pub(crate) const NAMES: [&str; 2] = ["ana", "ben"];
 
@@ -106,6 +107,32 @@ fn a_message_has_two_copies_while_hosts_are_lost_one_by_one_and_after_it_is_read
         world.run(secs(125));
         assert_eq!(world.record_holders(ana).len(), 2, "seed {seed}");
     });
+}
+
+#[test]
+fn the_voter_that_remains_gets_every_record_and_none_is_down_to_one_copy_meanwhile() {
+    for seed in 0..6 {
+        let (mut world, founders) = loud_world(seed, 3);
+        world.serve_devices();
+        let (mut world, hosts) = with_spares((world, founders), 4);
+        world.run(secs(12));
+        world.serve_pages();
+        let people = NAMES.map(|name| world.add_person(hosts[3], name, true).unwrap());
+        world.run(secs(2));
+        // Ben never signs in, so his message is a deposit.
+        world.set_connected(hosts[2], people[0], true);
+        world.run(secs(2));
+        NAMES.iter().for_each(|name| world.write_to(hosts[1], name));
+        world.run(secs(5));
+        world.ask_for_voters(hosts[0], 1).unwrap();
+        for _ in 0..10_000 {
+            world.run(ms(1));
+            assert!(people.iter().all(|person| world.record_holders(*person).len() >= 2), "seed {seed}");
+        }
+        let [voter] = voters(&world, hosts[0])[..] else { panic!("seed {seed}: the group has not shrunk") };
+        assert!(people.iter().all(|person| world.record_holders(*person).contains(&voter)), "seed {seed}");
+        assert_eq!(world.record_holders(people[0]).len(), 2, "seed {seed}: the former standby keeps its copy");
+    }
 }
 
 #[test]
