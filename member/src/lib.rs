@@ -41,6 +41,7 @@ mod response;
 mod retention;
 mod rpc;
 mod safety;
+mod seats;
 mod setup;
 pub mod state;
 #[doc(hidden)]

@@ -7,12 +7,12 @@ use group::Group;
 use overlay::PeerId;
 
 use super::questions::{Questions, Task};
-use super::seats::Seats;
 use super::survey::Survey;
 use crate::holdback::has_facts;
 use crate::output::Output;
 use crate::reports::{FileCount, Lack};
 use crate::rpc::Ended;
+use crate::seats::Seats;
 
 /// How long a caller waits. The files that no survey has covered by then count as missing.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -10,7 +10,6 @@ mod extras;
 mod placement;
 mod questions;
 mod repair;
-mod seats;
 mod survey;
 
 use std::collections::BTreeMap;
@@ -29,12 +28,12 @@ use self::extras::Extras;
 use self::placement::Placement;
 use self::questions::{File, Occasion, Questions, Task};
 use self::repair::Repair;
-use self::seats::Seats;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::output::{Outbox, Output};
 use crate::reports::{FileCount, Lack};
 use crate::rpc::{Ended, Rpc};
+use crate::seats::Seats;
 use crate::setup::Setup;
 
 #[derive(Clone, Debug)]

@@ -8,10 +8,10 @@ use overlay::PeerId;
 
 use super::placement::Placement;
 use super::questions::{File, Questions, Task};
-use super::seats::Seats;
 use super::survey::{FILES_AT_ONCE, Survey};
 use crate::output::Output;
 use crate::rpc::Ended;
+use crate::seats::Seats;
 
 /// The time after a change among the members before copies are counted again. A member that restarts is back by then.
 const REPAIR_DELAY: Duration = Duration::from_secs(10);

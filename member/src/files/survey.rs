@@ -5,7 +5,7 @@ use chat::file::{COPIES, Copies, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
-use super::seats::Seats;
+use crate::seats::Seats;
 
 /// The most files in one survey.
 pub(super) const FILES_AT_ONCE: usize = 256;

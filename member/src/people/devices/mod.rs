@@ -32,6 +32,7 @@ use crate::envelope::{self, TAG_DEVICES};
 use crate::holdback;
 use crate::output::Output;
 use crate::personal::{Changes, Device, Entry, EntryState, Marks, Report};
+use crate::seats::Seats;
 
 /// The time between two looks at the records that wait for something.
 const TICK: Duration = Duration::from_millis(500);
@@ -46,6 +47,8 @@ pub(crate) struct Devices {
     replicas: BTreeMap<Person, Replica>,
     log: ChangeLog,
     last_copy: u64,
+    /// The voters for which the standbys were chosen.
+    seats: Seats,
     /// The guests to look at now, and those to look at with the next tick.
     changed: BTreeSet<Person>,
     waiting: BTreeSet<Person>,
@@ -78,6 +81,7 @@ impl Devices {
             replicas: BTreeMap::new(),
             log: ChangeLog::default(),
             last_copy: seed,
+            seats: Seats::default(),
             changed: BTreeSet::new(),
             waiting: BTreeSet::new(),
             tick_at: None,
@@ -241,6 +245,10 @@ impl Devices {
     /// Returns true if there was work.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
         self.handle_time(cx.now);
+        if !self.seats.are_current(cx.group) {
+            self.seats = Seats::of(cx.group);
+            self.review_all();
+        }
         let needs_sync = self.syncing.is_empty() && !self.unsynced.is_empty();
         let has_work = needs_sync || !self.changed.is_empty();
         while let Some(person) = self.changed.pop_first() {

@@ -35,8 +35,10 @@ pub(super) struct Replica {
     copy: u64,
     links: BTreeMap<PeerId, Link>,
     pub(super) standby: Option<PeerId>,
-    /// The guest, whether they had a device here, and the standby, when the links were last told.
-    announced: Option<(Guest, bool, Option<PeerId>)>,
+    /// The former standby, which keeps its copy until the present one has stored all of it.
+    outgoing: Option<PeerId>,
+    /// The guest, whether they had a device here, and both standbys, when the links were last told.
+    announced: Option<(Guest, bool, [Option<PeerId>; 2])>,
     /// The version of which the driver has heard.
     reported: u64,
     claimed_at: Option<Instant>,
@@ -52,6 +54,7 @@ impl Replica {
             copy,
             links: BTreeMap::new(),
             standby: None,
+            outgoing: None,
             announced: None,
             reported: 0,
             claimed_at: None,
@@ -155,16 +158,24 @@ impl Replica {
     fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
         if !self.record.needs_standby() {
             self.standby = None;
+            self.outgoing = None;
             return false;
         }
-        self.standby = standby::choose(self.standby, guest.home, |peer| self.links.contains_key(peer), cx);
+        let previous = self.standby;
+        self.standby = standby::choose(previous, guest.home, |peer| self.links.contains_key(peer), cx);
+        let link = self.standby.and_then(|peer| self.links.get(&peer));
+        // What a peer has acknowledged before it was chosen, it may have deleted since.
+        let is_stored =
+            self.standby == previous && link.is_some_and(|link| link.has_all_of(&self.record) && !link.is_volatile());
+        let must_stay = |peer: &PeerId| !is_stored && Some(*peer) != self.standby && standby::is_eligible(*peer, cx);
+        self.outgoing = self.outgoing.into_iter().chain(previous).find(must_stay);
         // A new host announces its page before its disk has the history.
         self.standby.is_none() && cx.chat.pages().keys().any(|peer| cx.peers.contains(peer))
     }
 
     /// Returns true while a reachable peer lacks anything.
     fn send_changes(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let state = Some((guest.clone(), !self.devices.is_empty(), self.standby));
+        let state = Some((guest.clone(), !self.devices.is_empty(), [self.standby, self.outgoing]));
         if self.announced != state {
             self.announced = state;
             self.record.touch(log);
@@ -208,7 +219,7 @@ impl Replica {
 
     fn standing(&self, to: PeerId, guest: &Guest, cx: &Context<'_>) -> Standing {
         let home_at = (guest.home == cx.me()).then_some(guest.version);
-        let wants_standby = self.standby == Some(to);
+        let wants_standby = self.standby == Some(to) || self.outgoing == Some(to);
         Standing { copy: self.copy, home_at, has_device: !self.devices.is_empty(), wants_standby }
     }
 }

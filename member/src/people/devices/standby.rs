@@ -1,13 +1,14 @@
 //! The choice of a record's *standby*: the member that keeps a second copy of it.
 //!
 //! Every holder chooses one, and prefers the home. So the home and its standby choose each other, and whichever of them
-//! survives the other finds a replacement.
+//! survives the other finds a replacement. A holder that is not a fixed voter next prefers one that is.
 
 use chat::Chat;
 use group::Group;
 use overlay::PeerId;
 
 use crate::people::context::Context;
+use crate::seats::Seats;
 
 /// Keeps or replaces a standby. Version 0.1.3 would delete a message after a week, so it is the last choice.
 pub(super) fn choose(
@@ -16,10 +17,17 @@ pub(super) fn choose(
     has_copy: impl Fn(&PeerId) -> bool,
     cx: &Context<'_>,
 ) -> Option<PeerId> {
+    let seats = Seats::of(cx.group);
     let others = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
     others.max_by_key(|peer| {
-        (!cx.group.predates_lasting_records(*peer), *peer == home, Some(*peer) == present, has_copy(peer))
+        let adds_voter = !seats.include_me() && seats.include(*peer);
+        (!cx.group.predates_lasting_records(*peer), *peer == home, adds_voter, Some(*peer) == present, has_copy(peer))
     })
+}
+
+/// Returns true if a peer could be chosen.
+pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
+    cx.peers.contains(&peer) && candidates(cx.chat, cx.group).any(|candidate| candidate == peer)
 }
 
 /// Returns the candidates that keep messages for their whole lifetime. This member may be among them.

@@ -1,34 +1,34 @@
-//! The fixed voters, one of which should hold each file, because all other hosts may be switched off.
+//! The fixed voters, one of which should hold each file and record, because all other hosts may be switched off.
 
 use group::Group;
 use overlay::PeerId;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Seats {
+pub(crate) struct Seats {
     /// Empty unless the voters are fixed.
     voters: Vec<PeerId>,
     includes_me: bool,
 }
 
 impl Seats {
-    pub(super) fn of(group: &Group) -> Self {
+    pub(crate) fn of(group: &Group) -> Self {
         let voters = fixed_voters(group).to_vec();
         Self { includes_me: voters.contains(&group.me().id), voters }
     }
 
-    pub(super) fn are_current(&self, group: &Group) -> bool {
+    pub(crate) fn are_current(&self, group: &Group) -> bool {
         self.voters == fixed_voters(group)
     }
 
-    pub(super) fn are_fixed(&self) -> bool {
+    pub(crate) fn are_fixed(&self) -> bool {
         !self.voters.is_empty()
     }
 
-    pub(super) fn include(&self, peer: PeerId) -> bool {
+    pub(crate) fn include(&self, peer: PeerId) -> bool {
         self.voters.contains(&peer)
     }
 
-    pub(super) fn include_me(&self) -> bool {
+    pub(crate) fn include_me(&self) -> bool {
         self.includes_me
     }
 }
