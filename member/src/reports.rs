@@ -63,6 +63,19 @@ pub struct HostReport {
     pub log_base: Option<u64>,
     /// True if it deletes old entries on purpose.
     pub trims_log: bool,
+    /// True if it can keep the private messages of accounts.
+    pub is_keeper: bool,
+    /// Present if it pages accounts.
+    pub pager: Option<PagerOptions>,
+}
+
+/// The options on which all pagers should agree. The order of the fields is part of the protocol.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct PagerOptions {
+    /// The value of `--notify-repeat`.
+    pub repeat: Option<Duration>,
+    /// The value of `--notify-fallback`.
+    pub fallback: Option<Name>,
 }
 
 /// A finding as text, so that a member can show kinds that it does not know. Nothing in it is escaped.
@@ -147,10 +160,18 @@ mod tests {
     #[test]
     fn a_report_keeps_its_bytes() {
         let audit_age = Some(Duration::from_secs(1));
-        let report = HostReport { findings: vec![finding("b", true)], audit_age, log_base: Some(1), trims_log: false };
+        let pager = Some(PagerOptions { repeat: None, fallback: Some("d".parse().unwrap()) });
+        let report = HostReport {
+            findings: vec![finding("b", true)],
+            audit_age,
+            log_base: Some(1),
+            trims_log: false,
+            is_keeper: true,
+            pager,
+        };
         let hex: String = overlay::encode(&report).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
         let one = "0000000000000001";
-        assert_eq!(hex, format!("{one}{one}61{one}62{one}630101{one}0000000001{one}00"));
+        assert_eq!(hex, format!("{one}{one}61{one}62{one}630101{one}0000000001{one}0001010001{one}64"));
     }
 
     #[test]

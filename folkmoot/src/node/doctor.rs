@@ -12,7 +12,7 @@ use super::Node;
 use crate::driver::{Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
-use crate::status::{foreigners, laptops};
+use crate::status::{coverage, foreigners, laptops};
 use crate::storage::Storage;
 
 /// How long a diagnosis waits for the audit of the store.
@@ -55,7 +55,9 @@ impl Node {
     /// Adds what the other members find on their own hosts.
     #[doc(hidden)]
     pub async fn diagnose_cluster(&self) -> Result<Diagnosis, Ended> {
-        let (findings, (me, answers)) = futures::try_join!(self.diagnose(), self.ask_hosts())?;
+        let (mut findings, (me, answers)) = futures::try_join!(self.diagnose(), self.ask_hosts())?;
+        let needs_redundancy = self.call(|cx| coverage::needs_redundancy(cx.member)).await?;
+        findings.extend(coverage::diagnose(&answers, needs_redundancy));
         Ok(Diagnosis::new(&me, findings, &answers))
     }
 

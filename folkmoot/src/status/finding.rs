@@ -129,6 +129,12 @@ pub enum FindingKind {
     FilesAtRisk,
     /// This member's small quota has no room for shared files that have too few copies.
     RefusedFiles,
+    /// The group has several fixed voters, but only one host pages its accounts.
+    SolePager,
+    /// The group has several fixed voters, but only one host keeps its accounts' private messages.
+    SoleKeeper,
+    /// The members that page accounts differ in `--notify-repeat` or `--notify-fallback`.
+    MixedPaging,
 }
 
 impl Finding {
@@ -166,6 +172,9 @@ impl FindingKind {
                 | Self::UnknownCallee
                 | Self::FilesAtRisk
                 | Self::RefusedFiles
+                | Self::SolePager
+                | Self::SoleKeeper
+                | Self::MixedPaging
         )
     }
 
@@ -267,6 +276,9 @@ impl FindingKind {
                 "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
             }
             Self::UnknownCallee => "correct the name where it is configured, or run `folkmoot person add NAME`",
+            Self::SolePager => "give another host the same --notify-person, or nobody is paged while this one is down",
+            Self::SoleKeeper => "give another host a --data-dir, and a --web page that people can reach",
+            Self::MixedPaging => "restart them with the same options, or repeats and resolutions may page nobody",
             Self::AlertsFull => "have their senders resolve alerts, or run `folkmoot alerts close ID`",
             Self::NotifyFailed | Self::PagingFailed => {
                 "check the command, and read the chat for the calls that it missed"

@@ -4,6 +4,7 @@ pub(crate) mod accounts;
 pub(crate) mod bottlenecks;
 pub mod capacity;
 pub mod cluster;
+pub(crate) mod coverage;
 pub(crate) mod defects;
 pub(crate) mod diagnosis;
 pub(crate) mod files;

@@ -9,7 +9,7 @@ use super::Member;
 use crate::catch_up::CatchUp;
 use crate::operations::Operation;
 use crate::output::Output;
-use crate::reports::HostReport;
+use crate::reports::{HostReport, PagerOptions};
 
 /// The longest wait for the proof that a member is current.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,6 +43,11 @@ impl Member {
     /// Asks the other hosts for their findings. [`Output::HostsAnswered`] follows.
     pub fn ask_hosts(&mut self, request: u64, now: Now) {
         self.inquiries.ask_hosts(request, &self.group, &mut self.outbox, now.instant);
+    }
+
+    /// Returns how this member pages accounts, if it does.
+    pub fn pager_options(&self) -> Option<&PagerOptions> {
+        self.people.pager_options.as_ref()
     }
 
     /// Takes the answer to [`Output::ExamineHost`].

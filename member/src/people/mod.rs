@@ -25,6 +25,7 @@ use crate::board::Missed;
 use crate::call::{Call, CallId};
 use crate::output::{Outbox, Output};
 use crate::personal::{Entry, EntryState, Report};
+use crate::reports::PagerOptions;
 use crate::setup::Setup;
 
 #[derive(Clone, Debug)]
@@ -32,6 +33,7 @@ pub(crate) struct People {
     pub(crate) devices: Devices,
     deposits: Deposits,
     paging: Paging,
+    pub(crate) pager_options: Option<PagerOptions>,
     serves_devices: bool,
     /// The messages from or to guests whose only attempt is under way, each with its recipient.
     attempts: BTreeMap<MessageId, (Private, PeerId)>,
@@ -45,6 +47,9 @@ impl People {
             devices: Devices::new(&setup.records, settings.disk.is_some(), settings.seed, now.instant),
             deposits: Deposits::default(),
             paging: Paging::new(settings, setup, chat, outbox, now),
+            pager_options: setup
+                .is_pager
+                .then(|| PagerOptions { repeat: setup.paging.repeat, fallback: setup.paging.fallback.clone() }),
             serves_devices: setup.serves_devices,
             attempts: BTreeMap::new(),
             last_own: None,

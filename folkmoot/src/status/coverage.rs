@@ -1,0 +1,93 @@
+//! The advice about hosts that lack the options with which others serve the accounts (pure).
+
+use std::collections::BTreeMap;
+
+use group::Name;
+use member::Member;
+use member::reports::{HostAnswer, HostReport, PagerOptions};
+
+use super::finding::{Finding, FindingKind, list};
+
+type Reports<'a> = [(&'a Name, &'a HostReport)];
+
+/// Returns true if the group has accounts, and is set up to outlast a host.
+pub(crate) fn needs_redundancy(member: &Member) -> bool {
+    let group = member.group();
+    group.charter().is_some() && group.voters() > 1 && member.chat().guests().all_accounts().next().is_some()
+}
+
+pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs_redundancy: bool) -> Vec<Finding> {
+    let mut reports = Vec::new();
+    for (host, answer) in answers {
+        if let HostAnswer::Report(report) = answer {
+            reports.push((host, report));
+        }
+    }
+    let mut findings = Vec::new();
+    // A host without a report may be the second one, and has a finding of its own.
+    if needs_redundancy && reports.len() == answers.len() {
+        findings.extend(sole(&reports, |it| it.pager.is_some(), FindingKind::SolePager, "pages people"));
+        findings.extend(sole(&reports, |it| it.is_keeper, FindingKind::SoleKeeper, "keeps people's private messages"));
+    }
+    findings.extend(mixed(&reports, "--notify-repeat", |pager| pager.repeat.map(|time| format!("{time:?}"))));
+    findings.extend(mixed(&reports, "--notify-fallback", |pager| pager.fallback.as_ref().map(Name::to_string)));
+    findings
+}
+
+fn sole(reports: &Reports<'_>, serves: fn(&HostReport) -> bool, kind: FindingKind, duty: &str) -> Option<Finding> {
+    let mut hosts = reports.iter().filter(|(_, report)| serves(report)).map(|(host, _)| *host);
+    let host = hosts.next()?;
+    hosts.next().is_none().then(|| Finding::new(kind, vec![host.clone()], format!("only {host} {duty}")))
+}
+
+fn mixed(reports: &Reports<'_>, option: &str, value: fn(&PagerOptions) -> Option<String>) -> Option<Finding> {
+    let mut by_value: BTreeMap<String, Vec<Name>> = BTreeMap::new();
+    for &(host, report) in reports {
+        if let Some(pager) = &report.pager {
+            by_value.entry(value(pager).unwrap_or_else(|| "unset".into())).or_default().push(host.clone());
+        }
+    }
+    let each: Vec<_> = by_value.iter().map(|(value, hosts)| format!("{value} ({})", list(hosts))).collect();
+    let problem = format!("{option} differs: {}", each.join("; "));
+    (each.len() > 1)
+        .then(|| Finding::new(FindingKind::MixedPaging, by_value.into_values().flatten().collect(), problem))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sole_pager_and_keeper_is_named_only_if_a_second_is_needed_and_known_to_be_missing() {
+        let bare = || HostAnswer::Report(HostReport::default());
+        assert_eq!(
+            problems([serving(None), bare()], true),
+            ["only a pages people", "only a keeps people's private messages"]
+        );
+        assert!(problems([serving(None), bare()], false).is_empty());
+        assert!(problems([bare(), bare()], true).is_empty());
+        for other in [serving(None), HostAnswer::Older, HostAnswer::Silent] {
+            assert!(problems([serving(None), other], true).is_empty());
+        }
+    }
+
+    #[test]
+    fn pagers_with_different_fallbacks_are_named() {
+        assert_eq!(
+            problems([serving(Some("ana")), serving(None)], false),
+            ["--notify-fallback differs: ana (a); unset (b)"]
+        );
+    }
+
+    fn serving(fallback: Option<&str>) -> HostAnswer {
+        let pager = Some(PagerOptions { repeat: None, fallback: fallback.map(|name| name.parse().unwrap()) });
+        HostAnswer::Report(HostReport { is_keeper: true, pager, ..HostReport::default() })
+    }
+
+    fn problems(answers: [HostAnswer; 2], needs_redundancy: bool) -> Vec<String> {
+        let names: [Name; 2] = ["a", "b"].map(|name| name.parse().unwrap());
+        let findings = diagnose(&names.into_iter().zip(answers).collect(), needs_redundancy);
+        assert!(findings.iter().all(|finding| !finding.kind.fails_cluster()));
+        findings.into_iter().map(|finding| finding.problem).collect()
+    }
+}
