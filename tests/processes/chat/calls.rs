@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, Launch, PATIENCE, Process};
+use mesh_tests::{Cluster, Launch, PATIENCE, Process, program};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 #[test]
@@ -326,6 +327,44 @@ fn the_status_lists_the_members_at_which_nobody_sits() {
 }
 
 #[test]
+fn a_headless_member_without_a_page_pages_private_messages() {
+    let home = tempfile::tempdir().unwrap();
+    let mesh = Cluster::of(["alice"]);
+    let alice = mesh.peer("alice");
+    let with_disk = mesh.through_first("carol").with("--data-dir", home.path().join("data").display());
+    let mut members = Vec::new();
+    for (name, launch) in [("bob", mesh.through_first("bob")), ("carol", with_disk)] {
+        let paged = home.path().join(name);
+        let launch = launch.switch("--headless").with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display());
+        members.push(Process::start(name, &mut launch.command(), Arc::default(), |_| ()));
+        alice.meets(name);
+        assert_eq!(alice.ask(json!({"do": "msg", "to": name, "text": "psst"}))["delivered"], true);
+        eventually("the message is paged", || fs::read_to_string(&paged).is_ok_and(|calls| calls.contains("psst")));
+    }
+}
+
+#[test]
+fn a_private_message_that_only_a_failing_pager_has_seen_outlasts_a_restart() {
+    let home = tempfile::tempdir().unwrap();
+    let mesh = Cluster::of(["alice"]);
+    let alice = mesh.peer("alice");
+    let launch = mesh.through_first("bob").switch("--headless").with("--data-dir", home.path().join("data").display());
+    let start = |pager: &str| {
+        let launch = launch.clone().with("--notify", pager).env("PAGER_HOME", home.path().display());
+        Process::start("bob", &mut launch.command(), Arc::default(), |_| ())
+    };
+    let has_message = |file: &str| fs::read_to_string(home.path().join(file)).is_ok_and(|calls| calls.contains("psst"));
+    let bob = start(r#"cat >>"$PAGER_HOME/failed"; exit 3"#);
+    alice.meets("bob");
+    assert_eq!(alice.ask(json!({"do": "msg", "to": "bob", "text": "psst"}))["delivered"], true);
+    eventually("the command has run", || has_message("failed"));
+    bob.signal(Signal::TERM);
+    bob.exit_code();
+    let _bob = start(r#"cat >>"$PAGER_HOME/paged""#);
+    eventually("the message is paged", || has_message("paged"));
+}
+
+#[test]
 fn a_renamed_member_is_paged_under_its_original_name_too() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
     let paged = home.path().join("paged");
@@ -337,4 +376,23 @@ fn a_renamed_member_is_paged_under_its_original_name_too() {
     alice.say("@bob the disk");
     alice.say("@bob-2 the switch");
     eventually("both calls are paged", || read().contains("the disk") && read().contains("the switch"));
+}
+
+#[test]
+fn a_member_that_runs_a_job_pages_private_messages() {
+    let home = tempfile::tempdir().unwrap();
+    let paged = home.path().join("paged");
+    let mut mesh = Cluster::empty();
+    let host = |mesh: &Cluster, name: &str| {
+        mesh.through_first(name).with("--voters", 1).with("--data-dir", home.path().join(name).display())
+    };
+    mesh.start(host(&mesh, "alice")).ready();
+    let member = host(&mesh, "bob").with("--notify", r#"cat >>"$PAGED""#).command();
+    let mut command = program::clean(program::node());
+    command.args(["run", "--on-leader"]).args(member.get_args()).args(["--", "sleep", "60"]).env("PAGED", &paged);
+    let _bob = Process::start("bob", &mut command, Arc::default(), |_| ());
+    let alice = mesh.peer("alice");
+    alice.meets("bob");
+    assert_eq!(alice.ask(json!({"do": "msg", "to": "bob", "text": "psst"}))["delivered"], true);
+    eventually("the message is paged", || fs::read_to_string(&paged).is_ok_and(|calls| calls.contains("psst")));
 }
