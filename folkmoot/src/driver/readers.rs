@@ -32,7 +32,7 @@ pub(crate) struct Readers {
     /// The latest report of each kind, with which each new stream begins.
     reports: Vec<Report>,
     patience: Duration,
-    /// True if nobody reads private messages on the application's first stream.
+    /// True if nobody reads private messages on the application's first stream or through a pager.
     is_unattended: bool,
 }
 

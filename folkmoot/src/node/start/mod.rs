@@ -141,7 +141,9 @@ async fn start_holding(
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
     let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
     let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
-    let readers = Readers::new(readers, config.timeout / 5, extras.is_unattended());
+    // The owner's pager reads private messages too, though it has no stream.
+    let is_unattended = extras.is_unattended() && extras.paging.owner.is_none();
+    let readers = Readers::new(readers, config.timeout / 5, is_unattended);
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
     runtime::spawn_on_event_loop(
         Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)),
