@@ -63,6 +63,24 @@ fn removing_an_account_also_ends_its_owners_earlier_visit_as_a_guest() {
 }
 
 #[test]
+fn a_nick_does_not_stand_for_its_account_in_the_person_commands() {
+    let crew = Crew::of(&["alice"]);
+    let alice = crew.peer("alice");
+    let ben = account(alice, "ben");
+    let _stream = open_device(&ben);
+    done(&ben, &json!({"do": "nick", "name": "sam"}));
+
+    let hint = crew.output("alice", "person add sam", 1);
+    assert!(hint.contains("the account ben") && !hint.contains("remove"), "{hint}");
+    assert!(crew.output("alice", "person remove sam", 1).contains("the account ben"));
+    assert!(crew.output("alice", "person renew sam", 1).contains("no account"));
+    assert_signed_in(&[&ben], alice);
+
+    assert!(crew.output("alice", "remove sam", 0).contains("the account ben"));
+    assert_shut_out(&ben, "no_token");
+}
+
+#[test]
 fn a_removal_and_a_close_win_against_a_later_open_on_the_other_side() {
     let mut crew = Crew::of(&["alice", "bob"]);
     let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
