@@ -42,7 +42,7 @@ impl Chat {
     ///
     /// # Errors
     ///
-    /// There is no such person, or the name is that of several guests.
+    /// There is no such person, or the name is that of several guests, or only an account's nick.
     pub fn remove_person(&mut self, given: &str, now: Instant) -> Result<Vec<Receipt>, AccountError> {
         let guests = self.guests().clone();
         let mut people: Vec<_> = guests.accounts.named(given).map(Account::person).collect();
@@ -52,10 +52,20 @@ impl Chat {
             let id = given.parse().ok().or(Name::id_in(given).map(Person::of)).map(|id| guests.current(id));
             let key = Name::key_of(given);
             let mut meant = guests.iter().filter(|guest| Some(guest.person) == id || guest.name.key() == key);
-            people
-                .extend(meant.next().map(|guest| guest.person).or(id.filter(|id| guests.accounts.get(*id).is_some())));
+            let guest = meant.next();
             if meant.next().is_some() {
                 return Err(AccountError::Ambiguous(given.into()));
+            }
+            match guest {
+                Some(guest) => match guests.account(guest.person).filter(|_| Some(guest.person) != id) {
+                    None => people.push(guest.person),
+                    Some(account) if people.is_empty() => {
+                        return Err(AccountError::OnlyNick(guest.name, account.name.clone()));
+                    }
+                    // The name means a lapsed account, and not the one that uses it as a nick.
+                    Some(_) => {}
+                },
+                None => people.extend(id.filter(|id| guests.accounts.get(*id).is_some())),
             }
         }
         if people.is_empty() {
@@ -131,8 +141,11 @@ impl Chat {
             Err(AccountError::Exists(name.clone()))
         } else if Hook::is_author(name) || EVERYONE.contains(&name.key().as_str()) {
             Err(AccountError::Special(name.clone()))
-        } else if self.people.present().filter(stays).any(|known| known.name.key() == name.key()) {
-            Err(AccountError::Taken(name.clone()))
+        } else if let Some(holder) = self.people.present().filter(stays).find(|known| known.name.key() == name.key()) {
+            Err(match guests.account(Person::of(holder.id)) {
+                Some(account) => AccountError::TakenAsNick(name.clone(), account.name.clone()),
+                None => AccountError::Taken(name.clone()),
+            })
         } else if guests.accounts().count() >= MAX_ACCOUNTS {
             Err(AccountError::TooMany)
         } else {

@@ -129,6 +129,9 @@ pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended>
 }
 
 async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
+    let guests = node.lobby().guests();
+    let account = guests.account(Person::of(id)).filter(|account| account.name.key() != Name::key_of(&given));
+    let account = account.map(|account| format!("; that was the account {}", account.name)).unwrap_or_default();
     let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
     let has_owner = match given.parse::<Name>() {
         Ok(name) => node.lobby().absent_owner(name).await.is_some(),
@@ -141,7 +144,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let fallback = super::people::fallback_notice(node).await?.map(|notice| format!("; {notice}")).unwrap_or_default();
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&guest_cleared(node, MAY_RETURN), &namesakes, owner, &hooks_kept, &fallback].concat(),
+        notice: [&guest_cleared(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
         files,
         unreached,
         hooks,
