@@ -81,6 +81,25 @@ fn a_nick_does_not_stand_for_its_account_in_the_person_commands() {
 }
 
 #[test]
+fn removing_a_member_or_an_account_says_how_to_end_the_other_of_that_name() {
+    let mut crew = Crew::of(&["alice", "bob"]);
+    let [eli, _] = ["eli", "fay"].map(|name| account(crew.peer("alice"), name));
+    crew.start("eli");
+    crew.mesh.start(crew.mesh.through_first("fay")).ready();
+    crew.mesh.all_linked();
+    let follow = |removal: &str, remedy: &str| {
+        let notice = crew.output("alice", removal, 0);
+        assert!(notice.contains(&format!("can still get in: `{remedy}`")), "{notice}");
+        let notice = crew.output("alice", remedy, 0);
+        assert!(!notice.contains("can still get in"), "{notice}");
+    };
+    follow("person remove fay", &format!("remove {}", crew.peer("fay").id()));
+    assert_eq!(crew.peer("fay").process().exit_code(), 7);
+    follow("remove eli", "person remove eli");
+    assert_shut_out(&eli, "no_token");
+}
+
+#[test]
 fn a_removal_and_a_close_win_against_a_later_open_on_the_other_side() {
     let mut crew = Crew::of(&["alice", "bob"]);
     let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));

@@ -39,6 +39,18 @@ fn each_command_above_a_role_is_refused_at_the_home_and_elsewhere() {
 }
 
 #[test]
+fn a_moderator_is_not_told_to_remove_a_guests_namesake_with_an_account() {
+    let mut crew = Crew::of(&["alice"]);
+    let guest = guest_url(crew.peer("alice")).join("eli");
+    let id = open_device(&guest).1[0]["id"].clone();
+    // A restart frees the name.
+    crew.peer("alice").leave();
+    account(crew.start("alice"), "eli");
+    let reply = done(&moderator(&crew, "ana"), &json!({"do": "remove", "name": id}));
+    assert!(!reply["notice"].as_str().unwrap().contains("can still get in"), "{reply}");
+}
+
+#[test]
 fn a_moderator_sets_the_topic_takes_messages_down_and_removes_only_plain_guests() {
     let crew = Crew::of(&["alice", "bob"]);
     let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
