@@ -216,6 +216,13 @@ impl Guests {
         self.accounts.named(name).filter(|account| self.is_valid(account)).min()
     }
 
+    /// Returns the name of a person's account, or else the last one that they had as a guest.
+    #[doc(hidden)]
+    pub fn own_name(&self, person: Person) -> Option<&Name> {
+        let account = self.accounts.get(self.current(person));
+        account.map(|account| &account.name).or_else(|| self.seat(person).map(|seat| &seat.name))
+    }
+
     /// Returns the name that is reserved for a guest.
     pub fn reserved_for(&self, person: Person) -> Option<&Name> {
         let owner = self.reserved(self.account(person)?.name.as_str())?;

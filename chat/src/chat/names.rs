@@ -34,18 +34,17 @@ impl Chat {
         members
     }
 
-    /// Returns the other guests with a guest's name, or the other members with a member's, who can still get in. They
-    /// are often the same person, in another browser or on another laptop.
+    /// Returns the other members, the accounts and the guests with a name who can still get in. They are often the same
+    /// person, in another browser or on another laptop. An account's nick does not count.
     #[doc(hidden)]
-    pub fn namesakes(&self, id: PeerId) -> Vec<PeerId> {
-        if let Some(seat) = self.guests().seat(Person::of(id)) {
-            let others = self.guests().iter().filter(|guest| guest.person != Person::of(id));
-            let named = others.filter(|guest| guest.name.key() == seat.name.key());
-            return named.map(|guest| guest.person.user_id(guest.home, 0)).collect();
-        }
-        let Some((name, _)) = self.person(id) else { return Vec::new() };
-        let members = self.members_called(name.as_str()).into_iter().map(|(member, _)| member);
-        members.filter(|member| *member != id && *member != self.me && !self.people.is_removed(*member)).collect()
+    pub fn namesakes(&self, name: &str) -> Vec<PeerId> {
+        let key = Name::key_of(name);
+        let diskless = self.people.present().filter(|known| known.role == Role::Diskless && known.name.key() == key);
+        let members = self.members_called(name).into_iter().map(|(id, _)| id).chain(diskless.map(|known| known.id));
+        let members = members.filter(|member| *member != self.me && !self.people.is_removed(*member));
+        let guests = self.guests();
+        let named = guests.iter().filter(|guest| guests.own_name(guest.person).is_some_and(|own| own.key() == key));
+        members.chain(named.map(|guest| guest.person.user_id(guest.home, 0))).collect()
     }
 
     /// Returns whom a name or an id means, apart from accounts. Among absent namesakes, a member with a data directory

@@ -49,9 +49,10 @@ impl Node {
         self.call(move |cx| cx.member.whom_to_remove(&given)).await
     }
 
-    /// Returns the others with the name of a guest or a member who can still get in.
+    /// Returns the other members, the accounts and the guests with a name who can still get in.
     #[doc(hidden)]
-    pub async fn namesakes(&self, id: PeerId) -> Result<Vec<PeerId>, Ended> {
-        self.call(move |cx| cx.member.chat().namesakes(id)).await
+    pub async fn namesakes(&self, name: &str) -> Result<Vec<PeerId>, Ended> {
+        let name = name.to_owned();
+        self.call(move |cx| cx.member.chat().namesakes(&name)).await
     }
 }

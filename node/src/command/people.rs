@@ -6,6 +6,7 @@ use folkmoot::{Account, Ended, Guest, Name, NameRefusal, Node, Person, Spread, T
 
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
+use super::removal::{own_name, remaining_namesakes};
 use super::reply::{Outcome, Reply};
 use super::test_page;
 use super::text::alerts::AlertReply;
@@ -25,10 +26,7 @@ impl PeopleCommand {
             Self::Test(name) => {
                 return Ok(Reply::Alerts(AlertReply::Paged { paged: test_page::send(node, &name).await? }));
             }
-            Self::Remove(name) => {
-                let unreached = node.people().remove(&name).await?;
-                PeopleReply::Removed { unreached, closed: is_closed(), notice: fallback_notice(node).await?, name }
-            }
+            Self::Remove(name) => remove(node, name).await?,
             Self::SetClosed(closes) => PeopleReply::Switched {
                 spread: node.durably(node.people().set_closed(closes)).await?,
                 state: Closed { closed: is_closed() },
@@ -75,6 +73,16 @@ async fn renew(node: &Node, name: &str, moderator: Option<bool>) -> Result<Peopl
     let page = any_page(node).await?;
     let (account, token, spread) = node.people().renew(name, moderator).await?;
     Ok(sign_in_link(account.name, account.is_moderator, &page, token, spread, true))
+}
+
+async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError> {
+    let person = given.parse().ok().or(Name::id_in(&given).map(Person::of));
+    let name = own_name(node, person, &given);
+    let unreached = node.people().remove(&given).await?;
+    let namesakes = remaining_namesakes(node, &name, |_| true).await?;
+    let fallback = fallback_notice(node).await?;
+    let notice = namesakes.into_iter().chain(fallback).reduce(|first, second| format!("{first}; {second}"));
+    Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given })
 }
 
 fn sign_in_link(

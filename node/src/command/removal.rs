@@ -71,7 +71,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     if let Some(AwaitedVoter { name, .. }) = awaited_voter(node, |voter| voter.id == removed).await? {
         notice += &format!("; the group still waits for its vote: `remove {name} --lost` gives that up");
     }
-    notice += &remaining_namesakes(node, removed).await?;
+    notice += &addition(remaining_namesakes(node, name.as_str(), |other| other != removed).await?);
     Ok(Reply::Removed { id: removed, notice, hooks, name: given })
 }
 
@@ -132,16 +132,20 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let guests = node.lobby().guests();
     let account = guests.account(Person::of(id)).filter(|account| account.name.key() != Name::key_of(&given));
     let account = account.map(|account| format!("; that was the account {}", account.name)).unwrap_or_default();
+    let name = own_name(node, Some(Person::of(id)), &given);
     let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
-    let has_owner = match given.parse::<Name>() {
-        Ok(name) => node.lobby().absent_owner(name).await.is_some(),
-        Err(_) => false,
+    let absent_owner = match given.parse::<Name>() {
+        Ok(name) => node.lobby().absent_owner(name).await,
+        Err(_) => None,
     };
-    let owner =
-        if has_owner { "; the absent member of that name is not removed: repeat the command for that" } else { "" };
-    let namesakes = remaining_namesakes(node, id).await?;
+    let owner = if absent_owner.is_some() {
+        "; the absent member of that name is not removed: repeat the command for that"
+    } else {
+        ""
+    };
+    let namesakes = addition(remaining_namesakes(node, &name, |other| Some(other) != absent_owner).await?);
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
-    let fallback = super::people::fallback_notice(node).await?.map(|notice| format!("; {notice}")).unwrap_or_default();
+    let fallback = addition(super::people::fallback_notice(node).await?);
     Ok(Reply::GuestRemoved {
         id,
         notice: [&guest_cleared(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
@@ -154,9 +158,13 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
 
 pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
+    let name = own_name(node, Some(Person::of(id)), &given);
+    let guests = node.lobby().guests();
+    let is_plain_guest = |person: Person| guests.get(person).is_some() && !guests.has_had_account(person);
+    let namesakes = remaining_namesakes(node, &name, |other| is_plain_guest(Person::of(other))).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR) + &remaining_namesakes(node, id).await?,
+        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR) + &addition(namesakes),
         files,
         unreached,
         hooks: Vec::new(),
@@ -168,15 +176,36 @@ fn guest_cleared(node: &Node, while_open: &str) -> String {
     [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { while_open }].concat()
 }
 
-/// Returns the addition to the notice about others with the same name. Removing the one that it names shows the next.
-async fn remaining_namesakes(node: &Node, removed: PeerId) -> Result<String, Ended> {
-    Ok(match node.namesakes(removed).await?.as_slice() {
-        [] => String::new(),
-        [only] => format!("; another with that name can still get in: `remove {only}` ends that too"),
-        all @ [first, ..] => {
-            format!("; {} others with that name can still get in: `remove {first}` ends one", all.len())
-        }
-    })
+fn addition(notice: Option<String>) -> String {
+    notice.map(|notice| format!("; {notice}")).unwrap_or_default()
+}
+
+/// Returns the name behind a nick or an id. An account's is forgotten with its removal.
+pub(super) fn own_name(node: &Node, person: Option<Person>, given: &str) -> String {
+    let guests = node.lobby().guests();
+    person.and_then(|person| guests.own_name(person)).map_or(given, Name::as_str).to_owned()
+}
+
+/// Returns the notice about others with the same name. Removing the one that it names shows the next.
+pub(super) async fn remaining_namesakes(
+    node: &Node,
+    name: &str,
+    is_relevant: impl Fn(PeerId) -> bool,
+) -> Result<Option<String>, Ended> {
+    let mut others = node.namesakes(name).await?;
+    others.retain(|other| is_relevant(*other));
+    let Some(&first) = others.first() else { return Ok(None) };
+    let guests = node.lobby().guests();
+    let person = Person::of(first);
+    let (kind, command) = match guests.account(person) {
+        Some(account) => ("an account", format!("person remove {}", account.name)),
+        None if guests.get(person).is_some() => ("a guest", format!("remove {first}")),
+        None => ("a member", format!("remove {first}")),
+    };
+    Ok(Some(match others.len() {
+        1 => format!("{kind} with that name can still get in: `{command}` ends that too"),
+        count => format!("{count} others with that name can still get in: `{command}` removes {kind}"),
+    }))
 }
 
 /// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.
