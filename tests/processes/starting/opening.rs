@@ -3,7 +3,8 @@
 use std::fs;
 use std::net::TcpListener;
 
-use mesh_tests::places::place_of;
+use mesh_tests::http::Hook;
+use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Cluster, Outcome, PATIENCE, Peer};
 use rexpect::session::spawn_command;
 use serde_json::json;
@@ -82,6 +83,30 @@ fn a_chosen_name_survives_a_kill() {
     assert!(ben.ask(json!({"do": "nick", "name": "b n"})).is("error"));
     ben.kill();
     assert_says(&user.run(&format!("open {} --json {OFFLINE}", mesh.group())), 0, r#""name":"ben""#);
+}
+
+#[test]
+fn the_original_name_pages_after_a_nick_and_reopening_until_another_name_is_given() {
+    let user = User::new();
+    let mut mesh = Cluster::empty();
+    let carol = mesh.start(user.open(mesh.launch("carol")).switch("--new"));
+    for nick in ["carrie", "caro"] {
+        assert!(carol.ask(json!({"do": "nick", "name": nick})).is("reply"));
+    }
+    carol.leave();
+    for (run, (name, is_paged)) in [("caro", true), ("caro", true), ("dora", false)].into_iter().enumerate() {
+        let paged = user.home().join(format!("paged-{run}"));
+        let launch = user.open(mesh.launch(name)).with("--web", 0).with("--notify", r#"cat >>"$PAGED""#);
+        let laptop = mesh.start(launch.env("PAGED", paged.display()));
+        let hook = Hook::create(laptop, &format!("monitor-{run}"));
+        let calls = [format!("@carol disk {run}"), format!("@{name} switch {run}")];
+        for call in &calls {
+            assert_eq!(hook.post(laptop, call).status, 200);
+        }
+        let has = |call: &str| fs::read_to_string(&paged).is_ok_and(|pages| pages.contains(call));
+        eventually("only the right names page", || has(&calls[1]) && has(&calls[0]) == is_paged);
+        laptop.leave();
+    }
 }
 
 #[test]
