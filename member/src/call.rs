@@ -22,6 +22,8 @@ const FIRST_DERIVED: u64 = 1 << 63;
 pub struct PagingSetup {
     /// Makes it page the person who runs it.
     pub owner: Option<OwnerRecord>,
+    /// A name from an earlier run that still calls that person.
+    pub original_name: Option<Name>,
     /// The time between two pages for an alert that nobody takes.
     pub repeat: Option<Duration>,
     /// The account that gets the repeats too, and the alerts for nobody who exists.

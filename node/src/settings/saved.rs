@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use folkmoot::internal::private_file;
-use folkmoot::{Address, OpenError, PrivateFile, StartError};
+use folkmoot::{Address, Name, OpenError, PrivateFile, StartError};
 use serde::{Deserialize, Serialize};
 use store::lock::{DirectoryLock, LockError};
 
@@ -28,6 +28,9 @@ pub(crate) struct Profile {
     /// True until the first start has succeeded. Meanwhile the user may try again, or choose differently.
     pub(crate) is_pending: bool,
     pub(crate) name: Option<String>,
+    /// The name before the first `nick`, which alert rules may still use.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) original_name: Option<String>,
     pub(crate) web_port: Option<u16>,
     /// The secret file, if it is not the one in the data directory.
     pub(crate) secret_file: Option<PathBuf>,
@@ -77,6 +80,11 @@ impl Profile {
             let remedy = "delete that file, and open the group again with your --name";
             Failure::Directory(format!("{} is damaged: {error}: {remedy}", path.display()))
         })
+    }
+
+    /// Returns the original name of a member that opens as `name`. A different `--name` makes a fresh start.
+    pub(crate) fn original_of(&self, name: &Name) -> Option<Name> {
+        self.original_name.as_ref().filter(|_| self.name.as_deref() == Some(name.as_str()))?.parse().ok()
     }
 }
 

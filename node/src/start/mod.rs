@@ -61,6 +61,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(wanted.checks, &builder.config, &place)?;
     builder.extras.concerns = Some(concerns::findings);
+    if let Origin::Saved(_, profile) = &origin {
+        builder.extras.paging.original_name = profile.original_of(&builder.config.name);
+    }
     let pager =
         Pager::attach(wanted.notify, wanted.notify_person, builder.config.data_dir.as_deref(), &mut builder.extras);
     let config = &mut builder.config;

@@ -210,7 +210,12 @@ struct Crew {
 impl Crew {
     fn new(mut world: World, size: usize, repeat: Option<Duration>) -> Self {
         let owner = OwnerRecord { since: Timestamp::from_millis(0), paged: Vec::new(), unfinished: Vec::new() };
-        world.page_alerts(PagingSetup { owner: Some(owner), repeat, fallback: repeat.and("ben".parse().ok()) });
+        world.page_alerts(PagingSetup {
+            owner: Some(owner),
+            original_name: None,
+            repeat,
+            fallback: repeat.and("ben".parse().ok()),
+        });
         let (mut world, hosts, _) = crew_in(world, size);
         let hook = world.create_hook(hosts[0], "prom");
         world.serve_pages();

@@ -46,13 +46,13 @@ impl<'a> Recipients<'a> {
         Self { fallback, ..Self::new(people, names, view) }
     }
 
-    /// Alert rules go on naming `bob` after a clash has made him `bob-2`, so the `original` name counts too.
-    pub(super) fn owner(original: &Name, view: View<'a>) -> Self {
+    /// Alert rules go on naming `bob` after a clash has made him `bob-2`, so the `originals` count too.
+    pub(super) fn owner(originals: &[Name], view: View<'a>) -> Self {
         let person = Person::of(view.group.me().id);
         let name = view.group.name();
         let namesakes =
             EVERYONE.into_iter().filter(|word| view.chat.is_here(word)).filter_map(|word| word.parse().ok());
-        let own = [name, original].map(|name| (name.clone(), Some(person)));
+        let own = [name].into_iter().chain(originals).map(|name| (name.clone(), Some(person)));
         let people = BTreeMap::from([(person, Recipient { name: name.clone(), created: None })]);
         Self::new(people, namesakes.map(|name| (name, None)).chain(own).collect(), view)
     }

@@ -84,7 +84,8 @@ impl Paging {
         }
         let pager = |role, since| Pager::new(role, since, paging.repeat, rows, chat, now.instant);
         let owner = paging.owner.as_ref().map(|record| {
-            let mut owner = pager(Role::Owner { original_name: settings.name.clone() }, Some(record.since));
+            let original_names = paging.original_name.iter().chain([&settings.name]).cloned().collect();
+            let mut owner = pager(Role::Owner { original_names }, Some(record.since));
             let person = Person::of(settings.me.id);
             record.paged.iter().for_each(|&message| owner.calls.close(CallId { message, person }, now.wall));
             owner

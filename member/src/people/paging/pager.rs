@@ -41,7 +41,7 @@ pub(super) enum Role {
     },
     /// The person who runs the member. Nobody else hears of their calls.
     Owner {
-        original_name: Name,
+        original_names: Vec<Name>,
     },
 }
 
@@ -321,7 +321,7 @@ impl Role {
     fn recipients<'a>(&self, view: View<'a>) -> Recipients<'a> {
         match self {
             Self::Accounts { fallback } => Recipients::accounts(fallback.as_ref(), view),
-            Self::Owner { original_name } => Recipients::owner(original_name, view),
+            Self::Owner { original_names } => Recipients::owner(original_names, view),
         }
     }
 }

@@ -105,7 +105,10 @@ pub(super) fn complete(
     name: &Name,
     web_port: Option<u16>,
 ) -> Result<Opened, Failure> {
-    match save(saved, Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
+    let original_name = profile.original_of(name).map(|original| original.to_string());
+    let current =
+        Profile { is_pending: false, name: Some(name.to_string()), original_name, web_port, ..profile.clone() };
+    match save(saved, current) {
         // The earlier profile still opens the group.
         Err(failure) if !profile.is_pending => warn!(target: LOG_TARGET, "{}", failure.line()),
         written => written?,
@@ -139,7 +142,8 @@ fn save(saved: &SavedGroup, profile: Profile) -> Result<(), Failure> {
     let group = saved.clone();
     chosen_name::save_with(Box::new(move |name| {
         let mut profile = shared.lock().unwrap_or_else(PoisonError::into_inner);
-        profile.name = Some(name);
+        let former = profile.name.replace(name);
+        profile.original_name = profile.original_name.take().or(former);
         group.write(&profile).map_err(|failure| failure.line())
     }));
     saved.write(&profile.lock().unwrap_or_else(PoisonError::into_inner))
