@@ -82,9 +82,6 @@ pub enum AccountError {
     /// The first name is in use as the nick of the account with the second.
     #[error("the name {0} is in use as the nick of the account {1}: choose another, or ask {1} to change it")]
     TakenAsNick(Name, Name),
-    /// The first name is only the nick of the account with the second.
-    #[error("nobody was removed: {0} is only the nick of the account {1}, and accounts are removed by name or id")]
-    OnlyNick(Name, Name),
 }
 
 /// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.

@@ -63,7 +63,7 @@ fn removing_an_account_also_ends_its_owners_earlier_visit_as_a_guest() {
 }
 
 #[test]
-fn a_nick_does_not_stand_for_its_account_in_the_person_commands() {
+fn the_person_commands_name_the_account_behind_a_nick() {
     let crew = Crew::of(&["alice"]);
     let alice = crew.peer("alice");
     let ben = account(alice, "ben");
@@ -72,11 +72,10 @@ fn a_nick_does_not_stand_for_its_account_in_the_person_commands() {
 
     let hint = crew.output("alice", "person add sam", 1);
     assert!(hint.contains("the account ben") && !hint.contains("remove"), "{hint}");
-    assert!(crew.output("alice", "person remove sam", 1).contains("the account ben"));
     assert!(crew.output("alice", "person renew sam", 1).contains("no account"));
     assert_signed_in(&[&ben], alice);
 
-    assert!(crew.output("alice", "remove sam", 0).contains("the account ben"));
+    assert!(crew.output("alice", "person remove sam", 0).contains("the account ben"));
     assert_shut_out(&ben, "no_token");
 }
 

@@ -42,7 +42,7 @@ impl Chat {
     ///
     /// # Errors
     ///
-    /// There is no such person, or the name is that of several guests, or only an account's nick.
+    /// There is no such person, or the name is that of several guests.
     pub fn remove_person(&mut self, given: &str, now: Instant) -> Result<Vec<Receipt>, AccountError> {
         let guests = self.guests().clone();
         let mut people: Vec<_> = guests.accounts.named(given).map(Account::person).collect();
@@ -52,20 +52,10 @@ impl Chat {
             let id = given.parse().ok().or(Name::id_in(given).map(Person::of)).map(|id| guests.current(id));
             let key = Name::key_of(given);
             let mut meant = guests.iter().filter(|guest| Some(guest.person) == id || guest.name.key() == key);
-            let guest = meant.next();
+            people
+                .extend(meant.next().map(|guest| guest.person).or(id.filter(|id| guests.accounts.get(*id).is_some())));
             if meant.next().is_some() {
                 return Err(AccountError::Ambiguous(given.into()));
-            }
-            match guest {
-                Some(guest) => match guests.account(guest.person).filter(|_| Some(guest.person) != id) {
-                    None => people.push(guest.person),
-                    Some(account) if people.is_empty() => {
-                        return Err(AccountError::OnlyNick(guest.name, account.name.clone()));
-                    }
-                    // The name means a lapsed account, and not the one that uses it as a nick.
-                    Some(_) => {}
-                },
-                None => people.extend(id.filter(|id| guests.accounts.get(*id).is_some())),
             }
         }
         if people.is_empty() {

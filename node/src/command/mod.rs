@@ -2,6 +2,7 @@
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
+mod aftermath;
 mod alerts;
 mod arguments;
 mod author;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use folkmoot::{Account, Ended, Guest, Name, NameRefusal, Node, Person, Spread, Token};
+use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 
+use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
-use super::removal::{own_name, remaining_namesakes};
 use super::reply::{Outcome, Reply};
 use super::test_page;
 use super::text::alerts::AlertReply;
@@ -33,13 +33,6 @@ impl PeopleCommand {
             },
         }))
     }
-}
-
-/// Returns the warning for a removal that leaves this member without its fallback.
-pub(super) async fn fallback_notice(node: &Node) -> Result<Option<String>, Ended> {
-    let removed = node.hooks().removed_fallback().await?;
-    Ok(removed
-        .map(|name| format!("--notify-fallback still names {name}, so alerts may page nobody: change it on each host")))
 }
 
 /// Returns the guest URL of this member's page.
@@ -76,12 +69,17 @@ async fn renew(node: &Node, name: &str, moderator: Option<bool>) -> Result<Peopl
 }
 
 async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError> {
-    let person = given.parse().ok().or(Name::id_in(&given).map(Person::of));
+    let guests = node.lobby().guests();
+    let by_nick = guests.iter().find(|guest| guest.name.key() == Name::key_of(&given)).map(|guest| guest.person);
+    let by_nick = by_nick.filter(|_| guests.reserved(&given).is_none());
+    let account = by_nick.and_then(|person| account_notice(node, person, &given));
+    let person = given.parse().ok().or(Name::id_in(&given).map(Person::of)).or(by_nick);
     let name = own_name(node, person, &given);
     let unreached = node.people().remove(&given).await?;
     let namesakes = remaining_namesakes(node, &name, |_| true).await?;
     let fallback = fallback_notice(node).await?;
-    let notice = namesakes.into_iter().chain(fallback).reduce(|first, second| format!("{first}; {second}"));
+    let notice =
+        [account, namesakes, fallback].into_iter().flatten().reduce(|first, second| format!("{first}; {second}"));
     Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given })
 }
 

@@ -4,6 +4,7 @@ use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
 use group::AwaitedVoter;
 use member::Removable;
 
+use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
 use super::text::phrases::list;
@@ -129,9 +130,7 @@ pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended>
 }
 
 async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
-    let guests = node.lobby().guests();
-    let account = guests.account(Person::of(id)).filter(|account| account.name.key() != Name::key_of(&given));
-    let account = account.map(|account| format!("; that was the account {}", account.name)).unwrap_or_default();
+    let account = addition(account_notice(node, Person::of(id), &given));
     let name = own_name(node, Some(Person::of(id)), &given);
     let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
     let absent_owner = match given.parse::<Name>() {
@@ -145,7 +144,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     };
     let namesakes = addition(remaining_namesakes(node, &name, |other| Some(other) != absent_owner).await?);
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
-    let fallback = addition(super::people::fallback_notice(node).await?);
+    let fallback = addition(fallback_notice(node).await?);
     Ok(Reply::GuestRemoved {
         id,
         notice: [&guest_cleared(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
@@ -178,34 +177,6 @@ fn guest_cleared(node: &Node, while_open: &str) -> String {
 
 fn addition(notice: Option<String>) -> String {
     notice.map(|notice| format!("; {notice}")).unwrap_or_default()
-}
-
-/// Returns the name behind a nick or an id. An account's is forgotten with its removal.
-pub(super) fn own_name(node: &Node, person: Option<Person>, given: &str) -> String {
-    let guests = node.lobby().guests();
-    person.and_then(|person| guests.own_name(person)).map_or(given, Name::as_str).to_owned()
-}
-
-/// Returns the notice about others with the same name. Removing the one that it names shows the next.
-pub(super) async fn remaining_namesakes(
-    node: &Node,
-    name: &str,
-    is_relevant: impl Fn(PeerId) -> bool,
-) -> Result<Option<String>, Ended> {
-    let mut others = node.namesakes(name).await?;
-    others.retain(|other| is_relevant(*other));
-    let Some(&first) = others.first() else { return Ok(None) };
-    let guests = node.lobby().guests();
-    let person = Person::of(first);
-    let (kind, command) = match guests.account(person) {
-        Some(account) => ("an account", format!("person remove {}", account.name)),
-        None if guests.get(person).is_some() => ("a guest", format!("remove {first}")),
-        None => ("a member", format!("remove {first}")),
-    };
-    Ok(Some(match others.len() {
-        1 => format!("{kind} with that name can still get in: `{command}` ends that too"),
-        count => format!("{count} others with that name can still get in: `{command}` removes {kind}"),
-    }))
 }
 
 /// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.

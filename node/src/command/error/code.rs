@@ -214,10 +214,7 @@ fn account_code(error: &AccountError) -> &'static str {
         AccountError::Disk(_) => "disk_failed",
         AccountError::Exists(_) | AccountError::Taken(_) | AccountError::TakenAsNick(..) => "name_in_use",
         AccountError::Special(_) => "bad_name",
-        AccountError::Unknown(_)
-        | AccountError::NoAccount(_)
-        | AccountError::Ambiguous(_)
-        | AccountError::OnlyNick(..) => "unknown_member",
+        AccountError::Unknown(_) | AccountError::NoAccount(_) | AccountError::Ambiguous(_) => "unknown_member",
         AccountError::Protected => "not_removable",
         AccountError::NotModerator | AccountError::Restored(_) | AccountError::StillOpen => "bad_command",
         AccountError::Ended(_) => "left",

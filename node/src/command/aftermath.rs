@@ -1,0 +1,45 @@
+//! The notices that `remove` and `person remove` share, about whom a removal has hit and what it has left.
+
+use folkmoot::{Ended, Name, Node, PeerId, Person};
+
+/// Returns the notice for an account that was not given by its own name. Call this before the removal.
+pub(super) fn account_notice(node: &Node, person: Person, given: &str) -> Option<String> {
+    let guests = node.lobby().guests();
+    let account = guests.account(person).filter(|account| account.name.key() != Name::key_of(given))?;
+    Some(format!("that was the account {}", account.name))
+}
+
+/// Returns the name behind a nick or an id. An account's is forgotten with its removal.
+pub(super) fn own_name(node: &Node, person: Option<Person>, given: &str) -> String {
+    let guests = node.lobby().guests();
+    person.and_then(|person| guests.own_name(person)).map_or(given, Name::as_str).to_owned()
+}
+
+/// Returns the notice about others with the same name. Removing the one that it names shows the next.
+pub(super) async fn remaining_namesakes(
+    node: &Node,
+    name: &str,
+    is_relevant: impl Fn(PeerId) -> bool,
+) -> Result<Option<String>, Ended> {
+    let mut others = node.namesakes(name).await?;
+    others.retain(|other| is_relevant(*other));
+    let Some(&first) = others.first() else { return Ok(None) };
+    let guests = node.lobby().guests();
+    let person = Person::of(first);
+    let (kind, command) = match guests.account(person) {
+        Some(account) => ("an account", format!("person remove {}", account.name)),
+        None if guests.get(person).is_some() => ("a guest", format!("remove {first}")),
+        None => ("a member", format!("remove {first}")),
+    };
+    Ok(Some(match others.len() {
+        1 => format!("{kind} with that name can still get in: `{command}` ends that too"),
+        count => format!("{count} others with that name can still get in: `{command}` removes {kind}"),
+    }))
+}
+
+/// Returns the warning for a removal that leaves this member without its fallback.
+pub(super) async fn fallback_notice(node: &Node) -> Result<Option<String>, Ended> {
+    let removed = node.hooks().removed_fallback().await?;
+    Ok(removed
+        .map(|name| format!("--notify-fallback still names {name}, so alerts may page nobody: change it on each host")))
+}
