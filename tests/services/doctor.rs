@@ -44,7 +44,7 @@ fn hosts_that_lack_the_options_for_people_get_advice_until_they_have_them() {
     let mut hosts = Hosts::backed_up("abc");
     let await_report = |hosts: &Hosts, text: &str| {
         eventually(text, || {
-            let outcome = hosts.run('a', "doctor --cluster");
+            let outcome = hosts.run('a', "doctor");
             outcome.code == 0 && outcome.stdout.concat().contains(text)
         });
     };
@@ -53,6 +53,7 @@ fn hosts_that_lack_the_options_for_people_get_advice_until_they_have_them() {
     hosts.succeed('c', "person add ana");
     await_report(&hosts, "only c pages people");
     await_report(&hosts, "only c keeps people's private messages");
+    assert_eq!(hosts.run('a', "doctor --cluster").code, 1);
     hosts.start_with("b", "abc", &options[..2]);
     await_report(&hosts, "--notify-repeat differs: 300s (c); unset (b)");
     hosts.start_with("b", "abc", &options);

@@ -87,7 +87,7 @@ mod tests {
     fn problems(answers: [HostAnswer; 2], needs_redundancy: bool) -> Vec<String> {
         let names: [Name; 2] = ["a", "b"].map(|name| name.parse().unwrap());
         let findings = diagnose(&names.into_iter().zip(answers).collect(), needs_redundancy);
-        assert!(findings.iter().all(|finding| !finding.kind.fails_cluster()));
+        assert!(findings.iter().all(|finding| finding.kind.is_advice()));
         findings.into_iter().map(|finding| finding.problem).collect()
     }
 }

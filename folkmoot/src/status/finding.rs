@@ -181,7 +181,7 @@ impl FindingKind {
     /// Returns true if it fails `doctor --cluster`, which operators wait for before they retire a host.
     #[doc(hidden)]
     pub fn fails_cluster(self) -> bool {
-        !self.is_advice() || self == Self::FilesAtRisk
+        !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::SoleKeeper)
     }
 
     /// Returns a key that sorts the most serious kinds first.
