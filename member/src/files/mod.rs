@@ -3,7 +3,7 @@
 //! Both begin with a [survey] of who holds what, followed by a [placement] of the missing copies. The member only
 //! decides who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
 //!
-//! With fixed voters, one copy is on [a voter](seats). The laptops of a saved group also take [extras].
+//! With fixed voters, one copy is on [a voter](crate::seats). The laptops of a saved group also take [extras].
 
 mod census;
 mod extras;

@@ -55,7 +55,7 @@ pub(crate) enum Origin {
     /// They name none of these, so the member may use an invitation that `spawn_mesh.sh` has left.
     Default,
     /// `folkmoot open`, with the profile to complete once the member has started.
-    Saved(SavedGroup, Profile),
+    Saved(SavedGroup, Box<Profile>),
     /// `folkmoot dev`.
     Dev,
 }

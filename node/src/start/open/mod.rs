@@ -249,7 +249,7 @@ fn use_profile(saved: SavedGroup, profile: Profile, wanted: &mut Wanted) {
     if wanted.control == Place::Usual {
         wanted.control = socket_for(&saved.directory);
     }
-    wanted.origin = Origin::Saved(saved, profile);
+    wanted.origin = Origin::Saved(saved, Box::new(profile));
 }
 
 /// Lets a reusable invitation outlast its inviter's address. Discovery accepts anybody who has the secret in any case.
