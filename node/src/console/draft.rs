@@ -19,60 +19,31 @@ pub(super) struct Draft {
 
 impl Draft {
     /// Returns the output that erases the draft, prints whole `lines`, and draws the draft again below them.
-    pub(super) fn below(&self, lines: &str, columns: usize, rows: usize) -> String {
-        let (row, column) = self.position(self.cursor, columns);
-        let (last_row, _) = self.position(self.text.len(), columns);
-        // tmux copies a screen to its scrollback if that is erased from the very top.
-        let erase = if last_row + 1 < rows { "\x1b[J" } else { "\x1b[K\x1b[B\x1b[J\x1b[A" };
-        let visible = self.visible(columns, rows);
-        let wrap = if self.ends_in_full_row(columns) { "\n" } else { "" };
+    pub(super) fn below(&self, lines: &str, columns: usize) -> String {
+        let Self { prompt, text, cursor } = self;
+        let (row, column) = self.position(*cursor, columns);
+        let (last_row, last_column) = self.position(text.len(), columns);
+        // A terminal leaves the cursor on a row that is exactly full.
+        let wrap = if last_row > 0 && last_column == 0 && !text.ends_with('\n') { "\n" } else { "" };
         let step = |count, direction| if count == 0 { String::new() } else { format!("\x1b[{count}{direction}") };
         let (to_prompt, up, right) = (step(row, 'A'), step(last_row.saturating_sub(row), 'A'), step(column, 'C'));
-        format!("{to_prompt}\r{erase}{lines}{visible}{wrap}{up}\r{right}")
-    }
-
-    /// Returns as much of the prompt and the text as fits the screen. Rows that scroll off could not be erased again.
-    ///
-    /// These are the last rows, or those from the cursor's on if that is further up. The editor moves the cursor as if
-    /// all were drawn, which comes out right because the terminal stops it at the top.
-    pub(super) fn visible(&self, columns: usize, rows: usize) -> String {
-        let (cursor_row, _) = self.position(self.cursor, columns);
-        let (last_row, _) = self.position(self.text.len(), columns);
-        let first = cursor_row.min((last_row + 1).saturating_sub(rows));
-        let shown = first..first + rows - usize::from(self.ends_in_full_row(columns));
-        self.layout(self.text.len(), columns)
-            .filter(|&(grapheme, (row, _))| shown.contains(&row) && (row > first || grapheme != "\n"))
-            .map(|(grapheme, _)| grapheme)
-            .collect()
+        format!("{to_prompt}\r\x1b[J{lines}{prompt}{text}{wrap}{up}\r{right}")
     }
 
     /// Returns the row and column of an offset in the text.
     pub(super) fn position(&self, offset: usize, columns: usize) -> (usize, usize) {
-        let (_, (row, column)) = self.layout(offset, columns).last().unwrap_or_default();
-        if column == columns { (row + 1, 0) } else { (row, column) }
-    }
-
-    /// A terminal leaves the cursor on a row that is exactly full, so a line break is drawn after it.
-    fn ends_in_full_row(&self, columns: usize) -> bool {
-        let (row, column) = self.position(self.text.len(), columns);
-        row > 0 && column == 0 && !self.text.ends_with('\n')
-    }
-
-    /// Yields the graphemes up to an offset in the text, each with the row and column at which it ends.
-    fn layout(&self, offset: usize, columns: usize) -> impl Iterator<Item = (&str, (usize, usize))> {
         // Terminals differ on the width of joined emoji. This is the editor's own guess.
         let mode = GraphemeClusterMode::from_env();
         let drawn = self.prompt.graphemes(true).chain(self.text[..offset].graphemes(true));
-        drawn.scan((0, 0), move |end: &mut (usize, usize), grapheme| {
-            let (row, column) = *end;
+        let (row, column) = drawn.fold((0, 0), |(row, column), grapheme| {
             let width = match grapheme {
-                "\n" => 0,
+                "\n" => return (row + 1, 0),
                 "\t" => TAB_STOP - column % TAB_STOP,
-                _ => usize::from(mode.width(grapheme)),
+                _ => mode.width(grapheme).into(),
             };
-            *end = if grapheme == "\n" || column + width > columns { (row + 1, width) } else { (row, column + width) };
-            Some((grapheme, *end))
-        })
+            if column + width > columns { (row + 1, width) } else { (row, column + width) }
+        });
+        if column == columns { (row + 1, 0) } else { (row, column) }
     }
 }
 
@@ -81,7 +52,7 @@ mod tests {
     use super::*;
 
     fn print_above(text: &str, cursor: usize) -> String {
-        Draft { prompt: "> ".into(), text: text.into(), cursor }.below("hi\n", 6, 24)
+        Draft { prompt: "> ".into(), text: text.into(), cursor }.below("hi\n", 6)
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::draft::Draft;
 use super::prompt::{Gate, Turn};
 use super::receipts::Receipts;
 use crate::platform::terminal::write;
-use crate::stdio::stdout::{columns, rows};
+use crate::stdio::stdout::columns;
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does
 /// not say when it is done.
@@ -65,7 +65,7 @@ impl Screen {
         // The lock keeps the editor from starting on another change.
         let (draft, drawn_by) = &*self.lock();
         thread::sleep(drawn_by.saturating_duration_since(Instant::now()));
-        write(draft.below(&lines, columns(), rows()).as_bytes())
+        write(draft.below(&lines, columns()).as_bytes())
     }
 
     fn receipts(&self) -> MutexGuard<'_, Receipts> {

@@ -1,7 +1,7 @@
 //! The terminal: a line editor on its own thread. Lines from others appear above the line being typed.
 
 use std::borrow::Cow;
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::io::{self, IsTerminal as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc as std_mpsc};
 use std::thread;
@@ -28,7 +28,7 @@ use super::{complete, paths};
 use crate::command::typed;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 use crate::stdio::stdin::{Input, MAX_LINES_WAITING};
-use crate::stdio::stdout::{Output, columns, rows};
+use crate::stdio::stdout::Output;
 
 const LOG_TARGET: &str = "node::cli::console::terminal";
 
@@ -89,7 +89,6 @@ impl Terminal {
                 screen,
                 present: present.clone(),
                 prompt: RefCell::default(),
-                is_entered: Cell::new(false),
                 began: began.clone(),
             }));
         }
@@ -246,8 +245,6 @@ struct Watch {
     present: Present,
     /// The prompt of the redraw under way. It changes during a search in the history.
     prompt: RefCell<String>,
-    /// True if that redraw follows Enter, and so stays on the screen.
-    is_entered: Cell<bool>,
     began: Arc<Mutex<Began>>,
 }
 
@@ -285,26 +282,21 @@ impl Completer for Watch {
     }
 }
 
-/// Highlights nothing. These calls are the only way to learn what the editor draws, and to cut it to the screen.
+/// Highlights nothing. These calls are the only way to learn what the editor draws.
 impl Highlighter for Watch {
     fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, _: bool) -> Cow<'b, str> {
         prompt.clone_into(&mut self.prompt.borrow_mut());
-        // It is drawn with the text, which decides whether it is visible.
-        "".into()
+        prompt.into()
     }
 
     fn highlight<'l>(&self, line: &'l str, cursor: usize) -> Cow<'l, str> {
         lock(&self.began).follow(line);
-        let draft = Draft { prompt: self.prompt.take(), text: line.into(), cursor };
-        let drawn =
-            if self.is_entered.take() { format!("{}{line}", draft.prompt) } else { draft.visible(columns(), rows()) };
-        self.screen.draw(draft);
-        drawn.into()
+        self.screen.draw(Draft { prompt: self.prompt.take(), text: line.into(), cursor });
+        line.into()
     }
 
     /// Asks for a full redraw after every key, so that no change goes unseen.
-    fn highlight_char(&self, _: &str, _: usize, kind: CmdKind) -> bool {
-        self.is_entered.set(matches!(kind, CmdKind::ForcedRefresh));
+    fn highlight_char(&self, _: &str, _: usize, _: CmdKind) -> bool {
         true
     }
 }

@@ -158,11 +158,6 @@ pub(crate) fn columns() -> usize {
     terminal::columns().filter(|columns| *columns > 0).unwrap_or(USUAL_COLUMNS).into()
 }
 
-/// Returns the current height of the terminal, in rows. One of unknown height has room for everything.
-pub(crate) fn rows() -> usize {
-    terminal::rows().filter(|rows| *rows > 0).map_or(usize::MAX, usize::from)
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::mpsc;

@@ -124,34 +124,6 @@ fn tab_completes_a_path_and_a_fetched_file_overwrites_nothing() {
     assert_eq!(alice.ask(json!({"do": "discard", "file": "00000000"}))["code"], "unknown_file");
 }
 
-#[test]
-fn a_tall_draft_shows_the_rows_around_its_cursor_and_is_printed_whole_once_it_is_sent() {
-    let mesh = Cluster::of(["Alice"]);
-    let alice = mesh.peer("Alice");
-    let home = tempfile::tempdir().unwrap();
-    let mut bob = standard(&mesh.through_first("Bob"), home.path());
-    expect(&mut bob, &["Alice is now the leader", "Bob> "]);
-    let mut press = |keys: &str, awaited: &str| {
-        bob.send(keys).unwrap();
-        bob.flush().unwrap();
-        bob.exp_string(awaited).unwrap()
-    };
-    let rows: Vec<_> = (1..=60).map(|number| format!("row {number:02}")).collect();
-    let draft = rows.join("\n");
-    let mut screen = press(&format!("\x1b[200~{draft}\x1b[201~"), "row 60");
-    screen += &press(" ok", "row 60 ok");
-    alice.say("meanwhile");
-    screen += &press("", "meanwhile");
-    screen += &press("", "row 60 ok");
-    // Whatever is drawn beyond 24 rows goes to the scrollback.
-    assert!(screen.contains("row 37") && !screen.contains("row 36"), "{screen}");
-
-    let screen = press("\x01see ", "Bob> see row 01");
-    assert!(screen.contains("row 24") && !screen.contains("row 25"), "{screen}");
-    assert!(press("\r", "row 60 ok").contains("row 30"));
-    alice.hears(&format!("see {draft} ok"));
-}
-
 /// Starts a member in a folder, on a terminal of 80 by 24 without colours.
 fn standard(launch: &Launch, folder: &Path) -> PtySession {
     let member = launch.command();

@@ -54,11 +54,6 @@ pub(crate) fn columns() -> Option<u16> {
     console::screen_buffer_info(HandleRef::stdout()).ok()?.size().0.try_into().ok()
 }
 
-/// The editor places the cursor by its row in the console's buffer, so it needs every row of a draft drawn.
-pub(crate) fn rows() -> Option<u16> {
-    None
-}
-
 /// Reads one byte of stdin, whose buffer later readers share. Returns `None` at the end.
 pub(crate) fn read_byte() -> io::Result<Option<u8>> {
     io::stdin().lock().bytes().next().transpose()
