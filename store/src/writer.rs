@@ -145,6 +145,7 @@ impl Writer {
     fn write(&mut self, batches: &[Batch]) -> bool {
         let (mut wait, mut told) = (FIRST_RETRY, None);
         let mut tried = self.attempt(batches, false);
+        let mut is_closed = false;
         loop {
             // The check comes after the write: if a file was deleted before the write ended, the batches are not safe.
             let lost = self.footing.check().err();
@@ -164,9 +165,11 @@ impl Writer {
                 self.tell(Event::WriteFailed { reason: trouble });
                 told = Some(lost);
             }
-            if !self.queue.pause(wait) {
+            if is_closed {
                 return false;
             }
+            // A person who has just made room may leave at once, so closing gets one last attempt.
+            is_closed = !self.queue.pause(wait);
             wait = (wait * 2).min(LAST_RETRY);
             if tried.is_err() {
                 tried = self.attempt(batches, true);

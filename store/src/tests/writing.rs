@@ -133,6 +133,19 @@ fn a_store_is_closed_although_the_disk_is_full() {
 }
 
 #[test]
+fn closing_right_after_room_is_made_loses_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    opened.store.max_pages.store(1, Ordering::SeqCst);
+    opened.store.submit(lines(1, 1, &[&"x".repeat(50_000)])).unwrap();
+    assert!(matches!(next(&opened.events), Event::WriteFailed { .. }));
+    opened.store.submit(lines(2, 2, &["after"])).unwrap();
+    opened.store.max_pages.store(u32::MAX - 1, Ordering::SeqCst);
+    wait(opened.store.close());
+    assert_eq!(Store::open(directory.path()).unwrap().found.durable.len(), 2);
+}
+
+#[test]
 fn a_write_that_hangs_is_seen_and_ends_when_it_can() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
