@@ -25,7 +25,7 @@ pub enum NotLost {
     #[error("no absent member has that name or id: `status` names the missing voters")]
     Unknown,
     /// Several members have had the name. These are absent and not removed, and were last seen at these times.
-    #[error("several laptops have had that name, so give the id of the lost one; these are away: {}", last_seen(.0))]
+    #[error("several laptops have had that name, so give an id; these are away and not removed yet: {}", last_seen(.0))]
     Several(Vec<(PeerId, Timestamp)>),
 }
 

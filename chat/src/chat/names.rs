@@ -28,7 +28,11 @@ impl Chat {
     #[doc(hidden)]
     pub fn members_called(&self, name: &str) -> Vec<(PeerId, Timestamp)> {
         let key = Name::key_of(name);
-        let named = self.people.all().filter(|known| known.role == Role::Member && known.name.key() == key);
+        // After a restore, the former members are known only by their messages.
+        let mut unmet = self.absent_authors();
+        unmet.retain(|author| self.people.is_removed(author.id) && self.people.all().all(|met| met.id != author.id));
+        let all = self.people.all().chain(&unmet);
+        let named = all.filter(|known| known.role == Role::Member && known.name.key() == key);
         let mut members: Vec<_> = named.map(|known| (known.id, known.seen)).collect();
         members.sort_by_key(|(_, seen)| *seen);
         members

@@ -198,7 +198,10 @@ pub(crate) fn keep(path: Option<PathBuf>, config: &Config) -> Option<SecretFile>
 /// Tells the person that the invitation has served its purpose.
 pub(crate) fn tell_that_it_has_the_secret(path: &Path, group: &str) {
     let group = if group == Config::DEFAULT_GROUP { "" } else { ", but the same --group" };
-    diagnostics::tell(&format!("{} has the secret: next time you need no invitation{group}", path.display()));
+    diagnostics::tell(&format!(
+        "{} has the secret: next time you need neither `join` nor an invitation{group}",
+        path.display()
+    ));
 }
 
 /// Writes the secret, unless the file has it. Other secrets there may be the only copy of their kind, so they stay in a
