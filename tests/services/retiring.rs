@@ -131,6 +131,20 @@ fn a_sole_voter_is_advised_to_list_its_spare() {
     assert!(found["problem"].as_str().unwrap().contains("a would found an empty group"), "{found}");
 }
 
+#[test]
+fn a_rotation_waits_for_an_absent_voter_even_if_a_removed_one_had_its_name() {
+    let mut hosts = Hosts::backed_up("abc");
+    let shows = |hosts: &Hosts, text: &str| eventually(text, || hosts.succeed('a', "status").contains(text));
+    hosts.wipe("c");
+    shows(&hosts, "unknown for c");
+    hosts.succeed('a', "remove c");
+    shows(&hosts, "which all members accept");
+    hosts.start("c", "abc");
+    await_health(&hosts, 'a');
+    hosts.wipe("c");
+    shows(&hosts, "unknown for c");
+}
+
 /// Starts a spare beside the sole voter `a`.
 fn join(hosts: &mut Hosts, host: char, quota: &str) {
     let leader = hosts.address('a');

@@ -127,6 +127,9 @@ impl Context<'_> {
             voter_names: names(log.voters()),
             failed_voters: names(log.failed_voters()),
             replaced_voters: names(replaced),
+            removed_voters: names(
+                log.missing_voters().into_iter().filter(|id| group.register().is_barred(*id)).collect(),
+            ),
             locks: self.member.lock_status(),
             runs: self.member.run_counts(),
             missed_runs: self.member.missed_runs(self.now).len(),

@@ -178,10 +178,10 @@ impl FindingKind {
         )
     }
 
-    /// Returns true if it fails `doctor --cluster`, which operators wait for before they retire a host.
+    /// Returns true if it fails `doctor --cluster`, which operators wait for at the end of a procedure.
     #[doc(hidden)]
     pub fn fails_cluster(self) -> bool {
-        !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::SoleKeeper)
+        !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::SoleKeeper | Self::UnfinishedRotation)
     }
 
     /// Returns a key that sorts the most serious kinds first.
@@ -259,7 +259,10 @@ impl FindingKind {
                 "back up a member that has them before you retire it; to fetch them, start this one with an empty data \
                  directory while all others run; if it does not need them, give it --keep"
             }
-            Self::UnfinishedRotation => "finish the rotation there, whose last step is `folkmoot secret drop`",
+            Self::UnfinishedRotation => {
+                "finish the rotation, in this order: `secret promote` on every host, `person confirm --all` if there \
+                 are accounts, and `secret drop` on every host"
+            }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {

@@ -71,6 +71,10 @@ pub struct Details {
     #[serde(skip)]
     #[doc(hidden)]
     pub replaced_voters: Vec<Name>,
+    /// The missing voters that the group has removed.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub removed_voters: Vec<Name>,
     /// The state of `--locks`, if the group or any member in reach has that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locks: Option<LockStatus>,

@@ -166,7 +166,7 @@ pub(crate) fn status(
     rows.extend(passed_over.map(|why| ["rank".to_owned(), why]));
     rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));
-    rows.extend(secrets(status));
+    rows.extend(secrets(status, details));
     rows.extend(
         status.barred.iter().map(|barred| ["removed".to_owned(), format!("{}: @allow {}", barred.name, barred.id)]),
     );
@@ -234,10 +234,11 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
 }
 
 /// Says who accepts which secret. So people see when they can go on with the change of one.
-fn secrets(status: &Status) -> Vec<[String; 2]> {
+fn secrets(status: &Status, details: Option<&Details>) -> Vec<[String; 2]> {
     // A voter that is away would be locked out by the next step, which is intended only for a removed one.
     let in_reach = status.links.iter().map(|link| &link.name).chain([&status.name]);
-    let accounted_for: Vec<_> = in_reach.chain(status.barred.iter().map(|barred| &barred.name)).collect();
+    let accounted_for: Vec<_> =
+        in_reach.chain(details.into_iter().flat_map(|details| &details.removed_voters)).collect();
     let away: Vec<_> = status.missing.iter().filter(|name| !accounted_for.contains(name)).cloned().collect();
     let unknown = if away.is_empty() { String::new() } else { format!(" (unknown for {})", list(&away)) };
     // `status.members` also counts guests and gateway clients, who have no secret.
