@@ -265,7 +265,8 @@ impl Storage {
             tracing::warn!(
                 target: LOG_TARGET,
                 trouble,
-                "the latest changes are not on this disk, and are lost unless another member has them"
+                "the latest changes are not on this disk, and are lost unless a last attempt stores them, or another \
+                 member has them"
             );
         }
         let mut batch = self.pending.take_batch();
