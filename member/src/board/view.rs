@@ -98,8 +98,8 @@ impl<'a> View<'a> {
             let calls = row.description.calls.among(&names).iter().any(|call| row.has_state || call.name.is_some());
             let is_theirs = row.takers(self.chat).any(|taker| identities.contains(&taker.person));
             let time = (row.latest().stamp.sent_at, row.latest().stamp.id);
-            let called_at = (is_listed && calls && !is_theirs).then_some(time);
-            Reverse((called_at, is_listed && !row.is_taken(self.chat), row.has_state, time))
+            let urgency = (is_listed && calls && !is_theirs).then_some((row.has_state, time));
+            Reverse((urgency, is_listed && !row.is_taken(self.chat), row.has_state, time))
         });
         let can_take = |row: &&Row| covered(self.table, row.latest().stamp.id, &names).contains(&row.key());
         open.into_iter().find(can_take).map(|row| row.latest().stamp.id)

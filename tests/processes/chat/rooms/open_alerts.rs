@@ -118,10 +118,11 @@ fn a_plain_ack_takes_ones_own_alerts_before_a_colleagues() {
     let alice = crew.mesh.peer("alice");
     let [disk, mail, power] =
         ["[FIRING] Disk\n@alice", "[FIRING] Mail\n@alice", "[FIRING] Power\n@ana"].map(|text| post(alice, &hook, text));
-    for target in [mail, disk, power] {
+    let notice = post(alice, &hook, "Done\n@alice");
+    for target in [mail, disk, notice, power] {
         assert_eq!(done(alice, json!({"do": "ack"}))["target"], target);
     }
-    until_listed(alice, &["taken Power", "taken Mail", "taken Disk"]);
+    until_listed(alice, &["taken Done", "taken Power", "taken Mail", "taken Disk"]);
 }
 
 #[test]
