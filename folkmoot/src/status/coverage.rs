@@ -13,7 +13,8 @@ type Reports<'a> = [(&'a Name, &'a HostReport)];
 /// Returns true if the group has accounts, and is set up to outlast a host.
 pub(crate) fn needs_redundancy(member: &Member) -> bool {
     let group = member.group();
-    group.charter().is_some() && group.voters() > 1 && member.chat().guests().all_accounts().next().is_some()
+    let hosts = group.voters() + group.history().log().spares().len();
+    group.charter().is_some() && hosts > 1 && member.chat().guests().all_accounts().next().is_some()
 }
 
 pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs_redundancy: bool) -> Vec<Finding> {

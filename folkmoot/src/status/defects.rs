@@ -40,8 +40,8 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
     let log = group.history().log();
     if log.fixed_voters().is_some() && log.voters() == [peer] && !log.spares().is_empty() {
-        found.remedy = "run `folkmoot step-down` with the name of a spare, and then restart it cleanly, which passes \
-                        its seat to that spare";
+        found.remedy = "run `folkmoot step-down` to a ready spare, and restart it cleanly, which passes its seat on; \
+                        if no quorum follows, run `folkmoot takeover` at the leader";
     } else if log.voters().len() < 3 {
         found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
                         out what you need, then restore a backup or join another member with an empty directory";
@@ -78,7 +78,8 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
     }
     for folder in report.quarantined {
         let problem = format!("{name} has replaced a damaged store, which is in {}", folder.display());
-        if group.history().log().voters().len() > 1 {
+        // With fixed voters such a member founds no group, so its history has come from another.
+        if group.history().log().voters().len() > 1 || group.charter().is_some() {
             findings.push(finding(FindingKind::Quarantined, problem));
         } else {
             let remedy = "that folder may be the only copy of the history, so keep it elsewhere, and restore a backup";

@@ -129,9 +129,9 @@ pub enum FindingKind {
     FilesAtRisk,
     /// This member's small quota has no room for shared files that have too few copies.
     RefusedFiles,
-    /// The group has several fixed voters, but only one host pages its accounts.
+    /// The group has several fixed voters or spares, but only one host pages its accounts.
     SolePager,
-    /// The group has several fixed voters, but only one host keeps its accounts' private messages.
+    /// The group has several fixed voters or spares, but only one host keeps its accounts' private messages.
     SoleKeeper,
     /// The members that page accounts differ in `--notify-repeat` or `--notify-fallback`.
     MixedPaging,

@@ -7,6 +7,7 @@ use mesh_tests::places::eventually;
 use serde_json::json;
 
 use super::site::{ALL, Site, spoil};
+use crate::hosts::Hosts;
 use crate::trio::{Trio, query, spawn};
 
 #[test]
@@ -95,6 +96,24 @@ fn a_sole_voter_that_has_lost_its_history_starts_empty_only_when_told_to() {
     fs::rename(folder.path(), trio.path("kept")).unwrap();
     let _empty = start();
     eventually("it has founded a group", || trio.status(0)["quorum"] == true);
+}
+
+#[test]
+fn a_sole_voter_that_its_spare_has_repaired_is_not_told_to_restore_a_backup() {
+    let mut hosts = Hosts::backed_up("a");
+    hosts.put('a', "precious");
+    hosts.start("b", "a");
+    assert_eq!(hosts.get('b'), "precious");
+    hosts.finding('a', "outdated_voters");
+    query(&hosts.path("a.sock"), "leave");
+    assert_eq!(hosts.member('a').exit_code(), 0);
+    spoil(&hosts.path("a/history.db"), "precious");
+    hosts.start("a", "b");
+    assert_eq!(hosts.member('a').exit_code(), 6);
+
+    hosts.start("a", "b");
+    assert_eq!(hosts.get('a'), "precious");
+    hosts.finding('a', "quarantined");
 }
 
 #[test]
