@@ -260,8 +260,8 @@ impl FindingKind {
                  directory while all others run; if it does not need them, give it --keep"
             }
             Self::UnfinishedRotation => {
-                "finish the rotation, in this order: `secret promote` on every host, `person confirm --all` if there \
-                 are accounts, and `secret drop` on every host"
+                "finish the rotation: run `secret promote` on every host, take any step that `doctor` then names for \
+                 accounts, and only then run `secret drop` on every host"
             }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
