@@ -118,7 +118,10 @@ fn removing_a_guest_names_their_token_from_an_earlier_visit() {
     let id = notice.split("`remove ").nth(1).and_then(|rest| rest.split('`').next()).expect(&notice);
     let notice = alice.ask(json!({"do": "remove", "name": id})).text("notice");
     assert!(!notice.contains("can still get in"), "{notice}");
-    assert_eq!(earlier.at(alice).request("POST /do", &[], r#"{"do":"members"}"#).status, 401);
+    assert_eq!(
+        earlier.at(alice).request("POST /do", &["Content-Type: application/json"], r#"{"do":"members"}"#).status,
+        401
+    );
 }
 
 #[test]

@@ -42,7 +42,8 @@ fn each_command_above_a_role_is_refused_at_the_home_and_elsewhere() {
 fn a_moderator_is_not_told_to_remove_a_guests_namesake_with_an_account() {
     let mut crew = Crew::of(&["alice"]);
     let guest = guest_url(crew.peer("alice")).join("eli");
-    let id = open_device(&guest).1[0]["id"].clone();
+    let _device = open_device(&guest);
+    let id = crew.peer("alice").wait("eli", |event| event.is("joined") && event["name"] == "eli").text("id");
     // A restart frees the name.
     crew.peer("alice").leave();
     account(crew.start("alice"), "eli");
