@@ -188,7 +188,7 @@ pub(crate) enum Reply {
         headless: Vec<String>,
         /// Guests of the page do not get these.
         #[serde(flatten)]
-        details: Option<Details>,
+        details: Option<Box<Details>>,
         #[serde(flatten)]
         inquired: Box<Inquired>,
     },
@@ -305,7 +305,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
-            format::status(status, work, details.as_ref(), group, node.gateway(), inquired.remark(now))
+            format::status(status, work, details.as_deref(), group, node.gateway(), inquired.remark(now))
         }
         Err(error) => return complaint(failure(error)),
     };

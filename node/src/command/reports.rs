@@ -40,7 +40,7 @@ async fn complete(node: &Node, status: Status, details: Option<Details>, inquire
         status: status.into(),
         work: node.work().await?.into(),
         headless,
-        details,
+        details: details.map(Box::new),
         inquired: inquired.into(),
     })
 }
