@@ -6,6 +6,7 @@ use std::time::Duration;
 use mesh_tests::http::attempt;
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::ports;
+use rustix::process::Signal;
 
 use crate::hosts::Hosts;
 use crate::trio::fails;
@@ -152,6 +153,19 @@ fn a_sole_voter_is_told_that_its_spare_would_not_keep_private_messages() {
     eventually("ana has an account", || hosts.run('a', "person add ana").code == 0);
     join(&mut hosts, 'b', "1GiB");
     hosts.finding('b', "sole_keeper");
+}
+
+#[test]
+fn a_sole_voter_warns_if_it_leaves_before_a_spare_has_its_seat() {
+    let mut hosts = Hosts::backed_up("a");
+    // The long timeout keeps the paused spare in reach.
+    hosts.start_with("ab", "a", &["--timeout=20000"]);
+    // This advice shows that the voter knows its spare.
+    hosts.finding('a', "outdated_voters");
+    assert!(hosts.member('b').stop());
+    assert!(hosts.member('a').signal(Signal::TERM));
+    hosts.member('a').complaint("about its seat", |line| line.contains("no spare has taken"));
+    assert_eq!(hosts.member('a').exit_code(), 0);
 }
 
 /// Starts a spare beside the sole voter `a`.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use election::{Epoch, Rank};
 use overlay::{Address, DialError, FANOUT, PeerId, PeerInfo};
-use tracing::info;
+use tracing::{info, warn};
 
 use self::applicants::Applicants;
 use self::exchange::Exchange;
@@ -55,6 +55,8 @@ pub(super) struct Membership {
     rejoin_at: Option<Instant>,
     /// True if this peer leaves because somebody removes it.
     is_unwanted: bool,
+    /// True if it began to leave as the only fixed voter, with a spare to take its seat.
+    passes_sole_seat: bool,
 }
 
 impl Membership {
@@ -67,6 +69,7 @@ impl Membership {
             applicants: Applicants::default(),
             rejoin_at: None,
             is_unwanted: false,
+            passes_sole_seat: false,
         }
     }
 
@@ -433,6 +436,9 @@ impl Membership {
     pub(super) fn leave(&mut self, members: &mut Members, cx: &mut Context) -> bool {
         let is_member = matches!(self.stage, Stage::Member);
         if is_member {
+            let log = cx.timeline.history().log();
+            self.passes_sole_seat =
+                log.fixed_voters() == Some(1) && log.voters().contains(&members.me().id) && !log.spares().is_empty();
             cx.timeline.history_mut().leave(cx.now.instant);
             self.stage = Stage::Leaving(cx.now.instant + VOTER_REMOVAL_TIMEOUT);
         } else if let Stage::Joining(_) = self.stage {
@@ -452,7 +458,14 @@ impl Membership {
     /// leader then hands over.
     pub(super) fn hand_over(&mut self, has_left_log: bool, members: &mut Members, now: Instant) -> bool {
         let is_alone = members.partners().is_empty();
-        let is_due = matches!(self.stage, Stage::Leaving(until) if until <= now || has_left_log || is_alone);
+        let is_late = matches!(self.stage, Stage::Leaving(until) if until <= now);
+        if is_late && self.passes_sole_seat {
+            warn!(
+                "no spare has taken this sole voter's seat in time: check `folkmoot status` at a spare, and if it has \
+                 no quorum, start this member again with its data directory, or run `folkmoot takeover` at the leader"
+            );
+        }
+        let is_due = is_late || matches!(self.stage, Stage::Leaving(_) if has_left_log || is_alone);
         if is_due {
             let is_awaited = members.election().is_leader() && !is_alone;
             members.election_mut().handle_leave(now);
