@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use chat::Chat;
-use group::Now;
 use group::text::quote;
+use group::{Group, Now};
 use member::Member;
 use member::board::{MAX_ALERTS, View};
 
@@ -20,7 +20,7 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
     });
     let problems = [
         (FindingKind::RestoredHooks, restored(member.chat())),
-        (FindingKind::UnknownCallee, misaddressed(alerts).filter(|_| member.knows_alerts())),
+        (FindingKind::UnknownCallee, misaddressed(alerts, member.group()).filter(|_| member.knows_alerts())),
         (FindingKind::AlertsFull, full),
     ];
     problems.into_iter().filter_map(|(kind, problem)| Some(Finding::new(kind, Vec::new(), problem?)))
@@ -44,13 +44,23 @@ fn restored(chat: &Chat) -> Option<String> {
         .then(|| format!("a backup has restored hooks that may have been revoked since ({})", names.join(", ")))
 }
 
-fn misaddressed(alerts: View<'_>) -> Option<String> {
+fn misaddressed(alerts: View<'_>, group: &Group) -> Option<String> {
     let lost = alerts.misaddressed();
     let example = quote(&lost.first()?.headline);
     let names: BTreeSet<_> = lost.iter().flat_map(|alert| &alert.calls).collect();
-    let names = names.into_iter().take(MAX_NAMES).map(|name| quote(name)).collect::<Vec<_>>().join(", ");
+    let names =
+        names.into_iter().take(MAX_NAMES).map(|name| describe_callee(name, group)).collect::<Vec<_>>().join(", ");
     Some(match lost.len() {
-        1 => format!("the open alert `{example}` calls nobody who exists ({names})"),
-        count => format!("{count} open alerts, such as `{example}`, call nobody who exists ({names})"),
+        1 => format!("the open alert `{example}` calls nobody by a current name ({names})"),
+        count => format!("{count} open alerts, such as `{example}`, call nobody by a current name ({names})"),
     })
+}
+
+/// Only a renamed member itself knows whether a former name still pages it.
+fn describe_callee(name: &str, group: &Group) -> String {
+    let holder = group.register().last_holder(name);
+    match group.roster().find(|listed| Some(listed.rank.peer) == holder) {
+        Some(renamed) => format!("{} is now {} and may still be paged", quote(name), renamed.name),
+        None => quote(name).into_owned(),
+    }
 }

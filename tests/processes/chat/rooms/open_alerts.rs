@@ -288,6 +288,15 @@ fn doctor_reports_an_alert_that_calls_nobody_until_it_is_taken() {
 }
 
 #[test]
+fn doctor_says_whose_former_name_an_alert_calls() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    done(alice, json!({"do": "nick", "name": "carol"}));
+    post(alice, &hook, "[FIRING] Disk\n@alice look");
+    eventually("doctor names the member", || reports_unknown(alice, "alice is now carol"));
+}
+
+#[test]
 fn doctor_reports_an_unknown_fallback_until_it_has_an_account() {
     let (crew, _) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "boss")]);
     let alice = crew.mesh.peer("alice");
