@@ -130,6 +130,7 @@ fn a_sole_voter_is_advised_to_list_its_spare() {
     join(&mut hosts, 'b', "1GiB");
     let found = hosts.finding('a', "outdated_voters");
     assert!(found["problem"].as_str().unwrap().contains("a would found an empty group"), "{found}");
+    eventually("b says so too", || hosts.run('b', "doctor").stdout.concat().contains("a would found an empty group"));
 }
 
 #[test]
@@ -166,6 +167,14 @@ fn a_sole_voter_warns_if_it_leaves_before_a_spare_has_its_seat() {
     assert!(hosts.member('a').signal(Signal::TERM));
     hosts.member('a').complaint("about its seat", |line| line.contains("no spare has taken"));
     assert_eq!(hosts.member('a').exit_code(), 0);
+}
+
+#[test]
+fn founders_that_list_each_other_are_not_advised_to_after_a_shrink() {
+    let hosts = Hosts::backed_up("abc");
+    eventually("the group shrinks", || hosts.run('a', "voters 1").code == 0);
+    let report = hosts.run('a', "doctor").stdout.concat();
+    assert!(!report.is_empty() && !report.contains("lists no other member"), "{report}");
 }
 
 /// Starts a spare beside the sole voter `a`.

@@ -9,7 +9,7 @@ use member::reports::{FileCount, HostReport};
 use transport::runtime::{spawn_blocking, timeout};
 
 use super::calls::Context;
-use super::monitor;
+use super::monitor::{self, Monitor};
 use super::outputs::Outputs;
 use crate::platform::{free_inodes, free_space};
 use crate::status::finding::{Finding, FindingKind};
@@ -68,11 +68,12 @@ impl Examination {
     }
 
     /// Returns all that the other members cannot know by themselves.
-    pub(crate) fn report(&self, member: &Member, outputs: &Outputs, now: Now) -> HostReport {
+    pub(crate) fn report(&self, monitor: &Monitor, member: &Member, outputs: &Outputs, now: Now) -> HostReport {
         let group = member.group();
         let mut findings = self.findings(member, outputs);
         findings.extend(monitor::host_findings(member, outputs, now));
         findings.extend(voters::diagnose(group, now.instant).filter(|found| found.kind == FindingKind::OutdatedVoters));
+        findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
         findings.extend(voters::diagnose_lag(group, now.instant));
         // The group hears of damage too, but perhaps only after this answer.
         let storage = outputs.storage.as_ref();

@@ -211,7 +211,9 @@ impl Driver {
             Input::FileDescription(description) => member.handle_file_description(description),
             Input::ExtraCopy(outcome) => member.handle_extra_copy(outcome),
             Input::Audited(audit) => _ = audit.finish(member),
-            Input::Examined(examination) => member.handle_host_report(examination.report(member, outputs, now)),
+            Input::Examined(examination) => {
+                member.handle_host_report(examination.report(monitor, member, outputs, now))
+            }
             Input::Notice(Notice::Discarded(file, size)) => member.handle_discarded(file, size, now),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}

@@ -73,7 +73,7 @@ impl Monitor {
         if let Some(storage) = outputs.storage.as_ref().filter(|_| !group.is_salvaging()) {
             group.handle_stranded(storage.details().displaced.stranded);
         }
-        group.handle_seeds(group.is_member() && self.seeds.iter().any(|seed| !self.is_own(seed)), now);
+        group.handle_seeds(group.is_member() && self.has_seed(), now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
         for (peer, theirs) in group.conditions().iter().filter(|(_, theirs)| !theirs.addresses.is_empty()) {
             mesh.set_alternates(*peer, &theirs.addresses);
@@ -122,6 +122,11 @@ impl Monitor {
 
     pub(crate) fn is_own(&self, address: &Address) -> bool {
         self.own_addresses.contains(address)
+    }
+
+    /// Returns true if some address to join through is not known to lead to this member itself.
+    pub(super) fn has_seed(&self) -> bool {
+        self.seeds.iter().any(|seed| !self.is_own(seed))
     }
 
     pub(crate) fn seed_error(&self, address: &Address) -> Option<&DialError> {
@@ -198,7 +203,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
-    findings.extend(voters::diagnose_lone_founder(group));
+    findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
     findings.extend(voters::diagnose_lag(group, now.instant));
     findings.extend(host_findings(member, outputs, now));
     bottlenecks::diagnose(group, &mut findings);

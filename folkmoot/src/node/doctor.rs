@@ -74,7 +74,8 @@ impl Node {
         let (mut answers, examination) = futures::try_join!(others, self.examine())?;
         self.call(move |cx| {
             let me = cx.member.group().name().clone();
-            answers.insert(me.clone(), HostAnswer::Report(examination.report(cx.member, cx.outputs, cx.now)));
+            answers
+                .insert(me.clone(), HostAnswer::Report(examination.report(cx.monitor, cx.member, cx.outputs, cx.now)));
             (me, answers)
         })
         .await

@@ -64,11 +64,16 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
     Some(Finding { kind, members, problem, remedy: kind.remedy() })
 }
 
-/// Reports a member that would ignore the spares of a sole voter if it lost its disk.
-pub(crate) fn diagnose_lone_founder(group: &Group) -> Option<Finding> {
-    // At level 1, a member may be too old to say what it lists.
-    let has_spare = group.voters() == 1 && group.level() >= Level::TWO && !group.history().log().spares().is_empty();
-    let name = group.lone_founder().filter(|_| has_spare)?;
+/// Reports that this member would ignore the spares of a sole voter if it lost its disk.
+pub(crate) fn diagnose_lone_founder(group: &Group, has_seed: bool) -> Option<Finding> {
+    let log = group.history().log();
+    let me = group.me().id;
+    let may_found = group.charter()?.founders().contains(&me) || log.voters().contains(&me);
+    let has_spare = group.voters() == 1 && group.level() >= Level::TWO && !log.spares().is_empty();
+    if has_seed || !may_found || !has_spare {
+        return None;
+    }
+    let name = group.name().clone();
     let problem = format!("{name} would found an empty group if it lost its disk, because it lists no other member");
     let remedy = "list the voter and its spares in --leader there";
     Some(Finding { kind: FindingKind::OutdatedVoters, members: vec![name], problem, remedy })

@@ -213,8 +213,7 @@ impl Group {
     }
 
     /// Returns a founder or voter in reach that is not known to have another member to join through.
-    #[doc(hidden)]
-    pub fn lone_founder(&self) -> Option<Name> {
+    fn lone_founder(&self) -> Option<Name> {
         let Engine { gate, members, .. } = &self.engine;
         let is_lone = |peer: &PeerId| {
             if *peer == self.me().id {
