@@ -56,8 +56,8 @@ impl Node {
     #[doc(hidden)]
     pub async fn diagnose_cluster(&self) -> Result<Diagnosis, Ended> {
         let (mut findings, (me, answers)) = futures::try_join!(self.diagnose(), self.ask_hosts())?;
-        let needs_redundancy = self.call(|cx| coverage::needs_redundancy(cx.member)).await?;
-        findings.extend(coverage::diagnose(&answers, needs_redundancy));
+        let possible_hosts = self.call(|cx| coverage::possible_hosts(cx.member)).await?;
+        findings.extend(coverage::diagnose(&answers, possible_hosts));
         Ok(Diagnosis::new(&me, findings, &answers))
     }
 

@@ -10,14 +10,15 @@ use super::finding::{Finding, FindingKind, list};
 
 type Reports<'a> = [(&'a Name, &'a HostReport)];
 
-/// Returns true if the group has accounts, and is set up to outlast a host.
-pub(crate) fn needs_redundancy(member: &Member) -> bool {
+/// Counts the fixed voters and spares that could serve accounts. It is zero if there are no accounts.
+pub(crate) fn possible_hosts(member: &Member) -> usize {
     let group = member.group();
     let hosts = group.voters() + group.history().log().spares().len();
-    group.charter().is_some() && hosts > 1 && member.chat().guests().all_accounts().next().is_some()
+    let has_accounts = member.chat().guests().all_accounts().next().is_some();
+    if group.charter().is_some() && has_accounts { hosts } else { 0 }
 }
 
-pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs_redundancy: bool) -> Vec<Finding> {
+pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, possible_hosts: usize) -> Vec<Finding> {
     let mut reports = Vec::new();
     for (host, answer) in answers {
         if let HostAnswer::Report(report) = answer {
@@ -25,8 +26,13 @@ pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs_redundancy: b
         }
     }
     let mut findings = Vec::new();
-    // A host without a report may be the second one, and has a finding of its own.
-    if needs_redundancy && reports.len() == answers.len() {
+    // A host without a report may be the missing one, and has a finding of its own.
+    let is_complete = reports.len() == answers.len();
+    if is_complete && possible_hosts > 0 && !reports.iter().any(|(_, report)| report.is_keeper) {
+        let problem = "there are accounts, but no host is set up to keep their private messages";
+        findings.push(Finding::new(FindingKind::NoKeeper, Vec::new(), problem.into()));
+    }
+    if is_complete && possible_hosts > 1 {
         findings.extend(sole(&reports, |it| it.pager.is_some(), FindingKind::SolePager, "pages people"));
         findings.extend(sole(&reports, |it| it.is_keeper, FindingKind::SoleKeeper, "keeps people's private messages"));
     }
@@ -62,20 +68,32 @@ mod tests {
     fn a_sole_pager_and_keeper_is_named_only_if_a_second_is_needed_and_known_to_be_missing() {
         let bare = || HostAnswer::Report(HostReport::default());
         assert_eq!(
-            problems([serving(None), bare()], true),
+            problems([serving(None), bare()], 2),
             ["only a pages people", "only a keeps people's private messages"]
         );
-        assert!(problems([serving(None), bare()], false).is_empty());
-        assert!(problems([bare(), bare()], true).is_empty());
+        assert!(problems([serving(None), bare()], 1).is_empty());
         for other in [serving(None), HostAnswer::Older, HostAnswer::Silent] {
-            assert!(problems([serving(None), other], true).is_empty());
+            assert!(problems([serving(None), other], 2).is_empty());
         }
+    }
+
+    #[test]
+    fn accounts_without_any_keeper_are_reported_once_all_hosts_have_answered() {
+        let bare = || HostAnswer::Report(HostReport::default());
+        for hosts in [1, 2] {
+            assert_eq!(
+                problems([bare(), bare()], hosts),
+                ["there are accounts, but no host is set up to keep their private messages"]
+            );
+        }
+        assert!(problems([bare(), bare()], 0).is_empty());
+        assert!(problems([bare(), HostAnswer::Silent], 2).is_empty());
     }
 
     #[test]
     fn pagers_with_different_fallbacks_are_named() {
         assert_eq!(
-            problems([serving(Some("ana")), serving(None)], false),
+            problems([serving(Some("ana")), serving(None)], 0),
             ["--notify-fallback differs: ana (a); unset (b)"]
         );
     }
@@ -85,9 +103,9 @@ mod tests {
         HostAnswer::Report(HostReport { is_keeper: true, pager, ..HostReport::default() })
     }
 
-    fn problems(answers: [HostAnswer; 2], needs_redundancy: bool) -> Vec<String> {
+    fn problems(answers: [HostAnswer; 2], possible_hosts: usize) -> Vec<String> {
         let names: [Name; 2] = ["a", "b"].map(|name| name.parse().unwrap());
-        let findings = diagnose(&names.into_iter().zip(answers).collect(), needs_redundancy);
+        let findings = diagnose(&names.into_iter().zip(answers).collect(), possible_hosts);
         assert!(findings.iter().all(|finding| finding.kind.is_advice()));
         findings.into_iter().map(|finding| finding.problem).collect()
     }

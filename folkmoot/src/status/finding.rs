@@ -135,6 +135,8 @@ pub enum FindingKind {
     SoleKeeper,
     /// The members that page accounts differ in `--notify-repeat` or `--notify-fallback`.
     MixedPaging,
+    /// The group has fixed voters and accounts, but no host with both a disk and a page for their private messages.
+    NoKeeper,
 }
 
 impl Finding {
@@ -174,6 +176,7 @@ impl FindingKind {
                 | Self::RefusedFiles
                 | Self::SolePager
                 | Self::SoleKeeper
+                | Self::NoKeeper
                 | Self::MixedPaging
         )
     }
@@ -281,6 +284,7 @@ impl FindingKind {
             Self::UnknownCallee => "correct the name where it is configured, or run `folkmoot person add NAME`",
             Self::SolePager => "give another host the same --notify-person, or nobody is paged while this one is down",
             Self::SoleKeeper => "give another host a --data-dir, and a --web page that people can reach",
+            Self::NoKeeper => "give a host a --data-dir, and a --web page that people can reach",
             Self::MixedPaging => "restart them with the same options, or repeats and resolutions may page nobody",
             Self::AlertsFull => "have their senders resolve alerts, or run `folkmoot alerts close ID`",
             Self::NotifyFailed | Self::PagingFailed => {
