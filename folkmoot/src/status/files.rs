@@ -19,27 +19,26 @@ pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
 pub(crate) fn diagnose_missing(me: &Name, count: Option<usize>) -> Option<Finding> {
     let problem = match count {
         None => format!("{me} has not learnt yet which files are shared"),
-        Some(0) => return None,
-        Some(1) => format!("{me} lacks a shared file that is not known to have enough copies"),
-        Some(count) => format!("{me} lacks {count} shared files that are not known to have enough copies"),
+        Some(count) => format!("{me} lacks {} not known to have enough copies", files_that(count, "is", "are")?),
     };
     Some(Finding::new(FindingKind::MissingFiles, vec![me.clone()], problem))
 }
 
 pub(crate) fn diagnose_at_risk(me: &Name, count: usize) -> Option<Finding> {
-    let problem = match count {
-        0 => return None,
-        1 => format!("{me} lacks a shared file that has only one copy, or none on a voter"),
-        _ => format!("{me} lacks {count} shared files that have only one copy, or none on a voter"),
-    };
+    let problem = format!("{me} lacks {} only one copy, or none on a voter", files_that(count, "has", "have")?);
     Some(Finding::new(FindingKind::FilesAtRisk, vec![me.clone()], problem))
 }
 
 pub(crate) fn diagnose_refused(me: &Name, count: usize) -> Option<Finding> {
-    let problem = match count {
-        0 => return None,
-        1 => format!("{me} has no room for a shared file that is on fewer than three disks"),
-        _ => format!("{me} has no room for {count} shared files that are on fewer than three disks"),
-    };
+    let problem = format!("{me} has no room for {} on fewer than three disks", files_that(count, "is", "are")?);
     Some(Finding::new(FindingKind::RefusedFiles, vec![me.clone()], problem))
+}
+
+/// Returns a phrase such as "2 shared files that are", unless there are none.
+fn files_that(count: usize, singular: &str, plural: &str) -> Option<String> {
+    match count {
+        0 => None,
+        1 => Some(format!("a shared file that {singular}")),
+        _ => Some(format!("{count} shared files that {plural}")),
+    }
 }
