@@ -117,6 +117,27 @@ fn with_repeats_only_new_callees_hear_of_a_firing_and_only_those_who_were_paged_
 }
 
 #[test]
+fn a_pager_that_repeats_pages_the_end_of_an_outage_that_one_without_repeats_has_paged() {
+    let mut crew = Crew::new(World::new(1), 3, None);
+    crew.world.page_alerts(PagingSetup { repeat: Some(secs(3600)), ..PagingSetup::default() });
+    for host in &crew.hosts[1..] {
+        crew.world.restart(*host, Identity::Kept, ms(10));
+        crew.world.run(secs(4));
+    }
+    crew.world.must_settle();
+    crew.world.serve_pages();
+    crew.world.run(secs(1));
+    // The first host has the lowest id, so it pages the firing.
+    crew.toggle(0, 0);
+    crew.world.run(secs(20));
+    crew.world.crash(crew.hosts.remove(0));
+    crew.world.run(secs(3));
+    crew.toggle(0, 0);
+    crew.world.run(secs(90));
+    assert_eq!(Vec::from_iter(crew.pages("ana").map(|page| page.alerts["g0-0"])), [true, false]);
+}
+
+#[test]
 fn a_text_that_is_always_refused_blocks_no_other_alert_and_no_repeat() {
     for repeat in [None, Some(secs(30))] {
         for refused in [&[10][..], &[14], &[10, 11, 13]] {

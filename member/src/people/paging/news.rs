@@ -152,7 +152,7 @@ impl<'a> Editor<'a> {
             state: row.has_state.then_some(AlertState::Firing),
             description: &row.description,
             round: self.rounds.map(|rounds| rounds.round(row, self.view.now).max(1)),
-            closes: self.closed_with(row),
+            closes: self.closed_with(row, source),
         })
     }
 
@@ -174,13 +174,21 @@ impl<'a> Editor<'a> {
             state: alert.state,
             description: ended.unwrap_or(&alert.description),
             round: None,
-            closes: row.map(|row| self.closed_with(row)).unwrap_or_default(),
+            closes: row.map(|row| self.closed_with(row, source)).unwrap_or_default(),
         })
     }
 
     /// Any page about an alert also serves as that of the round which is due.
-    fn closed_with(&self, row: &Row) -> Vec<CallId> {
-        let receipt = self.rounds.map(|_| CallId::receipt(row.identity.id, row.latest().episode, self.person));
+    fn closed_with(&self, row: &Row, source: Source) -> Vec<CallId> {
+        let post = if self.rounds.is_some() {
+            Some(row.latest())
+        } else {
+            // Another pager may repeat, and then needs the receipt to page the resolution. This one also pages outages
+            // that are over, which must not count for a later one.
+            let position = row.position_of(source.message).filter(|at| source.fires && !self.was_told(row, *at));
+            position.map(|at| &row.posts[at])
+        };
+        let receipt = post.map(|post| CallId::receipt(row.identity.id, post.episode, self.person));
         self.due_round(row).into_iter().chain(receipt).collect()
     }
 

@@ -133,7 +133,7 @@ impl Pager {
 
     /// Takes the calls that were paged or read elsewhere.
     pub(super) fn handle_closed(&mut self, ids: &[CallId], cx: &Context<'_>) {
-        // Only the report of a bundle has both calls and receipts.
+        // Only the report of a page about alerts has both calls and receipts.
         if let Some(receipt) = ids.iter().find(|id| id.is_receipt()).filter(|_| !ids[0].is_receipt()) {
             self.turns.handle_bundled(receipt.person, cx.now.instant);
         }
