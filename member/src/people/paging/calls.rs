@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chat::alerting::{AlertId, Report};
-use chat::retention::age;
+use chat::retention::{UNREAD_LIFETIME, age};
 use chat::{Person, Record};
 use group::{Now, Private, Timestamp};
 use history::MessageId;
@@ -44,6 +44,8 @@ type PrivateParts = (PeerId, String, Timestamp);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
     pub(super) is_owners: bool,
+    /// True if nothing else shows or keeps the owner's private messages. Their calls then last as long as unread ones.
+    pub(super) is_only_reader: bool,
     pub(super) open: BTreeMap<CallId, Open>,
     /// What the open calls take: people's, alerts and repeats.
     used: [Usage; 3],
@@ -211,7 +213,7 @@ impl Calls {
 
     /// Gives up the calls that are too old, and returns their number.
     pub(super) fn expire(&mut self, now: Timestamp) -> usize {
-        let old = self.select(|open| age(open.since, now) > CALL_LIFETIME);
+        let old = self.select(|open| age(open.since, now) > self.lifetime(&open.call));
         for id in &old {
             self.open[id].log("a page is given up", Some("its call is too old"));
             self.close(*id, now);
@@ -266,6 +268,10 @@ impl Calls {
         });
     }
 
+    fn lifetime(&self, call: &Call) -> Duration {
+        if self.is_only_reader && call.details.private.is_some() { UNREAD_LIFETIME } else { CALL_LIFETIME }
+    }
+
     fn kind(&self) -> &'static str {
         if self.is_owners { Record::OWN_CALL } else { KIND }
     }
@@ -308,5 +314,54 @@ impl Subject {
             Self::Alerts(_) => 1,
             Self::Repeat(..) => 2,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::Annotation;
+    use group::{Message, Name};
+    use history::Session;
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_private_message_that_only_the_pager_reads_lasts_as_long_as_an_unread_one() {
+        let mut calls = restored_calls();
+        calls.is_only_reader = true;
+        assert_eq!(calls.expire(just_after(CALL_LIFETIME)), 1);
+        assert_eq!(calls.expire(just_after(UNREAD_LIFETIME - CALL_LIFETIME)), 0);
+        let left = calls.open.values().next().unwrap();
+        assert_eq!(left.call.details.private.as_ref().unwrap().text, "psst");
+        assert_eq!(calls.expire(just_after(UNREAD_LIFETIME)), 1);
+    }
+
+    #[test]
+    fn a_private_message_with_another_reader_is_given_up_like_any_call() {
+        assert_eq!(restored_calls().expire(just_after(CALL_LIFETIME)), 2);
+    }
+
+    fn just_after(time: Duration) -> Timestamp {
+        Timestamp::from_millis(time.as_secs() * 1000 + 1)
+    }
+
+    /// Returns a private and a public call for the owner, as a restart finds them.
+    fn restored_calls() -> Calls {
+        let id = |number| MessageId { session: Session::new(Uuid::from_u128(1)), number };
+        let from_id = PeerId::new(Uuid::from_u128(2));
+        let [from, to] = ["ben", "ana"].map(|name| name.parse::<Name>().unwrap());
+        let person = Person([3; 6]);
+        let sent_at = Timestamp::from_millis(0);
+        let said = Message { id: id(0), from: from.clone(), from_id, text: "@ana".into(), sent_at, earlier: false };
+        let public = Call::public(said, Annotation::default(), person, to.clone());
+        let mut private = Call::private(CallId { message: id(1), person }, from.clone(), to.clone());
+        private.details.private = Some(Private { id: id(1), from, from_id, to, text: "psst".into(), sent_at });
+        let now = Now { instant: testkit::start(), wall: sent_at };
+        let mut calls = Calls { is_owners: true, ..Calls::default() };
+        for call in [public, private] {
+            assert!(calls.add(call, Subject::Chat, now));
+        }
+        Calls::restore(&calls.rows, true, |_| Subject::Chat, now.instant)
     }
 }

@@ -36,6 +36,7 @@ use self::seen::Seen;
 use super::context::Context;
 use crate::board::Missed;
 use crate::call::{Call, CallId};
+use crate::chat_layer::Reading;
 use crate::envelope::{self, TAG_PAGING};
 use crate::output::{Outbox, Output};
 use crate::setup::Setup;
@@ -86,6 +87,7 @@ impl Paging {
         let owner = paging.owner.as_ref().map(|record| {
             let original_names = paging.original_name.iter().chain([&settings.name]).cloned().collect();
             let mut owner = pager(Role::Owner { original_names }, Some(record.since));
+            owner.calls.is_only_reader = setup.reading == Reading::Unattended;
             let person = Person::of(settings.me.id);
             record.paged.iter().for_each(|&message| owner.calls.close(CallId { message, person }, now.wall));
             owner
