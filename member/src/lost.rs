@@ -24,14 +24,17 @@ pub enum NotLost {
     /// Nobody is known by that name or id.
     #[error("no absent member has that name or id: `status` names the missing voters")]
     Unknown,
-    /// Several members have had the name. These are absent and not removed, and were last seen at these times.
+    /// Several members have had the name. These are absent and not removed, each with when it was last seen, if ever.
     #[error("several laptops have had that name, so give an id; these are away and not removed yet: {}", last_seen(.0))]
-    Several(Vec<(PeerId, Timestamp)>),
+    Several(Vec<(PeerId, Option<Timestamp>)>),
 }
 
-fn last_seen(members: &[(PeerId, Timestamp)]) -> String {
-    let each: Vec<_> = members.iter().map(|(id, seen)| format!("{id} (last seen {seen})")).collect();
-    each.join(", ")
+fn last_seen(members: &[(PeerId, Option<Timestamp>)]) -> String {
+    let each = members.iter().map(|(id, seen)| match seen {
+        Some(seen) => format!("{id} (last seen {seen})"),
+        None => format!("{id} (the last to join)"),
+    });
+    each.collect::<Vec<_>>().join(", ")
 }
 
 /// The reasons why messages are not confirmed again. Except for the first two, any removal has taken place.

@@ -23,14 +23,14 @@ impl Chat {
         id != self.me && self.people.get(id).is_none() && Person::of(id) != Person::HOOK
     }
 
-    /// Returns the members with data directories that this one has last met under a name, including removed ones. Each
-    /// comes with the time when it last came or went, the earliest first.
+    /// Returns the members with data directories that were last known under a name, including removed ones. Each
+    /// comes with the time when it last came, went or wrote, the earliest first.
     #[doc(hidden)]
     pub fn members_called(&self, name: &str) -> Vec<(PeerId, Timestamp)> {
         let key = Name::key_of(name);
-        // After a restore, the former members are known only by their messages.
+        // A newcomer or a restored member knows the former members only by their messages.
         let mut unmet = self.absent_authors();
-        unmet.retain(|author| self.people.is_removed(author.id) && self.people.all().all(|met| met.id != author.id));
+        unmet.retain(|author| self.people.all().all(|met| met.id != author.id));
         let all = self.people.all().chain(&unmet);
         let named = all.filter(|known| known.role == Role::Member && known.name.key() == key);
         let mut members: Vec<_> = named.map(|known| (known.id, known.seen)).collect();

@@ -1,7 +1,7 @@
 //! Whom `remove NAME --lost` means.
 
 use chat::Chat;
-use group::{AwaitedVoter, Group, Name, Via};
+use group::{AwaitedVoter, Group, Name, Timestamp, Via};
 use overlay::PeerId;
 
 use crate::identity::{self, Removable};
@@ -53,9 +53,27 @@ pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostM
 /// Refuses a name that could mean the lost laptop as well as the one that has replaced it. If the group waits for the
 /// earliest laptop with that name, there is no doubt.
 fn check_namesakes(name: &str, awaited: &[AwaitedVoter], chat: &Chat, group: &Group) -> Result<(), NotLost> {
-    let mut members = chat.members_called(name);
+    let mut members = holders_of(name, chat, group);
     let [(earliest, _), _, ..] = members[..] else { return Ok(()) };
     members.retain(|(id, _)| !group.register().is_barred(*id) && !chat.is_here(&id.to_string()));
     let is_clear = members.is_empty() || awaited.iter().any(|voter| voter.id == earliest);
     if is_clear { Ok(()) } else { Err(NotLost::Several(members)) }
+}
+
+/// Returns the members that have had a name, the earliest first. Those known only from the register have no time: the
+/// removed ones count as the earliest, and the last holder as the latest.
+fn holders_of(name: &str, chat: &Chat, group: &Group) -> Vec<(PeerId, Option<Timestamp>)> {
+    let register = group.register();
+    let key = Name::key_of(name);
+    let seen = chat.members_called(name);
+    let is_unseen = |id: PeerId| seen.iter().all(|(other, _)| *other != id);
+    let removed = register.barred().filter(|barred| barred.name.key() == key && is_unseen(barred.id));
+    let mut holders: Vec<(PeerId, Option<Timestamp>)> = removed.map(|barred| (barred.id, None)).collect();
+    holders.extend(seen.iter().map(|(id, at)| (*id, Some(*at))));
+    if let Some(last) = register.last_holder(name)
+        && holders.iter().all(|(id, _)| *id != last)
+    {
+        holders.push((last, None));
+    }
+    holders
 }

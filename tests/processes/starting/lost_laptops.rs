@@ -54,9 +54,7 @@ fn a_name_that_two_laptops_have_had_gives_up_neither() {
         until_voters(&mesh, 2);
         ids.push(mesh.peer("ben").ask(json!({"do": "status"})).text("id"));
         assert_refused(mesh.peer("ana"), "ben", if ids.len() == 1 { "is here" } else { &ids[0] });
-        mesh.peer("ben").leave();
-        until_voters(&mesh, 1);
-        eventually("ben is away", || mesh.peer("ana").ask(json!({"do": "status"}))["members"] == 1);
+        see_ben_off(&mesh);
     }
     for id in &ids {
         assert_refused(mesh.peer("ana"), "ben", id);
@@ -71,11 +69,58 @@ fn a_name_that_two_laptops_have_had_gives_up_neither() {
 }
 
 #[test]
+fn a_newcomer_spares_the_new_laptop_if_the_old_one_has_written() {
+    assert_newcomer_asks_for_an_id(|mesh| {
+        place_of(mesh.peer("ana"), &mesh.peer("ben").say("hello"));
+        see_ben_off(mesh);
+    });
+}
+
+#[test]
+fn a_newcomer_spares_the_new_laptop_if_the_old_one_is_removed() {
+    assert_newcomer_asks_for_an_id(|mesh| {
+        see_ben_off(mesh);
+        let removed = mesh.peer("ana").ask(json!({"do": "remove", "name": "ben", "lost": true}));
+        assert!(removed.is("reply"), "{removed:?}");
+    });
+}
+
+#[test]
 fn a_group_with_fixed_voters_refuses_the_option() {
     let data = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
     mesh.start(mesh.launch("ana").with("--voters", 1).with("--data-dir", data.path().display())).ready();
     assert_refused(mesh.peer("ana"), "ben", "--voters");
+}
+
+/// Cy joins after both of ben's laptops have left. The new one has written nothing.
+fn assert_newcomer_asks_for_an_id(lose_old_laptop: impl FnOnce(&Cluster)) {
+    let [ana, old, new, cy] = [(); 4].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let join = |mesh: &mut Cluster, user: &User, name: &str| {
+        let launch = user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation));
+        let id = mesh.start(launch).ready().text("id");
+        until_voters(mesh, 2);
+        id
+    };
+    join(&mut mesh, &old, "ben");
+    lose_old_laptop(&mesh);
+    let new_id = join(&mut mesh, &new, "ben");
+    see_ben_off(&mesh);
+    join(&mut mesh, &cy, "cy");
+    let newcomer = mesh.peer("cy");
+    place_of(newcomer, &newcomer.say("I have caught up"));
+
+    let refused = newcomer.ask(json!({"do": "remove", "name": "ben", "lost": true}));
+    assert!(refused.is("error") && refused.text("message").contains(&new_id), "{refused:?}");
+    assert!(!newcomer.ask(json!({"do": "status"}))["barred"].to_string().contains(&new_id));
+}
+
+fn see_ben_off(mesh: &Cluster) {
+    mesh.peer("ben").leave();
+    until_voters(mesh, 1);
+    eventually("ben is away", || mesh.peer("ana").ask(json!({"do": "status"}))["members"] == 1);
 }
 
 fn assert_refused(peer: &Peer, name: &str, why: &str) {
