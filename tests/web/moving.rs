@@ -176,7 +176,12 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let Some(browser) = join(alice, "dora", DESK) else { return };
     let port = Visitor::owner(bob).port();
+    // A starting browser can stall the members, and what bob or the page has missed cannot be made up for later.
     let mut events = Visitor::owner(alice).follow("");
+    events.until("both pages", |event| event["pages"].as_array().is_some_and(|pages| pages.len() == 2));
+    bob.meets("dora");
+    place_of(alice, &bob.say("in reach"));
+    browser.shows("in reach");
     bob.stop();
     events.until("alice's page alone", |event| event["pages"].as_array().is_some_and(|pages| pages.len() == 1));
     alice.say("cut off");

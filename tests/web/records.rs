@@ -135,10 +135,14 @@ fn a_home_that_returns_hands_over_its_unread_messages_and_a_new_account_gets_non
         "carol" => launch.with("--web-url", "http://carol.example/"),
         _ => launch,
     });
-    let ana = account(crew.peer("alice"), "ana");
-    let (mut stream, _) = open_device(&ana.at(crew.peer("carol")));
-    crew.peer("alice").meets("ana");
-    deliver(crew.peer("alice"), "before the crash", &mut stream).unwrap();
+    // Carol is also the first home and the sender, because either keeps a copy for a moment.
+    let carol = crew.peer("carol");
+    let link = carol.ask(json!({"do": "person", "add": "ana"})).text("url");
+    let ana =
+        Visitor::with_link(&link.replace("carol.example", &format!("localhost:{}", Visitor::owner(carol).port())));
+    let (mut stream, _) = open_device(&ana);
+    crew.mesh.live().iter().for_each(|peer| peer.meets("ana"));
+    deliver(carol, "before the crash", &mut stream).unwrap();
     crew.peer("carol").kill();
     crew.mesh.agree();
 
