@@ -24,6 +24,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     })
 }"#;
 
+/// The workspace's profile, as far as a build elsewhere needs it to reuse the libraries in the target folder.
+const PROFILE: [&str; 3] = [
+    "profile.dev.debug = false",
+    "profile.dev.build-override.debug-assertions = false",
+    "profile.dev.package.'*'.codegen-units = 1",
+];
+
 fn cargo(directory: &Path) -> Command {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(directory).env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join(".."));
@@ -49,10 +56,11 @@ fn the_readmes_command_installs_from_git() {
 
 /// Writes the manifest of a program outside the checkout, and forgets which versions it had.
 fn depend_on(home: &Path, dependencies: &str) {
+    let profile = PROFILE.join("\n");
     let manifest = format!(
         "package = {{ name = 'embedding', edition = '2024' }}\n\
          bin = [{{ name = 'embedding', path = 'main.rs' }}]\n\
-         profile.dev.package.'*'.debug = false\n\
+         {profile}\n\
          [dependencies]\n\
          {dependencies}\n"
     );
@@ -104,8 +112,7 @@ fn the_libraries_can_be_packaged() {
     let target = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(program::node().parent().unwrap(), target.path().join("debug")).unwrap();
     let mut package = cargo(program::root());
-    // Packages lack the workspace's profile. Without debug information, they can reuse most libraries that it has built.
-    package.env("CARGO_PROFILE_DEV_DEBUG", "false");
+    package.args(PROFILE.map(|setting| format!("--config={setting}")));
     package.args(["package", "--allow-dirty", "--target-dir"]).arg(target.path());
     run(package.args(libraries.map(|name| format!("--package={name}"))));
 }
