@@ -14,6 +14,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+import alerts
 import laptops
 import servers
 from belongings import Belongings
@@ -22,6 +23,7 @@ from paging.crew import command_line, executable
 from team import Team
 
 Cell = Callable[[Team, Belongings], None]
+CELLS = [controls, *servers.CELLS, *alerts.CELLS, *laptops.CELLS]
 
 
 def main() -> int:
@@ -31,9 +33,7 @@ def main() -> int:
         "--only", nargs="+", default=[""], metavar="TEXT", help="parts of the names of the cells to run"
     )
     given = parser.parse_args()
-    cells = [
-        cell for cell in (controls, *servers.CELLS, *laptops.CELLS) if any(text in cell.__name__ for text in given.only)
-    ]
+    cells = [cell for cell in CELLS if any(text in cell.__name__ for text in given.only)]
     if not cells:
         parser.error("--only matches no cell")
     passed = sum(play(cell, given.program, given.old) for cell in cells)

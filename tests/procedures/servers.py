@@ -145,6 +145,29 @@ def replacement_forgot_to_remove_old_host(team: Team, owned: Belongings) -> None
     steps.await_health(delta)
 
 
+def shrinking_from_five_voters_to_one(team: Team, owned: Belongings) -> None:
+    """The voter that stays is younger than all files and private messages, and the spares go at the same moment."""
+    team.laptop.stop()
+    for server in team.servers[1:]:
+        owned.work(server, f"at-{server.name}")
+    for name in ("delta", "epsilon"):
+        new = Host(team, name, team.program)
+        team.servers.append(new)
+        new.serve("first.secret", *team.servers)
+        new.await_ready()
+    *spares, last = team.servers
+    last.run("voters", "5")
+    steps.shrink_to(last)
+    for spare in spares:
+        spare.terminate()
+    for spare in spares:
+        spare.await_exit(0)
+    owned.check()
+    for spare in spares:
+        steps.remove(last, spare.name, owned)
+    team.pass_night()
+
+
 def upgrade_absent_laptop(team: Team, owned: Belongings) -> None:
     team.laptop.stop()
     steps.install(team.program, *team.servers)
@@ -220,6 +243,7 @@ CELLS = [
     removal_forgot_to_rotate,
     replacement_absent_laptop,
     replacement_forgot_to_remove_old_host,
+    shrinking_from_five_voters_to_one,
     upgrade_absent_laptop,
     upgrade_forgot_a_server,
     rollback_absent_laptop,

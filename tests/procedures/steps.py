@@ -107,6 +107,19 @@ def replace(team: Team, old: Host, name: str) -> Host:
     return new
 
 
+def shrink_to(last: Host) -> None:
+    """services.md, "Changing the number of voters", up to where the spares may be switched off."""
+    last.run("step-down", last.name)
+    last.run("voters", "1")
+    eventually(f"only {last.label} votes", lambda: f"(fixed at 1): {last.name}\n" in last.run("status"))
+
+    def files_are_safe() -> bool:
+        report = last.ask("doctor")
+        return not any("file" in row["kind"] for row in report["findings"] + report["elsewhere"])
+
+    eventually("doctor reports nothing about files", files_are_safe)
+
+
 def await_health(host: Host) -> None:
     def passes() -> bool:
         try:

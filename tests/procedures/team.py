@@ -54,6 +54,8 @@ class Host(Machine):
         command += ["--heartbeat=500", "--timeout=3000", "-v"]
         if self.fleet.servers:
             command.append(f"--consul={self.consul_port}")
+        if self in self.fleet.servers:
+            command += self.fleet.options
         self.runs.append(Process(self.fleet, command))
         self.is_on = True
 
@@ -61,8 +63,11 @@ class Host(Machine):
         self.is_on = False
         super().kill()
 
-    def stop(self) -> None:
+    def terminate(self) -> None:
         self.runs[-1].child.terminate()
+
+    def stop(self) -> None:
+        self.terminate()
         self.await_exit(0)
 
     def resume(self) -> None:
@@ -112,6 +117,8 @@ class Team(Fleet):
         self.program = program
         self.old = old
         self.servers: list[Host] = []
+        # Every server gets these at its next start.
+        self.options: list[str] = []
         self.enter_context(patch.dict(os.environ, HOME=str(self.home), XDG_DATA_HOME=str(self.home)))
 
     def found_on_servers(self, program: str) -> None:
