@@ -104,6 +104,8 @@ pub(crate) enum Later {
     SecretSucceeded([u8; 5], [u8; 5]),
     /// The group was restored from a backup of this time, so it may have lost the resolutions of older alerts.
     RestoredTo(Timestamp),
+    /// A takeover began at this time. The lost voters may have been alone in knowing that an alert had ended.
+    TakenOver(Timestamp),
 }
 
 /// A file with the message that brings it.

@@ -396,6 +396,7 @@ impl Facts {
             Later::HookRevoked(id) => self.hooks.revoke(id),
             Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
             Later::RestoredTo(time) => self.hooks.note_restore_point(time),
+            Later::TakenOver(time) => self.hooks.note_takeover(time),
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
             Later::Account(account) => self.change_account(account.person()).add(account),
             Later::AccountRemoved(person) => self.change_account(person).remove(person),

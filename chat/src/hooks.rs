@@ -74,6 +74,7 @@ pub(crate) struct Hooks {
     restores: BTreeMap<HookId, Restores>,
     /// The times to which restores have taken the group back.
     restore_points: BTreeSet<Timestamp>,
+    takeovers: BTreeSet<Timestamp>,
     bindings: BTreeMap<HookId, Binding>,
 }
 
@@ -147,7 +148,15 @@ impl Hooks {
     }
 
     pub(crate) fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
-        self.restore_points.range(..=later).next_back().is_some_and(|point| earlier < *point)
+        is_any_between(&self.restore_points, earlier, later)
+    }
+
+    pub(crate) fn note_takeover(&mut self, time: Timestamp) {
+        self.takeovers.insert(time);
+    }
+
+    pub(crate) fn was_recovered_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
+        self.was_restored_between(earlier, later) || is_any_between(&self.takeovers, earlier, later)
     }
 
     pub(crate) fn has_had_any(&self) -> bool {
@@ -196,4 +205,8 @@ impl Hooks {
         all.sort_by_key(|hook| (hook.name.key(), hook.created));
         all
     }
+}
+
+fn is_any_between(times: &BTreeSet<Timestamp>, earlier: Timestamp, later: Timestamp) -> bool {
+    times.range(..=later).next_back().is_some_and(|time| earlier < *time)
 }

@@ -118,6 +118,13 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn the_facts_about_recoveries_keep_their_bytes() {
+        let time = group::Timestamp::from_millis(7);
+        assert_eq!(encode(&Later::RestoredTo(time)), encode(&(21_u32, 7_u64)));
+        assert_eq!(encode(&Later::TakenOver(time)), encode(&(22_u32, 7_u64)));
+    }
+
+    #[test]
     fn the_facts_about_rooms_and_edits_keep_their_layout() {
         let at = group::Timestamp::from_millis(1);
         let name: crate::RoomName = "db".parse().unwrap();

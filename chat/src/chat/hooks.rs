@@ -148,6 +148,20 @@ impl Chat {
         self.facts.hooks().was_restored_between(earlier, later)
     }
 
+    /// Returns true if a restore or a takeover may have lost messages between two times.
+    #[doc(hidden)]
+    pub fn was_recovered_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
+        self.facts.hooks().was_recovered_between(earlier, later)
+    }
+
+    /// Tells all members that this one has begun a takeover, if the group may have alerts.
+    #[doc(hidden)]
+    pub fn handle_takeover(&mut self, now: Now) {
+        if self.facts.hooks().has_had_any() {
+            self.publish_later(&Later::TakenOver(now.wall), now.instant);
+        }
+    }
+
     /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
     #[doc(hidden)]
     pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {

@@ -307,7 +307,7 @@ impl Node {
     /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. With fixed voters,
     /// the last error also comes while [disks are lacking](Self::disks_lacking).
     pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
-        self.call(move |cx| cx.member.group_mut().takeover(&lost, cx.now)).await?
+        self.call(move |cx| cx.member.takeover(&lost, cx.now)).await?
     }
 
     /// Sends a private message to one member. Resolves when the receiver's peer has acknowledged it. It also resolves

@@ -182,8 +182,8 @@ impl Row {
     pub(super) fn takers(&self, chat: &Chat) -> impl Iterator<Item = &Taker> {
         self.takers.iter().filter(|taker| {
             let is_removed = chat.guests().is_removed(taker.person) || chat.is_removed_member(taker.person);
-            // A restore may have lost a resolution, so a firing after it counts as another outage.
-            let is_outdated = chat.was_restored_between(taker.ack.sent_at, self.latest().stamp.sent_at);
+            // A restore or a takeover may have lost a resolution, so a firing after it counts as another outage.
+            let is_outdated = chat.was_recovered_between(taker.ack.sent_at, self.latest().stamp.sent_at);
             !is_removed && !is_outdated && !taker.ack.is_retracted(chat)
         })
     }

@@ -262,7 +262,7 @@ impl Member {
             || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
             || alerts.handle_extension(&extension, group, outbox, now.instant)
             || self.edits.handle_extension(&extension)
-            || self.takeovers.handle_extension(&extension, group, outbox, now)
+            || self.takeovers.handle_extension(&extension, chat.get_mut(), group, outbox, now)
             || self.durability.handle_extension(&extension, now.instant)
             || self.inquiries.handle_extension(&extension, work, group, outbox, now.instant)
             || files.handle_extension(&extension, group, now.instant);

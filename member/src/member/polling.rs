@@ -142,7 +142,7 @@ impl Member {
                 && self.alerts.poll(&self.board.table, chat.get_mut(), group, outbox, now)
             || scope.covers(self.edits.is_idle()) && self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || scope.covers(self.operations.is_idle()) && self.operations.poll(work, group, outbox, now)
-            || scope.covers(self.takeovers.is_idle()) && self.takeovers.poll(group, outbox, now)
+            || scope.covers(self.takeovers.is_idle()) && self.takeovers.poll(chat.get_mut(), group, outbox, now)
             || scope.covers(self.files.is_idle(group)) && self.files.poll(chat.get(), group, outbox, now)
             || scope.covers(self.board.is_idle(group)) && self.poll_board(now)
             || is_regular && self.with_people(now, People::poll)

@@ -1,12 +1,20 @@
 //! The commands that give up lost voters.
 
-use group::Now;
+use group::{Now, TakeoverError};
 use overlay::PeerId;
 
 use super::Member;
 use crate::takeovers::{self, LostMember, NotLost};
 
 impl Member {
+    /// Begins a takeover at the leader, as [`group::Group::takeover`] does, and tells the chat.
+    #[doc(hidden)]
+    pub fn takeover(&mut self, lost: &[String], now: Now) -> Result<(), TakeoverError> {
+        self.group_mut().takeover(lost, now)?;
+        self.chat_mut().handle_takeover(now);
+        Ok(())
+    }
+
     /// Returns whom a name or an id means in `remove --lost`.
     #[doc(hidden)]
     pub fn find_lost(&self, given: &str) -> Result<LostMember, NotLost> {

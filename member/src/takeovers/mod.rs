@@ -23,6 +23,7 @@ mod target;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use chat::Chat;
 use group::extension::Extension;
 use group::{Group, Now};
 use overlay::PeerId;
@@ -72,6 +73,7 @@ impl Takeovers {
     pub(crate) fn handle_extension(
         &mut self,
         extension: &Extension,
+        chat: &mut Chat,
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
@@ -82,7 +84,7 @@ impl Takeovers {
         if let Some((requester, request)) = Requester::read(*from, content)
             && group.partners().contains(from)
         {
-            let answer = self.server.serve(*from, &request, group, outbox, now);
+            let answer = self.server.serve(*from, &request, chat, group, outbox, now);
             requester.answer(&answer, outbox);
         }
         true
@@ -93,7 +95,7 @@ impl Takeovers {
     }
 
     /// Advances one command. Returns true if there was any work.
-    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         while let Some(ended) = self.rpc.poll(now.instant) {
             if let Some(attempt) = self.attempts.get_mut(&ended.purpose) {
                 attempt.handle_answer(ended.answer(), group, now.instant);
@@ -103,7 +105,7 @@ impl Takeovers {
             let Some(step) = attempt.advance(group, now) else { continue };
             match step {
                 Step::Ask(leader, request) if leader == group.me().id => {
-                    let answer = self.server.serve(leader, &request, group, outbox, now);
+                    let answer = self.server.serve(leader, &request, chat, group, outbox, now);
                     attempt.handle_answer(Some(answer), group, now.instant);
                 }
                 Step::Ask(leader, request) => {

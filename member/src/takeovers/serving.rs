@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use chat::Chat;
 use group::{Group, Now};
 use overlay::PeerId;
 use tracing::info;
@@ -39,6 +40,7 @@ impl Server {
         &mut self,
         from: PeerId,
         request: &Request,
+        chat: &mut Chat,
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
@@ -73,6 +75,7 @@ impl Server {
         if group.takeover(&missing, now).is_ok() {
             info!(by = %group.name_of(from), ?missing, "giving up lost voters");
             self.state = State::TakingOver { until: now.instant + UNDISTURBED };
+            chat.handle_takeover(now);
             outbox.push_back(Output::TakeoverBegun);
         }
         Answer::Wait

@@ -25,7 +25,7 @@ const NOBODY_LEADS: u8 = 3;
 
 /// No survivor can know what it has missed, so only the operator can check.
 const AFTER_TAKEOVER: &str = "removals and revocations that only the lost voters knew are undone: check `person list`, \
-                              `hook` and `status`, and repeat them";
+                              `hook` and `status`, and repeat them, as well as any recent `person renew` or `hook new`";
 
 /// Asks a member, and prints its answer. Returns the exit code.
 ///

@@ -44,6 +44,26 @@ fn a_taken_alert_from_a_backup_is_open_when_it_fires_again() {
 }
 
 #[test]
+fn a_taken_alert_is_open_when_it_fires_again_after_a_takeover() {
+    for takeover in [json!({"do": "takeover", "lost": ["bob"]}), json!({"do": "remove", "name": "bob", "lost": true})] {
+        let crew = Crew::with_rooms(&["alice", "bob"], &[]);
+        let alice = crew.mesh.peer("alice");
+        let hook = Hook::create(alice, "monitor");
+        assert_eq!(post_with(alice, &hook, "key=db1&state=firing", "Disk"), "ok");
+        crew.confirm(&done(alice, json!({"do": "ack"})).text("message"));
+        crew.mesh.peer("bob").kill();
+        eventually("alice takes over", || alice.ask(takeover.clone()).is("reply"));
+        crew.confirm(&alice.say("we go on"));
+
+        until_listed(alice, &["taken Disk"]);
+        assert_eq!(post_with(alice, &hook, "key=db1&state=firing", "Disk again"), "ok");
+        until_listed(alice, &["open Disk again"]);
+        done(alice, json!({"do": "ack"}));
+        until_listed(alice, &["taken Disk again"]);
+    }
+}
+
+#[test]
 fn the_alert_of_a_removed_member_is_open_again() {
     let crew = Crew::with_rooms(&["alice", "bob", "carol"], &[]);
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| crew.mesh.peer(name));
