@@ -59,7 +59,9 @@ impl<'a> Author<'a> {
     }
 
     pub(super) async fn waiting(self) -> Outcome {
-        Ok(Reply::Waiting { messages: self.speaker.kept().await? })
+        let messages = self.speaker.kept().await?;
+        let barred = if messages.is_empty() { Vec::new() } else { self.node.status().await?.barred };
+        Ok(Reply::Waiting { messages, removed: barred.iter().map(|peer| peer.id).collect() })
     }
 
     pub(super) async fn retract(self, target: Target) -> Outcome {

@@ -55,6 +55,9 @@ pub(crate) enum Reply {
     Waiting {
         #[serde(serialize_with = "fields::of_kept")]
         messages: Vec<Kept>,
+        /// The removed members, whose messages wait only in case they are let back in.
+        #[serde(skip)]
+        removed: Vec<PeerId>,
     },
     Retracted {
         #[serde(serialize_with = "text::display")]
@@ -277,7 +280,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.is_partial())),
-        Ok(Reply::Waiting { messages }) => notices::waiting(messages),
+        Ok(Reply::Waiting { messages, removed }) => notices::waiting(messages, removed),
         Ok(Reply::Retracted { unreached, notice, .. }) => {
             format!("retracted, but {notice}{}", notices::unreached(unreached))
         }

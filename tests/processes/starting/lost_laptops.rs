@@ -86,6 +86,25 @@ fn a_newcomer_spares_the_new_laptop_if_the_old_one_is_removed() {
 }
 
 #[test]
+fn a_message_that_waits_for_a_removed_laptop_is_to_be_sent_again() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    mesh.start(ben.open(mesh.launch("ben")).with("--invite-file", ben.receive(&invitation))).ready();
+    until_voters(&mesh, 2);
+    see_ben_off(&mesh);
+    assert_eq!(
+        mesh.peer("ana").ask(json!({"do": "msg", "to": "ben", "text": "psst", "keep": true}))["state"],
+        "waiting"
+    );
+    assert!(ana.run("waiting").stdout.concat().contains("to ben: waiting"));
+
+    assert_eq!(ana.run("remove ben --lost").code, 0);
+    let listed = ana.run("waiting").stdout.concat();
+    assert!(listed.contains("ben was removed: send it again"), "{listed}");
+}
+
+#[test]
 fn a_group_with_fixed_voters_refuses_the_option() {
     let data = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();

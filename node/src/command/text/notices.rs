@@ -2,7 +2,7 @@
 
 use chat::file::size;
 use folkmoot::text::escape;
-use folkmoot::{Attachment, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
+use folkmoot::{Attachment, Hook, Kept, KeptState, Name, PeerId, Stage, Topic, Transfer};
 
 use super::ids::Ids;
 use super::phrases::list;
@@ -26,9 +26,14 @@ pub(crate) fn deposited(to: &str) -> Shown {
     Shown::Answer(format!("waiting: {to} gets your message on returning, even if you leave (see @waiting)"))
 }
 
-pub(crate) fn waiting(all: &[Kept]) -> String {
-    let row =
-        |Kept { to, sent_at, state, .. }: &Kept| format!("{sent_at}  to {to}: {}", format!("{state:?}").to_lowercase());
+pub(crate) fn waiting(all: &[Kept], removed: &[PeerId]) -> String {
+    let row = |Kept { to, to_id, sent_at, state, .. }: &Kept| {
+        if *state == KeptState::Waiting && removed.contains(to_id) {
+            format!("{sent_at}  to {to}: undelivered, because {to} was removed: send it again if {to} joins anew")
+        } else {
+            format!("{sent_at}  to {to}: {}", format!("{state:?}").to_lowercase())
+        }
+    };
     if all.is_empty() { "no message waits".into() } else { all.iter().map(row).collect::<Vec<_>>().join("\n") }
 }
 
