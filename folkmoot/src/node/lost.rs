@@ -19,6 +19,16 @@ impl Node {
         self.call(|cx| cx.member.group().is_among_laptops()).await
     }
 
+    /// Returns true if a peer has a vote in a group without fixed voters.
+    #[doc(hidden)]
+    pub async fn is_unfixed_voter(&self, peer: PeerId) -> Result<bool, Ended> {
+        self.call(move |cx| {
+            let group = cx.member.group();
+            group.charter().is_none() && group.history().log().voters().contains(&peer)
+        })
+        .await
+    }
+
     /// Returns whom a name or an id means in `remove --lost`.
     #[doc(hidden)]
     pub async fn find_lost(&self, given: &str) -> Result<Result<LostMember, NotLost>, Ended> {

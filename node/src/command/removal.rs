@@ -1,6 +1,8 @@
 //! The command `remove`, which says what a removal has done and what it has left open.
 
-use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
+use std::time::{Duration, Instant};
+
+use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal, runtime};
 use group::AwaitedVoter;
 use member::Removable;
 
@@ -29,6 +31,11 @@ const OPEN_GROUP: &str = "this group has no secret, so anybody can join under an
 
 /// The addition for a group with a guest URL.
 const LINK_KEPT: &str = "; it also knows the guest URL, which still works: @web new revokes it";
+
+/// The longest wait for the voters to drop a removed member, which usually takes less than a second.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
+
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let (id, name) = match node.whom_to_remove(&given).await? {
@@ -66,6 +73,9 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
         node.remove_member(removed, name.clone()).await?;
     }
+    if is_here && status.quorum {
+        until_vote_ends(node, removed).await?;
+    }
     let (hooks, mut notice) = ways_back(node).await?;
     notice += &files_taken(last_copies);
     notice += &unaware_voters(node, &name).await?;
@@ -74,6 +84,15 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     }
     notice += &addition(remaining_namesakes(node, name.as_str(), |other| other != removed).await?);
     Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+}
+
+/// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
+async fn until_vote_ends(node: &Node, removed: PeerId) -> Result<(), Ended> {
+    let deadline = Instant::now() + VOTE_TIMEOUT;
+    while node.is_unfixed_voter(removed).await? && Instant::now() < deadline {
+        runtime::sleep(LOOK_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// Returns the addition to the notice about a member that had the last copy of this many files.

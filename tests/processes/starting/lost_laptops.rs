@@ -105,6 +105,22 @@ fn a_message_that_waits_for_a_removed_laptop_is_to_be_sent_again() {
 }
 
 #[test]
+fn whoever_removes_the_other_laptop_and_leaves_at_once_keeps_the_vote() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    mesh.start(ben.open(mesh.launch("ben")).with("--invite-file", ben.receive(&invitation))).ready();
+    until_voters(&mesh, 2);
+    place_of(mesh.peer("ana"), &mesh.peer("ben").say("hello"));
+
+    let notice = mesh.peer("ana").ask(json!({"do": "remove", "name": "ben"})).text("notice");
+    assert!(!notice.contains("still waits"), "{notice}");
+    mesh.peer("ana").leave();
+    mesh.start(ana.open(mesh.launch("ana"))).ready();
+    place_of(mesh.peer("ana"), &mesh.peer("ana").say("alone"));
+}
+
+#[test]
 fn a_group_with_fixed_voters_refuses_the_option() {
     let data = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
