@@ -67,7 +67,9 @@ fn holders_of(name: &str, chat: &Chat, group: &Group) -> Vec<(PeerId, Option<Tim
     let key = Name::key_of(name);
     let seen = chat.members_called(name);
     let is_unseen = |id: PeerId| seen.iter().all(|(other, _)| *other != id);
-    let removed = register.barred().filter(|barred| barred.name.key() == key && is_unseen(barred.id));
+    // A ban lacks the name if another member had taken it by then.
+    let had_name = |id: PeerId, recorded: &Name| recorded.key() == key || group.name_of(id).key() == key;
+    let removed = register.barred().filter(|barred| had_name(barred.id, &barred.name) && is_unseen(barred.id));
     let mut holders: Vec<(PeerId, Option<Timestamp>)> = removed.map(|barred| (barred.id, None)).collect();
     holders.extend(seen.iter().map(|(id, at)| (*id, Some(*at))));
     if let Some(last) = register.last_holder(name)

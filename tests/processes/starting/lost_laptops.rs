@@ -121,6 +121,33 @@ fn whoever_removes_the_other_laptop_and_leaves_at_once_keeps_the_vote() {
 }
 
 #[test]
+fn a_repetition_spares_the_new_laptop_that_took_the_name_before_the_ban() {
+    let [ana, old, new, cy] = [(); 4].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(old.open(mesh.launch("ben")).switch("--new")).ready().text("invitation");
+    mesh.start(ana.open(mesh.launch("ana")).with("--invite-file", ana.receive(&invitation))).ready();
+    until_voters(&mesh, 2);
+    mesh.peer("ana").leave();
+    mesh.peer("ben").leave();
+    mesh.start(ana.open(mesh.launch("ana"))).ready();
+    let invitation = mesh.peer("ana").ask(json!({"do": "invite"})).text("invitation");
+    for (user, name) in [(&new, "ben"), (&cy, "cy")] {
+        mesh.start(user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation))).ready();
+    }
+    let new_id = mesh.peer("ben").ask(json!({"do": "status"})).text("id");
+    let status = || mesh.peer("cy").ask(json!({"do": "status"}));
+    eventually("cy misses the old laptop", || status()["missing"] == json!(["ben"]));
+    let removed = cy.run("remove ben --lost");
+    assert_eq!(removed.code, 0, "{removed:?}");
+    until_voters(&mesh, 3);
+    mesh.peer("ben").leave();
+    eventually("ben is away", || status()["members"] == 2);
+
+    let refused = mesh.peer("cy").ask(json!({"do": "remove", "name": "ben", "lost": true}));
+    assert!(refused.is("error") && refused.text("message").contains(&new_id), "{refused:?}");
+}
+
+#[test]
 fn a_group_with_fixed_voters_refuses_the_option() {
     let data = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
