@@ -138,7 +138,11 @@ impl<P: Copy + Ord + Debug> Bully<P> {
             && following.leader == from
             && !following.passed.is_empty()
         {
-            let round = following.round(Reason::Yielded(from));
+            let mut round = following.round(Reason::Yielded(from));
+            // A turn passes only down the ranks, so those above the one that passed it on will not claim either.
+            if let Some(passer) = following.passed.iter().filter_map(|peer| self.view.rank(*peer)).max() {
+                round.excluded.extend(self.view.candidates().filter(|rank| *rank > passer).map(|rank| rank.peer));
+            }
             self.take(round.elect(&self.view, self.slept_until.filter(|until| now < *until)), now);
         }
     }

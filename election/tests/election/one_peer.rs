@@ -53,6 +53,26 @@ fn a_leader_that_passes_asks_a_silent_heir_instead_of_claiming_again() {
 }
 
 #[test]
+fn a_peer_to_which_an_heir_passes_the_lead_does_not_wait_for_those_above_the_heir() {
+    let now = start();
+    let [leader, bystander, heir, me] = [1, 2, 3, 4];
+    let epoch = Epoch { counter: 1, leader };
+    let mut peer = Bully::new(me, Config::default(), now);
+    peer.handle_members(&[leader, bystander, heir, me].map(rank), now);
+    for other in [leader, bystander, heir] {
+        peer.handle_reachable(other, now);
+    }
+    peer.handle_admitted(rank(me), Some(epoch), now);
+    peer.handle_caught_up(true, now);
+
+    peer.handle_message(heir, Message::Yield { epoch }, now);
+    assert_eq!(peer.leader(), Some(leader), "it asks the leader first");
+    let resignation = Message::Answer { rank: rank(leader), leader: None, epoch: Some(epoch), age: Duration::ZERO };
+    peer.handle_message(leader, resignation, now);
+    assert!(peer.is_leader());
+}
+
+#[test]
 fn a_rank_above_that_of_the_roster_is_ignored_in_every_message() {
     let begin = start();
     let invented = Rank { priority: 9, ..rank(3) };
