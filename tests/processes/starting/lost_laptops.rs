@@ -130,8 +130,8 @@ fn a_repetition_spares_the_new_laptop_that_took_the_name_before_the_ban() {
     mesh.peer("ana").leave();
     mesh.peer("ben").leave();
     mesh.start(ana.open(mesh.launch("ana"))).ready();
-    let invitation = mesh.peer("ana").ask(json!({"do": "invite"})).text("invitation");
     for (user, name) in [(&new, "ben"), (&cy, "cy")] {
+        let invitation = mesh.peer("ana").ask(json!({"do": "invite"})).text("invitation");
         mesh.start(user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation))).ready();
     }
     let new_id = mesh.peer("ben").ask(json!({"do": "status"})).text("id");
