@@ -3,6 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::hosts::Hosts;
@@ -123,6 +124,9 @@ fn a_member_that_its_restored_group_no_longer_allows_exits() {
     hosts.take_over("a", "a");
     hosts.start("b", "a");
     assert_eq!(hosts.get('b'), "saved");
+    // If b outlived a, it would drop a from its roster, and could not tell it from a member of the original.
+    assert!(hosts.member('b').signal(Signal::TERM));
+    assert_eq!(hosts.member('b').exit_code(), 0);
     fs::write(hosts.path("allowed"), "01890a5d-ac96-874b-bcce-b302099a8057\n").unwrap();
     hosts.launch('a', "--data-dir a --locks --allow-file allowed --join-timeout 1");
     eventually("it is back", || hosts.run('a', "leader --check").code == 0);
