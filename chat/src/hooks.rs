@@ -74,7 +74,7 @@ pub(crate) struct Hooks {
     restores: BTreeMap<HookId, Restores>,
     /// The times to which restores have taken the group back.
     restore_points: BTreeSet<Timestamp>,
-    takeovers: BTreeSet<Timestamp>,
+    last_takeover: Option<Timestamp>,
     bindings: BTreeMap<HookId, Binding>,
 }
 
@@ -148,15 +148,15 @@ impl Hooks {
     }
 
     pub(crate) fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
-        is_any_between(&self.restore_points, earlier, later)
+        self.restore_points.range(..=later).next_back().is_some_and(|point| earlier < *point)
     }
 
     pub(crate) fn note_takeover(&mut self, time: Timestamp) {
-        self.takeovers.insert(time);
+        self.last_takeover = self.last_takeover.max(Some(time));
     }
 
-    pub(crate) fn was_recovered_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
-        self.was_restored_between(earlier, later) || is_any_between(&self.takeovers, earlier, later)
+    pub(crate) fn last_recovery(&self) -> Option<Timestamp> {
+        self.last_takeover.max(self.restore_points.last().copied())
     }
 
     pub(crate) fn has_had_any(&self) -> bool {
@@ -205,8 +205,4 @@ impl Hooks {
         all.sort_by_key(|hook| (hook.name.key(), hook.created));
         all
     }
-}
-
-fn is_any_between(times: &BTreeSet<Timestamp>, earlier: Timestamp, later: Timestamp) -> bool {
-    times.range(..=later).next_back().is_some_and(|time| earlier < *time)
 }

@@ -148,10 +148,10 @@ impl Chat {
         self.facts.hooks().was_restored_between(earlier, later)
     }
 
-    /// Returns true if a restore or a takeover may have lost messages between two times.
+    /// Returns the time of the latest takeover or restored backup. Either may have lost the resolutions of alerts.
     #[doc(hidden)]
-    pub fn was_recovered_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
-        self.facts.hooks().was_recovered_between(earlier, later)
+    pub fn last_recovery(&self) -> Option<Timestamp> {
+        self.facts.hooks().last_recovery()
     }
 
     /// Tells all members that this one has begun a takeover, if the group may have alerts.

@@ -182,10 +182,18 @@ impl Row {
     pub(super) fn takers(&self, chat: &Chat) -> impl Iterator<Item = &Taker> {
         self.takers.iter().filter(|taker| {
             let is_removed = chat.guests().is_removed(taker.person) || chat.is_removed_member(taker.person);
-            // A restore or a takeover may have lost a resolution, so a firing after it counts as another outage.
-            let is_outdated = chat.was_recovered_between(taker.ack.sent_at, self.latest().stamp.sent_at);
+            // A recovery may have lost a resolution, so any firing since the acknowledgement may be another outage.
+            let latest = self.latest().stamp;
+            let has_fired_again = taker.target != latest.id && taker.ack.sent_at < latest.sent_at;
+            let is_outdated = has_fired_again && Some(taker.ack.sent_at) < chat.last_recovery();
             !is_removed && !is_outdated && !taker.ack.is_retracted(chat)
         })
+    }
+
+    /// Returns true if the post at a position is the first since a recovery, and may therefore begin another outage.
+    pub(crate) fn is_first_since_recovery(&self, at: usize, chat: &Chat) -> bool {
+        let first_since = |time| self.posts.iter().position(|post| time <= post.stamp.sent_at);
+        at > 0 && chat.last_recovery().and_then(first_since) == Some(at)
     }
 
     pub(crate) fn is_taken(&self, chat: &Chat) -> bool {

@@ -122,7 +122,8 @@ impl<'a> Editor<'a> {
             let is_among = |calls| self.recipients.called_by(calls).contains(&self.person);
             let is_new_callee = || is_among(&row.description.calls) && !is_among(&row.calls_when_taken);
             let is_relieved = row.is_taken(chat) && !is_new_callee();
-            is_current && !is_relieved && !self.was_told(row, at)
+            let is_known = self.was_told(row, at) && !row.is_first_since_recovery(at, chat);
+            is_current && !is_relieved && !is_known
         })
     }
 

@@ -1,7 +1,7 @@
 //! Alerts that outlast their group, their taker, their hook or the fallback.
 
 use mesh_tests::http::Hook;
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::{eventually, eventually_within, until_voters};
 use mesh_tests::{Outcome, PATIENCE, program};
 use serde_json::json;
 
@@ -44,23 +44,44 @@ fn a_taken_alert_from_a_backup_is_open_when_it_fires_again() {
 }
 
 #[test]
-fn a_taken_alert_is_open_when_it_fires_again_after_a_takeover() {
+fn a_taken_alert_is_open_if_it_fires_again_before_or_after_a_takeover() {
     for takeover in [json!({"do": "takeover", "lost": ["bob"]}), json!({"do": "remove", "name": "bob", "lost": true})] {
         let crew = Crew::with_rooms(&["alice", "bob"], &[]);
         let alice = crew.mesh.peer("alice");
         let hook = Hook::create(alice, "monitor");
-        assert_eq!(post_with(alice, &hook, "key=db1&state=firing", "Disk"), "ok");
-        crew.confirm(&done(alice, json!({"do": "ack"})).text("message"));
+        let fire = |key, text| assert_eq!(post_with(alice, &hook, &format!("key={key}&state=firing"), text), "ok");
+        for (key, text) in [("mx", "Mail"), ("db", "Disk")] {
+            fire(key, text);
+            crew.confirm(&done(alice, json!({"do": "ack"})).text("message"));
+        }
         crew.mesh.peer("bob").kill();
+        eventually("the quorum is lost", || alice.ask(json!({"do": "status"}))["quorum"] == false);
+        fire("mx", "Mail again");
         eventually("alice takes over", || alice.ask(takeover.clone()).is("reply"));
         crew.confirm(&alice.say("we go on"));
 
-        until_listed(alice, &["taken Disk"]);
-        assert_eq!(post_with(alice, &hook, "key=db1&state=firing", "Disk again"), "ok");
-        until_listed(alice, &["open Disk again"]);
-        done(alice, json!({"do": "ack"}));
-        until_listed(alice, &["taken Disk again"]);
+        until_listed(alice, &["open Mail again", "taken Disk"]);
+        crew.confirm(&done(alice, json!({"do": "ack"})).text("message"));
+        fire("db", "Disk again");
+        until_listed(alice, &["open Disk again", "taken Mail again"]);
     }
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_firing_after_a_takeover_is_paged_before_its_next_repeat() {
+    let (mut crew, hook) = alone(&[("--notify", COMMAND), ("--notify-repeat", "1h")]);
+    crew.start_with("bob", &[]);
+    until_voters(&crew.mesh, 2);
+    let alice = crew.mesh.peer("alice");
+    let fire_and_await_page = |text: &str| {
+        assert_eq!(post_with(alice, &hook, "key=db&state=firing", &format!("{text} @alice")), "ok");
+        eventually_within(9 * PATIENCE, text, || column(&pages(&crew, "alice"), "summary").concat().contains(text));
+    };
+    fire_and_await_page("first outage");
+    crew.mesh.peer("bob").kill();
+    eventually("alice takes over", || alice.ask(json!({"do": "takeover", "lost": ["bob"]})).is("reply"));
+    fire_and_await_page("second outage");
 }
 
 #[test]
