@@ -13,7 +13,7 @@ use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::settings::config::Config;
-use crate::status::diagnosis::{Host, black_hole_to_group, blame_secrets, diagnose};
+use crate::status::diagnosis::{Host, black_hole_to_group, blame_secrets, diagnose, missed_secret};
 use crate::status::finding::Finding;
 use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, voters, work};
 
@@ -198,6 +198,8 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     voters::blame_missing(&mut findings, group);
     if !group.missing_voters().is_empty() {
         blame_secrets(&mut findings, &monitor.other_secrets);
+    } else if group.is_among_laptops() {
+        findings.extend(missed_secret(&monitor.other_secrets));
     }
     voters::blame_takeover(&mut findings, group);
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);

@@ -107,11 +107,25 @@ pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Addres
     let is_about_voters = |kind| matches!(kind, FindingKind::NoQuorum | FindingKind::QuorumAtRisk);
     let found = findings.iter_mut().find(|found| is_about_voters(found.kind) && !found.members.is_empty());
     if let Some(found) = found.filter(|_| !refusing.is_empty()) {
-        let addresses: Vec<_> = refusing.iter().map(Address::as_str).collect();
-        found.problem += &format!("; another secret or group is in use at {}", addresses.join(", "));
+        found.problem += &format!("; {}", describe_refusing(refusing));
         found.remedy = "check that every member has the group's current secret, which a laptop gets by `open --rejoin`; \
              never take over from voters that still run";
     }
+}
+
+/// Tells a laptop that misses no voter that the others may have gone on with a new secret.
+pub(crate) fn missed_secret(refusing: &BTreeSet<Address>) -> Option<Finding> {
+    (!refusing.is_empty()).then(|| Finding {
+        kind: FindingKind::ForeignMembers,
+        members: Vec::new(),
+        problem: format!("{}, where a member used to be", describe_refusing(refusing)),
+        remedy: "after a --new-secret, everybody else who still belongs needs `open --rejoin` and a new invitation",
+    })
+}
+
+fn describe_refusing(refusing: &BTreeSet<Address>) -> String {
+    let addresses: Vec<_> = refusing.iter().map(Address::as_str).collect();
+    format!("another secret or group is in use at {}", addresses.join(", "))
 }
 
 /// Returns the finding of a newcomer whose link to its group drops large packets.

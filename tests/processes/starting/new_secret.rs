@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Launch, PATIENCE};
 use rexpect::session::spawn_command;
 
@@ -41,6 +41,23 @@ fn a_laptop_that_missed_two_secrets_rejoins_through_a_newcomer_without_a_quorum(
     assert_says(&invited(&ben, mesh.launch("ben"), &first).switch("--rejoin").run(), 2, "has an old secret");
     mesh.start(ben.open(mesh.launch("ben"))).say("after");
     mesh.peer("dan").hears("after");
+}
+
+#[test]
+fn doctor_tells_a_laptop_with_the_quorum_that_it_has_missed_a_new_secret() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    mesh.start(invited(&ben, mesh.launch("ben"), &invitation)).ready();
+    until_voters(&mesh, 2);
+    mesh.peer("ana").leave();
+    until_voters(&mesh, 1);
+    mesh.peer("ben").leave();
+    mesh.start(ana.open(mesh.launch("ana")).switch("--new-secret")).ready();
+    let behind = mesh.start(ben.open(mesh.launch("ben")));
+    behind.ready();
+    place_of(behind, &behind.say("anybody here?"));
+    eventually("doctor names the remedy", || ben.run("doctor").stdout.concat().contains("--rejoin"));
 }
 
 #[test]
