@@ -25,7 +25,7 @@ const MAX_HOLDERS: usize = 256;
 /// The same for those that return after a restart. The waiters may be back first, and must not take their places.
 const MAX_WITH_RETURNING: usize = 1_024;
 
-/// The time from the end of a process's connections to its exit.
+/// The time for a failing program to exit after it has closed its connection itself.
 const EXIT_TIME: Duration = Duration::from_millis(50);
 
 /// The holdings of one client. Clones share them.

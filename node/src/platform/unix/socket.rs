@@ -57,9 +57,19 @@ pub(crate) fn has_peer_exited(stream: &runtime::UnixStream) -> bool {
     // A process in another namespace has the id 0 here.
     let peer = getsockopt(stream, PeerCredentials).ok().and_then(|peer| rustix::process::Pid::from_raw(peer.pid()));
     let Some(peer) = peer else { return false };
-    let is_zombie = |stat: String| stat.rsplit_once(") ").is_some_and(|(_, fields)| fields.starts_with('Z'));
-    rustix::process::test_kill_process(peer) == Err(rustix::io::Errno::SRCH)
-        || fs::read_to_string(format!("/proc/{}/stat", peer.as_raw_nonzero())).is_ok_and(is_zombie)
+    // In this order, a process that is reaped between the two questions fails the second.
+    fs::read_to_string(format!("/proc/{}/stat", peer.as_raw_nonzero())).is_ok_and(|stat| is_exiting(&stat))
+        || rustix::process::test_kill_process(peer) == Err(rustix::io::Errno::SRCH)
+}
+
+/// Reads the flag that the kernel sets before it closes a process's connections. On a busy host, the process becomes a
+/// zombie only much later.
+#[cfg(target_os = "linux")]
+fn is_exiting(stat: &str) -> bool {
+    const PF_EXITING: u64 = 0x4;
+    // The flags are the seventh field after the name, which may itself contain anything.
+    let flags = stat.rsplit_once(") ").and_then(|(_, fields)| fields.split(' ').nth(6)?.parse::<u64>().ok());
+    flags.is_some_and(|flags| flags & PF_EXITING != 0)
 }
 
 #[cfg(not(target_os = "linux"))]
@@ -162,6 +172,14 @@ mod tests {
         fs::write(&path, "mine").unwrap();
         assert!(Socket::bind(&path).is_err());
         assert_eq!(fs::read_to_string(&path).unwrap(), "mine");
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_process_counts_as_exited_before_it_is_a_zombie() {
+        assert!(is_exiting("7 (a) b) R 1 7 7 0 -1 4195340 90 0"));
+        assert!(!is_exiting("7 (a) b) R 1 7 7 0 -1 4194304 90 0"));
+        assert!(!is_exiting(&fs::read_to_string("/proc/self/stat").unwrap()));
     }
 
     #[test]
