@@ -247,11 +247,14 @@ impl Driver {
         let group = self.member.group_mut();
         match event {
             transport::Event::Reachable { peer, direct } => {
-                self.monitor.handle_reachable();
+                self.monitor.handle_reachable(&peer);
                 group.handle_reachable(peer, direct, now);
             }
             transport::Event::Path { peer, direct } => group.handle_path(peer, direct, now),
-            transport::Event::Unreachable { peer, reason } => group.handle_unreachable(peer, reason, now),
+            transport::Event::Unreachable { peer, reason } => {
+                self.monitor.handle_unreachable(peer, group, self.outputs.mesh());
+                group.handle_unreachable(peer, reason, now);
+            }
             transport::Event::Frames { from, frames } => group.handle_frames(from, frames, now),
             transport::Event::IdInUse => self.give_way_to_later_run(),
             transport::Event::Barred { by } => group.handle_barred(by, now),

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use chat::Capacity;
 use group::{Condition, Group, Listed, Now};
 use member::Member;
-use overlay::{Address, DialError, LinkHealth, PeerId, Refusal};
+use overlay::{Address, DialError, LinkHealth, PeerId, PeerInfo, Refusal};
 use tracing::warn;
 use transport::Mesh;
 
@@ -45,6 +45,8 @@ pub(crate) struct Monitor {
     seed_errors: BTreeMap<Address, DialError>,
     /// The addresses of seeds and remembered members whose last dial met another secret or group.
     other_secrets: BTreeSet<Address>,
+    /// The address of each reachable peer.
+    reachable: BTreeMap<PeerId, Address>,
 }
 
 impl Monitor {
@@ -116,8 +118,17 @@ impl Monitor {
     }
 
     /// Forgets who had another secret, because it may have been this peer. The others refuse again within seconds.
-    pub(super) fn handle_reachable(&mut self) {
+    pub(super) fn handle_reachable(&mut self, peer: &PeerInfo) {
         self.other_secrets.clear();
+        self.reachable.insert(peer.id, peer.address.clone());
+    }
+
+    /// Has a laptop watch the address of a peer that has gone, as it would after a restart. If the peer comes back with
+    /// a new secret, only these dials reveal that.
+    pub(super) fn handle_unreachable(&mut self, peer: PeerId, group: &Group, mesh: &Mesh) {
+        if let Some(address) = self.reachable.remove(&peer).filter(|_| group.is_among_laptops()) {
+            mesh.remember(peer, address);
+        }
     }
 
     pub(crate) fn is_own(&self, address: &Address) -> bool {

@@ -119,7 +119,8 @@ pub(crate) fn missed_secret(refusing: &BTreeSet<Address>) -> Option<Finding> {
         kind: FindingKind::ForeignMembers,
         members: Vec::new(),
         problem: format!("{}, where a member used to be", describe_refusing(refusing)),
-        remedy: "after a --new-secret, everybody else who still belongs needs `open --rejoin` and a new invitation",
+        remedy: "if they have changed the secret, run `open --rejoin` with their invitation; if they have missed a \
+                 change and still belong, they must rejoin with yours",
     })
 }
 
