@@ -405,7 +405,7 @@ impl Facts {
             Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
             Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
-            Later::Overflow(Fact::Access(..)) => {}
+            Later::SecretRetired(_) | Later::Overflow(Fact::Access(..)) => {}
             Later::Overflow(fact) => _ = self.index(fact),
             Later::TakenDown(id, key, by) => {
                 self.edits.withdraw(id);

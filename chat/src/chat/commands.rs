@@ -8,12 +8,13 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
-use crate::fact::{Access, Fact, Later, Receipt, Seat, Sent};
+use crate::fact::{Access, Fact, Later, LaterFact, Receipt, Seat, Sent};
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
 use crate::message::{Message, TAG_CHAT};
 use crate::people::Role;
+use crate::record::Record;
 use crate::rooms::{Room, RoomChange, RoomError};
 use crate::topic::{Topic, TopicError};
 use crate::uploads::FileLimits;
@@ -159,6 +160,18 @@ impl Chat {
     /// Takes the secrets that this member accepts, the one in use first. Dropping one revokes the URLs issued under it.
     pub fn set_secrets(&mut self, secrets: Vec<SecretTag>, now: Instant) {
         self.with_facts(now, |facts, actions| facts.set_secrets(secrets, actions, now));
+    }
+
+    /// Tells all members, including later ones, that this one has replaced a secret.
+    #[doc(hidden)]
+    pub fn retire_secret(&mut self, secret: SecretTag, now: Instant) {
+        self.publish_later(&Later::SecretRetired(secret), now);
+    }
+
+    /// Returns true if the records of a stopped member say that somebody has replaced this secret.
+    #[doc(hidden)]
+    pub fn is_retired(secret: SecretTag, records: &[Record]) -> bool {
+        records.contains(&LaterFact::new(&Later::SecretRetired(secret)).record(true))
     }
 
     /// Adopts the token of a URL from before guests belonged to the group. That is void if the URL was ever replaced.

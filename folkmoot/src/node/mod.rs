@@ -203,6 +203,12 @@ impl Node {
         self.mesh.remove_seed(address);
     }
 
+    /// Tells the group that this member has replaced a secret, so that no laptop rejoins with it.
+    #[doc(hidden)]
+    pub async fn retire_secret(&self, secret: secure::SecretId) -> Result<(), Ended> {
+        self.call(move |cx| cx.member.retire_secret(secret.0, cx.now)).await
+    }
+
     /// Returns the members at the moment of admission, this one included, the oldest first.
     pub fn admitted_with(&self) -> &[Member] {
         &self.about.admitted_with

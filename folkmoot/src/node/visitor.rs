@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use chat::Chat;
 use futures::StreamExt as _;
 use group::kinship::{Kin, Kinship};
 use overlay::{Address, Class, DialError, Farewell, Refusal};
-use secure::Identity;
+use secure::{Identity, SecretId};
 use transport::{Event, Events, Mesh, runtime};
 
 use super::start::seeds;
@@ -50,6 +51,11 @@ impl Visitor {
     /// Returns true if the directory has no history, as after the loss of its database.
     pub fn is_blank(&self) -> bool {
         self.0.restored.log.is_empty() && self.0.restored.pool.is_empty() && self.0.records.is_empty()
+    }
+
+    /// Returns true if its group is known to have replaced this secret.
+    pub fn is_retired(&self, secret: SecretId) -> bool {
+        Chat::is_retired(secret.0, &self.0.records)
     }
 
     /// Asks at no remembered address, where members from before a restore may still have the same secret.

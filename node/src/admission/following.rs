@@ -7,6 +7,9 @@ use folkmoot::{AllowFile, Node, SecretFile, runtime};
 use futures::channel::{mpsc, oneshot};
 use futures::stream::{BoxStream, Fuse, StreamExt as _};
 use futures::{FutureExt as _, select_biased};
+use secure::SecretId;
+
+use super::former_secrets;
 
 /// How long a command waits for the secret file, whose disk may hang.
 const REREAD_TIMEOUT: Duration = Duration::from_secs(2);
@@ -18,11 +21,14 @@ static REREADS: OnceLock<mpsc::UnboundedSender<oneshot::Sender<()>>> = OnceLock:
 pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'static, ()>>, node: Node) {
     let (sender, mut rereads) = mpsc::unbounded();
     let _ = REREADS.set(sender);
+    let mut used = former_secrets::used(file.path());
+    retire_dropped(&mut used, &node).await;
     // The file may have changed while the member joined.
     if file.read_again().await {
         node.access().set_secrets(file.secrets().clone());
     }
     loop {
+        retire_dropped(&mut used, &node).await;
         let (has_changed, request) = select_biased! {
             _ = file.changed().fuse() => (true, None),
             () = hangups.select_next_some() => (false, None),
@@ -34,6 +40,19 @@ pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'st
         if let Some(request) = request {
             let _ = request.send(());
         }
+    }
+}
+
+/// Tells the group which of the secrets that this member has `used` it no longer accepts. One that was added and dropped
+/// without ever being used may still have its turn.
+async fn retire_dropped(used: &mut Vec<SecretId>, node: &Node) {
+    let secrets = node.access().secrets();
+    for dropped in used.extract_if(.., |id| secrets.iter().all(|secret| secret.id() != *id)) {
+        // This fails only if the member has ended.
+        let _ = node.retire_secret(dropped).await;
+    }
+    if !used.contains(&secrets.first().id()) {
+        used.push(secrets.first().id());
     }
 }
 

@@ -61,6 +61,48 @@ fn doctor_tells_a_laptop_with_the_quorum_that_it_has_missed_a_new_secret() {
 }
 
 #[test]
+fn doctor_tells_a_laptop_that_stayed_open_that_it_has_missed_a_new_secret() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    mesh.start(invited(&ben, mesh.launch("ben"), &invitation)).ready();
+    until_voters(&mesh, 2);
+    mesh.peer("ben").leave();
+    until_voters(&mesh, 1);
+    mesh.start(ben.open(mesh.launch("ben")).switch("--new-secret")).ready();
+    eventually("doctor names the remedy", || ana.run("doctor").stdout.concat().contains("--rejoin"));
+}
+
+#[test]
+fn a_newcomer_cannot_follow_a_straggler_back_to_a_secret_from_before_it_joined() {
+    let [ana, ben, eve] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let old = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let straggler = mesh.start(invited(&ben, mesh.launch("ben"), &old));
+    place_of(straggler, &straggler.say("before"));
+    straggler.leave();
+    mesh.peer("ana").leave();
+    let new = mesh.start(ana.open(mesh.launch("ana")).switch("--new-secret")).ready().text("invitation");
+    mesh.peer("ana").say("after");
+    // The topic travels with the other facts, so its arrival shows that they are in.
+    assert_eq!(ana.run("topic rotated").code, 0);
+    mesh.start(invited(&eve, mesh.launch("eve"), &new)).hears("after");
+    eventually("eve has the facts", || eve.run("topic").stdout.concat().contains("rotated"));
+    mesh.peer("eve").leave();
+    mesh.peer("ana").leave();
+
+    mesh.start(ben.open(mesh.launch("ben"))).ready();
+    for command in ["invite", "invite --once"] {
+        let backwards = invited(&eve, mesh.launch("eve"), &ben.run(command).stdout.concat()).switch("--rejoin");
+        assert_says(&backwards.run(), 2, "its sender is the one who must rejoin");
+    }
+    assert_eq!(mesh.peer("ben").count(|event| event["text"] == "after"), 0);
+    mesh.peer("ben").leave();
+    mesh.start(eve.open(mesh.launch("eve"))).ready();
+    mesh.start(invited(&ben, mesh.launch("ben"), &eve.run("invite").stdout.concat()).switch("--rejoin")).hears("after");
+}
+
+#[test]
 fn after_a_takeover_the_others_rejoin_but_the_lost_laptop_cannot() {
     let [ana, ben, cy] = [(); 3].map(|()| User::new());
     let mut mesh = Cluster::empty();

@@ -73,6 +73,9 @@ pub(super) async fn examine(
     let kinship = if is_blank { Kinship::Same } else { visit(&visitor, &config).await? };
     if kinship == Kinship::Same {
         check_is_new(&secret, secret_file, &config.group)?;
+        if visitor.is_retired(secret.id()) {
+            return Err(retired(secret_file, &config.group));
+        }
     }
     Ok(Inviter { kinship, secret })
 }
@@ -108,6 +111,16 @@ fn check_is_new(secret: &Secret, secret_file: &Path, group: &str) -> Result<(), 
         ))),
         None => Ok(()),
     }
+}
+
+/// Returns the error for a secret that this member never had, but that others have replaced.
+fn retired(secret_file: &Path, group: &str) -> Failure {
+    Failure::Arguments(format!(
+        "this invitation has an old secret, which the group has replaced, so its sender is the one who must rejoin: \
+         run `folkmoot open {group}`, and send them your invitation (only if the whole group has gone back to that \
+         secret, move {} aside and open the group with theirs)",
+        secret_file.display()
+    ))
 }
 
 /// Saves the secret with which a member has started, if others have admitted it. Otherwise the member leaves.
