@@ -106,8 +106,8 @@ pub(crate) enum Later {
     RestoredTo(Timestamp),
     /// A takeover began at this time. The lost voters may have been alone in knowing that an alert had ended.
     TakenOver(Timestamp),
-    /// A member has replaced the secret with this id. That tells a newcomer which invitations are outdated.
-    SecretRetired([u8; 5]),
+    /// The secret with this id came into use as this [generation](crate::secret_order).
+    SecretUsed([u8; 5], u64),
 }
 
 /// A file with the message that brings it.

@@ -28,6 +28,7 @@ use crate::limits::{Full, MAX_GUESTS, ratio};
 use crate::message::{Message, TAG_CHAT, TAG_LATER_FACTS};
 use crate::revocations::Revocations;
 use crate::rooms::{Room, RoomList};
+use crate::secret_order::SecretOrder;
 use crate::topic::Topic;
 
 /// The number of buckets of each set. The later one has more, because it has no limit.
@@ -72,6 +73,7 @@ pub(crate) struct Facts {
     hooks: Hooks,
     rooms: Arc<RoomList>,
     edits: Edits,
+    secret_order: SecretOrder,
     topic: Option<Topic>,
     changes: Vec<Change>,
     /// True while the facts come from the disk, and so are not worth a diagnostic.
@@ -93,6 +95,7 @@ impl Facts {
             hooks: Hooks::default(),
             rooms: Arc::default(),
             edits: Edits::default(),
+            secret_order: SecretOrder::default(),
             topic: None,
             changes: Vec::new(),
             is_replaying: true,
@@ -312,6 +315,10 @@ impl Facts {
         &mut self.edits
     }
 
+    pub(crate) fn secret_order(&self) -> &SecretOrder {
+        &self.secret_order
+    }
+
     pub(crate) fn topic(&self) -> Option<&Topic> {
         self.topic.as_ref()
     }
@@ -403,9 +410,10 @@ impl Facts {
             Later::AccountRenewed(old, new) => self.change_account(old).renew(old, new),
             Later::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
             Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
+            Later::SecretUsed(secret, generation) => self.secret_order.add(secret, generation),
             Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
-            Later::SecretRetired(_) | Later::Overflow(Fact::Access(..)) => {}
+            Later::Overflow(Fact::Access(..)) => {}
             Later::Overflow(fact) => _ = self.index(fact),
             Later::TakenDown(id, key, by) => {
                 self.edits.withdraw(id);

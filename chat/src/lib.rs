@@ -50,6 +50,7 @@ mod repeats;
 pub mod retention;
 mod revocations;
 mod rooms;
+mod secret_order;
 mod syntax;
 mod topic;
 mod uploads;

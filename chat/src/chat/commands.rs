@@ -8,13 +8,12 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
-use crate::fact::{Access, Fact, Later, LaterFact, Receipt, Seat, Sent};
+use crate::fact::{Access, Fact, Later, Receipt, Seat, Sent};
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
 use crate::message::{Message, TAG_CHAT};
 use crate::people::Role;
-use crate::record::Record;
 use crate::rooms::{Room, RoomChange, RoomError};
 use crate::topic::{Topic, TopicError};
 use crate::uploads::FileLimits;
@@ -162,16 +161,18 @@ impl Chat {
         self.with_facts(now, |facts, actions| facts.set_secrets(secrets, actions, now));
     }
 
-    /// Tells all members, including later ones, that this one has replaced a secret.
+    /// Records a secret as the group's latest, unless it has been in use before.
     #[doc(hidden)]
-    pub fn retire_secret(&mut self, secret: SecretTag, now: Instant) {
-        self.publish_later(&Later::SecretRetired(secret), now);
+    pub fn record_secret(&mut self, secret: SecretTag, now: Instant) {
+        if let Some(generation) = self.facts.secret_order().generation_for(secret) {
+            self.publish_later(&Later::SecretUsed(secret, generation), now);
+        }
     }
 
-    /// Returns true if the records of a stopped member say that somebody has replaced this secret.
+    /// Returns true if the group is known to have used one secret before another.
     #[doc(hidden)]
-    pub fn is_retired(secret: SecretTag, records: &[Record]) -> bool {
-        records.contains(&LaterFact::new(&Later::SecretRetired(secret)).record(true))
+    pub fn is_older_secret(&self, secret: SecretTag, than: SecretTag) -> bool {
+        self.facts.secret_order().is_older(secret, than)
     }
 
     /// Adopts the token of a URL from before guests belonged to the group. That is void if the URL was ever replaced.

@@ -203,10 +203,11 @@ impl Node {
         self.mesh.remove_seed(address);
     }
 
-    /// Tells the group that this member has replaced a secret, so that no laptop rejoins with it.
+    /// Records the id of the secret in use, so that no laptop goes back to it once it is replaced.
     #[doc(hidden)]
-    pub async fn retire_secret(&self, secret: secure::SecretId) -> Result<(), Ended> {
-        self.call(move |cx| cx.member.retire_secret(secret.0, cx.now)).await
+    pub async fn record_secret(&self) -> Result<(), Ended> {
+        let secret = self.mesh.secrets().first().id();
+        self.call(move |cx| cx.member.record_secret(secret.0, cx.now)).await
     }
 
     /// Returns the members at the moment of admission, this one included, the oldest first.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use chat::Chat;
 use futures::StreamExt as _;
@@ -53,9 +53,9 @@ impl Visitor {
         self.0.restored.log.is_empty() && self.0.restored.pool.is_empty() && self.0.records.is_empty()
     }
 
-    /// Returns true if its group is known to have replaced this secret.
-    pub fn is_retired(&self, secret: SecretId) -> bool {
-        Chat::is_retired(secret.0, &self.0.records)
+    /// Returns true if its group is known to have used one secret before another.
+    pub fn is_older_secret(&self, secret: SecretId, than: SecretId) -> bool {
+        Chat::new(self.identity().id(), self.0.records.clone(), Instant::now()).is_older_secret(secret.0, than.0)
     }
 
     /// Asks at no remembered address, where members from before a restore may still have the same secret.

@@ -162,10 +162,10 @@ impl Member {
         self.chat.handle_secrets(secrets, now.instant);
     }
 
-    /// Tells the group that this member has replaced a secret.
+    /// See [`Chat::record_secret`].
     #[doc(hidden)]
-    pub fn retire_secret(&mut self, secret: SecretTag, now: Now) {
-        self.chat_mut().retire_secret(secret, now.instant);
+    pub fn record_secret(&mut self, secret: SecretTag, now: Now) {
+        self.chat_mut().record_secret(secret, now.instant);
     }
 
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.

@@ -7,9 +7,6 @@ use folkmoot::{AllowFile, Node, SecretFile, runtime};
 use futures::channel::{mpsc, oneshot};
 use futures::stream::{BoxStream, Fuse, StreamExt as _};
 use futures::{FutureExt as _, select_biased};
-use secure::SecretId;
-
-use super::former_secrets;
 
 /// How long a command waits for the secret file, whose disk may hang.
 const REREAD_TIMEOUT: Duration = Duration::from_secs(2);
@@ -21,21 +18,18 @@ static REREADS: OnceLock<mpsc::UnboundedSender<oneshot::Sender<()>>> = OnceLock:
 pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'static, ()>>, node: Node) {
     let (sender, mut rereads) = mpsc::unbounded();
     let _ = REREADS.set(sender);
-    let mut used = former_secrets::used(file.path());
-    retire_dropped(&mut used, &node).await;
     // The file may have changed while the member joined.
     if file.read_again().await {
-        node.access().set_secrets(file.secrets().clone());
+        apply(&file, &node).await;
     }
     loop {
-        retire_dropped(&mut used, &node).await;
         let (has_changed, request) = select_biased! {
             _ = file.changed().fuse() => (true, None),
             () = hangups.select_next_some() => (false, None),
             request = rereads.select_next_some() => (false, Some(request)),
         };
         if has_changed || file.read_again().await {
-            node.access().set_secrets(file.secrets().clone());
+            apply(&file, &node).await;
         }
         if let Some(request) = request {
             let _ = request.send(());
@@ -43,17 +37,10 @@ pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'st
     }
 }
 
-/// Tells the group which of the secrets that this member has `used` it no longer accepts. One that was added and dropped
-/// without ever being used may still have its turn.
-async fn retire_dropped(used: &mut Vec<SecretId>, node: &Node) {
-    let secrets = node.access().secrets();
-    for dropped in used.extract_if(.., |id| secrets.iter().all(|secret| secret.id() != *id)) {
-        // This fails only if the member has ended.
-        let _ = node.retire_secret(dropped).await;
-    }
-    if !used.contains(&secrets.first().id()) {
-        used.push(secrets.first().id());
-    }
+async fn apply(file: &SecretFile, node: &Node) {
+    node.access().set_secrets(file.secrets().clone());
+    // This fails only if the member has ended.
+    let _ = node.record_secret().await;
 }
 
 /// Waits until the member uses what its secret file holds now, if it has one.

@@ -92,6 +92,11 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
     });
     let (node, events) = report_start(started.await, &config).await?;
+    // Somebody who has been invited cannot tell whether the secret is the latest.
+    if matches!(admission, Admission::SecretFile(_)) {
+        // The end of the member is reported below.
+        let _ = node.record_secret().await;
+    }
     if let (Admission::Rejoining(path), Origin::Saved(saved, profile)) = (&admission, &origin) {
         let file = open::rejoin::keep_secret(saved, profile, path, &node, &config).await?;
         admission = Admission::SecretFile(file);

@@ -82,6 +82,8 @@ fn a_newcomer_cannot_follow_a_straggler_back_to_a_secret_from_before_it_joined()
     place_of(straggler, &straggler.say("before"));
     straggler.leave();
     mesh.peer("ana").leave();
+    // As after a restore, no file tells of the former secret.
+    fs::remove_file(ana.saved(mesh.group()).join("secret")).unwrap();
     let new = mesh.start(ana.open(mesh.launch("ana")).switch("--new-secret")).ready().text("invitation");
     mesh.peer("ana").say("after");
     // The topic travels with the other facts, so its arrival shows that they are in.
@@ -94,7 +96,7 @@ fn a_newcomer_cannot_follow_a_straggler_back_to_a_secret_from_before_it_joined()
     mesh.start(ben.open(mesh.launch("ben"))).ready();
     for command in ["invite", "invite --once"] {
         let backwards = invited(&eve, mesh.launch("eve"), &ben.run(command).stdout.concat()).switch("--rejoin");
-        assert_says(&backwards.run(), 2, "its sender is the one who must rejoin");
+        assert_says(&backwards.run(), 2, "an older secret than yours");
     }
     assert_eq!(mesh.peer("ben").count(|event| event["text"] == "after"), 0);
     mesh.peer("ben").leave();

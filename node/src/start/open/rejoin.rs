@@ -73,9 +73,7 @@ pub(super) async fn examine(
     let kinship = if is_blank { Kinship::Same } else { visit(&visitor, &config).await? };
     if kinship == Kinship::Same {
         check_is_new(&secret, secret_file, &config.group)?;
-        if visitor.is_retired(secret.id()) {
-            return Err(retired(secret_file, &config.group));
-        }
+        check_order(&secret, secret_file, &visitor, &config.group)?;
     }
     Ok(Inviter { kinship, secret })
 }
@@ -113,14 +111,18 @@ fn check_is_new(secret: &Secret, secret_file: &Path, group: &str) -> Result<(), 
     }
 }
 
-/// Returns the error for a secret that this member never had, but that others have replaced.
-fn retired(secret_file: &Path, group: &str) -> Failure {
-    Failure::Arguments(format!(
-        "this invitation has an old secret, which the group has replaced, so its sender is the one who must rejoin: \
-         run `folkmoot open {group}`, and send them your invitation (only if the whole group has gone back to that \
-         secret, move {} aside and open the group with theirs)",
+/// Refuses a secret that this member never had, but that the group used before the present one.
+fn check_order(secret: &Secret, secret_file: &Path, visitor: &Visitor, group: &str) -> Result<(), Failure> {
+    let is_older = |file: SecretFile| visitor.is_older_secret(secret.id(), file.secrets().first().id());
+    if !SecretFile::open(secret_file).is_ok_and(is_older) {
+        return Ok(());
+    }
+    Err(Failure::Arguments(format!(
+        "this invitation has an older secret than yours, so its sender has missed a change: resume with `folkmoot open \
+         {group}`, and tell them (only if the whole group has gone back to that secret, move {} aside and open the \
+         group with this invitation)",
         secret_file.display()
-    ))
+    )))
 }
 
 /// Saves the secret with which a member has started, if others have admitted it. Otherwise the member leaves.
