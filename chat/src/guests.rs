@@ -187,7 +187,8 @@ impl Guests {
     /// Returns true for a lapsed account from a backup, whose link cannot be confirmed.
     #[doc(hidden)]
     pub fn is_restored(&self, person: Person) -> bool {
-        self.accounts.restored.contains(&person) && self.seat(person).is_none()
+        // A seat alone proves nothing, because a member that had missed the removal may have brought it back.
+        self.accounts.restored.contains(&person) && self.account(person).is_none()
     }
 
     /// Returns the token of a guest URL that was issued under the secret that will remain.

@@ -4,6 +4,7 @@ mod hooks;
 mod limits;
 mod roles;
 mod rooms;
+mod secrets;
 mod spreading;
 mod waiting;
 
