@@ -26,3 +26,14 @@ fn a_returning_member_does_not_make_a_restored_account_confirmable() {
         assert!(matches!(confirmed, Err(AccountError::Restored(_))));
     }
 }
+
+#[test]
+fn a_secret_that_only_an_earlier_version_has_used_is_never_taken_for_a_later_one() {
+    let (now, replaced, oldest) = (testkit::start(), [2; 5], [3; 5]);
+    let mut member = Stored::start(0, Vec::new());
+    member.chat.record_secret(NEW, &[replaced], now);
+    member.chat.record_secret(NEW, &[oldest, replaced], now);
+    let chat = member.restart().chat;
+    assert!(chat.is_older_secret(replaced, NEW));
+    assert!(!chat.is_older_secret(NEW, oldest));
+}

@@ -203,11 +203,12 @@ impl Node {
         self.mesh.remove_seed(address);
     }
 
-    /// Records the id of the secret in use, so that no laptop goes back to it once it is replaced.
+    /// Records that the secret in use follows the `former` ones and all that the group knows, so that no laptop goes back.
     #[doc(hidden)]
-    pub async fn record_secret(&self) -> Result<(), Ended> {
+    pub async fn record_secret(&self, former: &[secure::SecretId]) -> Result<(), Ended> {
         let secret = self.mesh.secrets().first().id();
-        self.call(move |cx| cx.member.record_secret(secret.0, cx.now)).await
+        let former: Vec<_> = former.iter().map(|id| id.0).collect();
+        self.call(move |cx| cx.member.record_secret(secret.0, &former, cx.now)).await
     }
 
     /// Returns the members at the moment of admission, this one included, the oldest first.

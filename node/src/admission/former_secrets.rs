@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use folkmoot::{Secret, SecretFile, SecretFileError, Secrets};
+use secure::SecretId;
 
 /// Replaces the secrets of a file, and keeps a copy of the old ones. After a crash the file has either the old or the
 /// new ones.
@@ -17,6 +18,12 @@ pub(crate) fn replace(file: &mut SecretFile, new: Secrets) -> Result<(), SecretF
 /// Returns the former version of a secret file that has this secret.
 pub(crate) fn find(path: &Path, secret: &Secret) -> Option<PathBuf> {
     old_names(path).take_while(|old| old.exists()).find(|old| holds(old, secret))
+}
+
+/// Returns the secret that was in use with each former version of a file, the oldest first.
+pub(crate) fn used(path: &Path) -> Vec<SecretId> {
+    let files = old_names(path).take_while(|old| old.exists()).filter_map(|old| SecretFile::open(old).ok());
+    files.map(|file| file.secrets().first().id()).collect()
 }
 
 /// Returns true if a file is readable and has this secret.

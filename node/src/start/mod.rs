@@ -19,7 +19,7 @@ use futures::stream::{BoxStream, Fuse};
 use tracing::warn;
 
 use crate::admission::following::{follow, follow_list};
-use crate::admission::{joining, knock};
+use crate::admission::{former_secrets, joining, knock};
 use crate::control::{self, Control};
 use crate::discovery::Search;
 use crate::display::concerns;
@@ -93,9 +93,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     });
     let (node, events) = report_start(started.await, &config).await?;
     // Somebody who has been invited cannot tell whether the secret is the latest.
-    if matches!(admission, Admission::SecretFile(_)) {
+    if let Admission::SecretFile(file) = &admission {
         // The end of the member is reported below.
-        let _ = node.record_secret().await;
+        let _ = node.record_secret(&former_secrets::used(file.path())).await;
     }
     if let (Admission::Rejoining(path), Origin::Saved(saved, profile)) = (&admission, &origin) {
         let file = open::rejoin::keep_secret(saved, profile, path, &node, &config).await?;
