@@ -20,10 +20,10 @@ pub(crate) fn find(path: &Path, secret: &Secret) -> Option<PathBuf> {
     old_names(path).take_while(|old| old.exists()).find(|old| holds(old, secret))
 }
 
-/// Returns the secret that was in use with each former version of a file, the oldest first.
-pub(crate) fn used(path: &Path) -> Vec<SecretId> {
-    let files = old_names(path).take_while(|old| old.exists()).filter_map(|old| SecretFile::open(old).ok());
-    files.map(|file| file.secrets().first().id()).collect()
+/// Returns the secret that was in use with the latest former version of a file.
+pub(crate) fn last_used(path: &Path) -> Option<SecretId> {
+    let latest = old_names(path).take_while(|old| old.exists()).last()?;
+    Some(SecretFile::open(latest).ok()?.secrets().first().id())
 }
 
 /// Returns true if a file is readable and has this secret.

@@ -29,6 +29,7 @@ use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::process::exit::Failure;
 use crate::session::Member;
 use crate::settings::place::{self, Place};
+use crate::settings::saved::SecretChange;
 use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted};
 use crate::web::Page;
 use crate::web::consul::Consul;
@@ -94,8 +95,11 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let (node, events) = report_start(started.await, &config).await?;
     // Somebody who has been invited cannot tell whether the secret is the latest.
     if let Admission::SecretFile(file) = &admission {
+        // Laptops have different numbers of old files, so counting all would give one secret several generations.
+        let is_new = matches!(&origin, Origin::Saved(saved, _) if saved.change == Some(SecretChange::New));
+        let replaced = if is_new { former_secrets::last_used(file.path()) } else { None };
         // The end of the member is reported below.
-        let _ = node.record_secret(&former_secrets::used(file.path())).await;
+        let _ = node.record_secret(replaced.as_slice()).await;
     }
     if let (Admission::Rejoining(path), Origin::Saved(saved, profile)) = (&admission, &origin) {
         let file = open::rejoin::keep_secret(saved, profile, path, &node, &config).await?;
