@@ -93,14 +93,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
     });
     let (node, events) = report_start(started.await, &config).await?;
-    // Somebody who has been invited cannot tell whether the secret is the latest.
-    if let Admission::SecretFile(file) = &admission {
-        // Laptops have different numbers of old files, so counting all would give one secret several generations.
-        let is_new = matches!(&origin, Origin::Saved(saved, _) if saved.change == Some(SecretChange::New));
-        let replaced = if is_new { former_secrets::last_used(file.path()) } else { None };
-        // The end of the member is reported below.
-        let _ = node.record_secret(replaced.as_slice()).await;
-    }
+    record_secret(&admission, &origin, &node).await;
     if let (Admission::Rejoining(path), Origin::Saved(saved, profile)) = (&admission, &origin) {
         let file = open::rejoin::keep_secret(saved, profile, path, &node, &config).await?;
         admission = Admission::SecretFile(file);
@@ -135,6 +128,17 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
     runtime::spawn_on_event_loop(watchdog::feed(Some(node)));
     Ok(member)
+}
+
+/// Gives the member's secret its place in the order of the group's secrets.
+async fn record_secret(admission: &Admission, origin: &Origin, node: &Node) {
+    // Somebody who has been invited cannot tell whether the secret is the latest.
+    let Admission::SecretFile(file) = admission else { return };
+    // Laptops have different numbers of old files, so counting all would give one secret several generations.
+    let is_new = matches!(origin, Origin::Saved(saved, _) if saved.change == Some(SecretChange::New));
+    let replaced = if is_new { former_secrets::last_used(file.path()) } else { None };
+    // This fails only if the member has ended, which the caller reports.
+    let _ = node.record_secret(replaced.as_slice()).await;
 }
 
 fn listen_for_page(mut settings: PageSettings) -> Result<Page, Failure> {
