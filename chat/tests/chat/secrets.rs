@@ -10,7 +10,9 @@ const NEW: SecretTag = [1; 5];
 
 #[test]
 fn a_returning_member_does_not_make_a_restored_account_confirmable() {
-    let (now, link, token) = (after(Duration::ZERO), Token([1; 16]), Token([2; 16]));
+    let now = after(Duration::ZERO);
+    let link = Token([1; 16]);
+    let token = Token([2; 16]);
     let mut absent = Stored::start(0, Vec::new());
     absent.chat.issue_link(link, false, now.instant);
     absent.chat.add_account(token, link, "eli".parse().unwrap(), false, now).unwrap();
@@ -29,7 +31,9 @@ fn a_returning_member_does_not_make_a_restored_account_confirmable() {
 
 #[test]
 fn a_secret_that_only_an_earlier_version_has_used_is_never_taken_for_a_later_one() {
-    let (now, replaced, oldest) = (testkit::start(), [2; 5], [3; 5]);
+    let now = testkit::start();
+    let replaced = [2; 5];
+    let oldest = [3; 5];
     let mut member = Stored::start(0, Vec::new());
     member.chat.record_secret(NEW, &[replaced], now);
     member.chat.record_secret(NEW, &[oldest, replaced], now);
