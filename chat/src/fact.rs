@@ -97,7 +97,7 @@ pub(crate) enum Later {
     Withdrawn(MessageId),
     /// The first account has ended, and the second is the same person with a new link.
     AccountRenewed(Person, Person),
-    /// A backup has brought this account back. It may have been removed since, so its lapsed link is never confirmed.
+    /// This account is from before a restore. It may have been removed since, so its lapsed link is never confirmed.
     AccountRestored(Person),
     /// Accounts were confirmed away from the first secret to the second. A member that accepts both, and has yet to
     /// promote the second, must not move them back.

@@ -47,6 +47,14 @@ struct Part {
     revoked: BTreeSet<Person>,
 }
 
+/// How good an account's claim to its name is, from the best to the worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Standing {
+    Valid,
+    Lapsed,
+    Restored,
+}
+
 /// Somebody with a valid token.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Bearer {
@@ -162,8 +170,7 @@ impl Guests {
     /// Returns the account that a name means: the one for which it is reserved, or else a lapsed one.
     #[doc(hidden)]
     pub fn account_named(&self, name: &str) -> Option<&Account> {
-        let lapsed = || self.accounts.named(name).filter(|account| !self.is_revoked(account.person())).min();
-        self.reserved(name).or_else(lapsed)
+        self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
     }
 
     /// Returns true if a name has had accounts, and all of them were removed.
@@ -279,6 +286,20 @@ impl Guests {
 
     pub(crate) fn is_rotating(&self) -> bool {
         self.secrets.len() > 1
+    }
+
+    fn unrevoked<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Account> + use<'a> {
+        self.accounts.named(name).filter(|account| !self.is_revoked(account.person()))
+    }
+
+    fn standing(&self, account: &Account) -> Standing {
+        if self.is_valid(account) {
+            Standing::Valid
+        } else if self.is_restored(account.person()) {
+            Standing::Restored
+        } else {
+            Standing::Lapsed
+        }
     }
 
     fn is_valid(&self, account: &Account) -> bool {

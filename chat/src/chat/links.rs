@@ -117,12 +117,6 @@ impl Chat {
         receipts
     }
 
-    pub(super) fn mark_accounts_as_restored(&mut self, now: Instant) {
-        for account in self.guests().accounts.clone().iter() {
-            self.publish_later(&Later::AccountRestored(account.person()), now);
-        }
-    }
-
     fn confirmed_seat(&mut self, account: &Account, spare: Token, now: Instant) -> Seat {
         let secret = self.guests().lasting_secret();
         if let Some(former) = self.guests().secret_of(account.person()) {

@@ -2,6 +2,7 @@
 
 mod hooks;
 mod limits;
+mod returning;
 mod roles;
 mod rooms;
 mod secrets;

@@ -9,7 +9,8 @@ use super::finding::{Finding, FindingKind};
 const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove NAME` for each";
 
 pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
-    let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
+    let signed_out = guests.all_accounts().filter(|account| guests.account(account.person()).is_none());
+    let (restored, lapsed) = signed_out.partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
     let findings = [
         about(lapsed, FindingKind::LapsedAccounts, "cannot sign in since `web new` or a change of the secret"),

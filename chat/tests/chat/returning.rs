@@ -1,0 +1,111 @@
+//! What a member that was away brings back: accounts, links and hooks that the others have lost.
+
+use std::time::Duration;
+
+use chat::{AccountError, Chat, Record, Token};
+use group::Name;
+
+use super::{Stored, after};
+
+const LINK: Token = Token([1; 16]);
+const SPARE: Token = Token([2; 16]);
+const ORIGINAL: Token = Token([3; 16]);
+/// Two tokens in both orders, so that no result can depend on which has the lesser hash.
+const RENEWALS: [[Token; 2]; 2] = [[Token([4; 16]), Token([5; 16])], [Token([5; 16]), Token([4; 16])]];
+
+#[test]
+fn an_account_from_before_a_restore_is_not_confirmed_whether_or_not_the_backup_has_it() {
+    for is_in_backup in [true, false] {
+        let mut absent = with_eli();
+        let backup = if is_in_backup { back_up(&mut absent) } else { Vec::new() };
+        let mut restored = restore(backup);
+        let mut returned = rejoin(absent, &mut restored);
+        for member in [&mut restored, &mut returned] {
+            assert_eq!(confirm_all(member), Err(AccountError::Restored(name("eli"))));
+        }
+    }
+}
+
+#[test]
+fn the_link_from_after_a_restore_is_the_one_that_outlasts_the_next_secret() {
+    for [lost, current] in RENEWALS {
+        let mut absent = with_eli();
+        let mut restored = restore(back_up(&mut absent));
+        renew(&mut absent, lost);
+        renew(&mut restored, current);
+        rejoin(absent, &mut restored);
+
+        restored.chat.set_secrets(vec![[2; 5]], testkit::start());
+        assert_eq!(confirm_all(&mut restored), Ok(vec![name("eli")]));
+        assert!(admits(&restored, current));
+        assert!(!admits(&restored, lost));
+    }
+}
+
+#[test]
+fn a_hook_that_the_backup_lacks_must_be_confirmed_and_the_others_stay_confirmed() {
+    let now = after(Duration::ZERO);
+    let create = |member: &mut Stored, byte, hook| {
+        member.chat.create_hook(Token([byte; 16]).hook(), name(hook), name("ana"), now).unwrap();
+    };
+    let mut absent = with_eli();
+    create(&mut absent, 1, "saved");
+    let mut restored = restore(back_up(&mut absent));
+    create(&mut absent, 2, "lost");
+    create(&mut restored, 3, "new");
+    restored.chat.confirm_hook("saved", now.instant).unwrap();
+
+    let returned = rejoin(absent, &mut restored);
+    assert_eq!(Vec::from_iter(restored.chat.restored_hooks().into_iter().map(|hook| hook.name)), [name("lost")]);
+    restored.chat.confirm_hook("lost", now.instant).unwrap();
+    rejoin(returned, &mut restored);
+    assert!(restored.chat.restored_hooks().is_empty());
+}
+
+fn with_eli() -> Stored {
+    let now = after(Duration::ZERO);
+    let mut member = Stored::start(0, Vec::new());
+    member.chat.issue_link(LINK, false, now.instant);
+    member.chat.add_account(ORIGINAL, LINK, name("eli"), false, now).expect("the name is free");
+    member
+}
+
+fn back_up(member: &mut Stored) -> Vec<Record> {
+    member.actions();
+    member.disk.iter().filter(|record| record.kind == Record::LATER).cloned().collect()
+}
+
+/// Starts a member on a backup, with a new secret.
+fn restore(mut backup: Vec<Record>) -> Stored {
+    let now = after(Duration::ZERO);
+    backup.extend(Stored::start(1, backup.clone()).chat.records_of_restore());
+    backup.push(Chat::record_of_restore_point(now.wall));
+    let mut member = Stored::start(1, backup);
+    member.chat.set_secrets(vec![[1; 5]], now.instant);
+    member.chat.issue_link(Token([9; 16]), false, now.instant);
+    member
+}
+
+fn rejoin(absent: Stored, restored: &mut Stored) -> Stored {
+    let mut member = absent.restart();
+    member.chat.set_secrets(vec![[1; 5]], testkit::start());
+    restored.meet(&mut member, true);
+    member
+}
+
+fn renew(member: &mut Stored, token: Token) {
+    let link = member.chat.guests().link().expect("there is a guest URL");
+    member.chat.renew_account("eli", token, link, None, testkit::start()).expect("eli has an account");
+}
+
+fn confirm_all(member: &mut Stored) -> Result<Vec<Name>, AccountError> {
+    member.chat.confirm_accounts(None, SPARE, testkit::start()).map(|outcome| outcome.confirmed)
+}
+
+fn admits(member: &Stored, token: Token) -> bool {
+    member.chat.guests().admit(token).is_some()
+}
+
+fn name(text: &str) -> Name {
+    text.parse().expect("it is a name")
+}
