@@ -82,6 +82,9 @@ pub enum AccountError {
     /// The first name is in use as the nick of the account with the second.
     #[error("the name {0} is in use as the nick of the account {1}: choose another, or ask {1} to change it")]
     TakenAsNick(Name, Name),
+    /// The account has several lapsed links, and only one of them may work again.
+    #[error("nothing was confirmed, because {0} has two links since a partition or takeover: run `person renew {0}`")]
+    Duplicated(Name),
 }
 
 /// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.

@@ -173,6 +173,14 @@ impl Guests {
         self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
     }
 
+    /// Returns true if another account has as good a claim to this one's name, so that nobody can tell which link its
+    /// owner uses. That happens when both sides of a partition or takeover add or renew it.
+    #[doc(hidden)]
+    pub fn is_duplicated(&self, account: &Account) -> bool {
+        let mut others = self.unrevoked(account.name.as_str()).filter(|other| *other != account);
+        others.any(|other| self.standing(other) == self.standing(account))
+    }
+
     /// Returns true if a name has had accounts, and all of them were removed.
     #[doc(hidden)]
     pub fn is_name_removed(&self, name: &str) -> bool {

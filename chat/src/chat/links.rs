@@ -35,7 +35,7 @@ impl Chat {
     ///
     /// # Errors
     ///
-    /// A name is unknown or from a backup, the guest URL is open during a rotation, or there is no room.
+    /// A name is unknown, duplicated or from a backup, the guest URL is open during a rotation, or there is no room.
     #[doc(hidden)]
     pub fn confirm_accounts(
         &mut self,
@@ -54,6 +54,10 @@ impl Chat {
             accounts.extract_if(.., |it| guests.is_restored(it.person())).map(|it| it.name).collect();
         if let Some(name) = restored.first().filter(|_| names.is_some() || accounts.is_empty()) {
             return Err(AccountError::Restored(name.clone()));
+        }
+        let mut lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none());
+        if let Some(account) = lapsed.find(|account| guests.is_duplicated(account)) {
+            return Err(AccountError::Duplicated(account.name.clone()));
         }
         if guests.is_rotating() && !guests.is_closed() {
             return Err(AccountError::StillOpen);

@@ -62,6 +62,24 @@ fn a_hook_that_the_backup_lacks_must_be_confirmed_and_the_others_stay_confirmed(
     assert!(restored.chat.restored_hooks().is_empty());
 }
 
+#[test]
+fn neither_of_two_lapsed_links_is_confirmed_and_a_renewal_replaces_both() {
+    let [first, second] = RENEWALS[0];
+    let mut absent = with_eli();
+    let mut survivor = Stored::start(1, Vec::new());
+    survivor.meet(&mut absent, true);
+    renew(&mut absent, first);
+    renew(&mut survivor, second);
+    survivor.meet(&mut absent, true);
+
+    survivor.chat.issue_link(Token([8; 16]), true, testkit::start());
+    assert_eq!(confirm_all(&mut survivor), Err(AccountError::Duplicated(name("eli"))));
+    let third = Token([6; 16]);
+    renew(&mut survivor, third);
+    assert_eq!(confirm_all(&mut survivor), Ok(vec![name("eli")]));
+    assert_eq!([first, second, third].map(|token| admits(&survivor, token)), [false, false, true]);
+}
+
 fn with_eli() -> Stored {
     let now = after(Duration::ZERO);
     let mut member = Stored::start(0, Vec::new());

@@ -1,4 +1,4 @@
-//! The findings about accounts whose links have ended with their guest URL, or soon will (pure).
+//! The findings about accounts whose links have ended with their guest URL, soon will, or are duplicated (pure).
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,9 @@ pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
     let signed_out = guests.all_accounts().filter(|account| guests.account(account.person()).is_none());
     let (restored, lapsed) = signed_out.partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
+    let duplicated = guests.all_accounts().filter(|account| guests.is_duplicated(account)).collect();
     let findings = [
+        about(duplicated, FindingKind::DuplicateAccounts, "have two links, of which only one gets private messages"),
         about(lapsed, FindingKind::LapsedAccounts, "cannot sign in since `web new` or a change of the secret"),
         about(restored, FindingKind::LapsedAccounts, "cannot sign in since a restore")
             .map(|finding| Finding { remedy: RENEW, ..finding }),

@@ -137,6 +137,8 @@ pub enum FindingKind {
     MixedPaging,
     /// The group has fixed voters and accounts, but no host with both a disk and a page for their private messages.
     NoKeeper,
+    /// Accounts have two links, because both sides of a partition or takeover have added or renewed them.
+    DuplicateAccounts,
 }
 
 impl Finding {
@@ -278,6 +280,7 @@ impl FindingKind {
                 "run `folkmoot person remove NAME` for those who have left, and then `folkmoot person confirm --all` to \
                  keep the others' links, or `folkmoot person renew NAME` for a new one"
             }
+            Self::DuplicateAccounts => "run `folkmoot person renew NAME` for each, which replaces both links",
             Self::UnconfirmedAccounts => {
                 "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
             }

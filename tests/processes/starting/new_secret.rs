@@ -105,6 +105,28 @@ fn a_newcomer_cannot_follow_a_straggler_back_to_a_secret_from_before_it_joined()
 }
 
 #[test]
+fn doctor_names_an_account_that_two_laptops_have_renewed_without_meeting() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation =
+        mesh.start(ana.open(mesh.launch("ana").with("--web", 0)).switch("--new")).ready().text("invitation");
+    mesh.start(invited(&ben, mesh.launch("ben").with("--web", 0), &invitation)).ready();
+    assert_eq!(ana.run("person add eli").code, 0);
+    eventually("ben knows eli", || ben.run("person list").stdout.concat().contains("eli"));
+    mesh.peer("ben").leave();
+    assert_eq!(ana.run("person renew eli").code, 0);
+    mesh.peer("ana").leave();
+    mesh.start(ben.open(mesh.launch("ben").with("--web", 0))).ready();
+    assert_eq!(ben.run("person renew eli").code, 0);
+
+    mesh.start(ana.open(mesh.launch("ana").with("--web", 0))).ready();
+    let is_reported = || ana.run("doctor --json").stdout.concat().contains("duplicate_accounts");
+    eventually("doctor reports the two links", is_reported);
+    assert_eq!(ana.run("person renew eli").code, 0);
+    assert!(!is_reported());
+}
+
+#[test]
 fn after_a_takeover_the_others_rejoin_but_the_lost_laptop_cannot() {
     let [ana, ben, cy] = [(); 3].map(|()| User::new());
     let mut mesh = Cluster::empty();

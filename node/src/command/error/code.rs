@@ -216,7 +216,10 @@ fn account_code(error: &AccountError) -> &'static str {
         AccountError::Special(_) => "bad_name",
         AccountError::Unknown(_) | AccountError::NoAccount(_) | AccountError::Ambiguous(_) => "unknown_member",
         AccountError::Protected => "not_removable",
-        AccountError::NotModerator | AccountError::Restored(_) | AccountError::StillOpen => "bad_command",
+        AccountError::NotModerator
+        | AccountError::Restored(_)
+        | AccountError::Duplicated(_)
+        | AccountError::StillOpen => "bad_command",
         AccountError::Ended(_) => "left",
         _ => "quota",
     }

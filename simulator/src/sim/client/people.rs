@@ -1,6 +1,6 @@
 //! The commands about accounts and their devices.
 
-use chat::{Person, Token};
+use chat::{Account, Person, Token};
 use member::personal::{Device, Report};
 
 use super::Client;
@@ -65,13 +65,18 @@ impl Client<'_, '_> {
         self.active_run()?;
         self.driver.log(format_args!("at {}: all accounts are confirmed", self.driver.host()));
         let guests = self.driver.process.application.guests.clone();
-        for account in guests.lapsed_accounts().chain(guests.unconfirmed_accounts()) {
+        // The command refuses a name with two lapsed links, so the operator confirms the others by name.
+        let is_refused = |account: &Account| guests.lapsed(account.person()).is_some() && guests.is_duplicated(account);
+        let names: Vec<_> = guests.all_accounts().filter(|it| !is_refused(it)).map(|it| it.name.to_string()).collect();
+        let names = guests.all_accounts().any(is_refused).then_some(names);
+        for account in guests.lapsed_accounts().chain(guests.unconfirmed_accounts()).filter(|it| !is_refused(it)) {
             self.driver.invariants().accounts.note_confirmed(account.person());
         }
         let spare = Token(self.driver.scheduler.random());
         self.driver.step_member(|member, now| {
             member.set_closed(Some(0), now);
-            member.chat_mut().confirm_accounts(None, spare, now.instant).expect("no account is from a backup");
+            let confirmed = member.chat_mut().confirm_accounts(names.as_deref(), spare, now.instant);
+            confirmed.expect("no account is from a backup");
         });
         Some(())
     }
