@@ -34,7 +34,7 @@ impl Chat {
             return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
         };
         if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
-            let lapsed = self.guests().lapsed(Person::of(to.id));
+            let lapsed = self.guests().lapsed(self.guests().current(Person::of(to.id)));
             return Err(lapsed.map_or(KeepError::Revoked(to.name), |account| KeepError::Lapsed(account.name)));
         }
         let letter = Letter {
