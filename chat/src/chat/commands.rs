@@ -161,14 +161,14 @@ impl Chat {
         self.with_facts(now, |facts, actions| facts.set_secrets(secrets, actions, now));
     }
 
-    /// Records a secret as the group's latest, unless it has been in use before. The member's `former` ones, oldest
-    /// first, are recorded ahead of it, in case only an earlier version has used them.
+    /// Records a secret as the group's latest, unless it has been in use before. The one that it has `replaced` is
+    /// recorded ahead of it, in case only an earlier version has used that.
     #[doc(hidden)]
-    pub fn record_secret(&mut self, secret: SecretTag, former: &[SecretTag], now: Instant) {
+    pub fn record_secret(&mut self, secret: SecretTag, replaced: Option<SecretTag>, now: Instant) {
         if self.facts.secret_order().generation_for(secret).is_none() {
             return;
         }
-        for used in former.iter().copied().filter(|used| *used != secret).chain([secret]) {
+        for used in replaced.into_iter().chain([secret]) {
             if let Some(generation) = self.facts.secret_order().generation_for(used) {
                 self.publish_later(&Later::SecretUsed(used, generation), now);
             }

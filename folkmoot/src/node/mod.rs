@@ -203,12 +203,11 @@ impl Node {
         self.mesh.remove_seed(address);
     }
 
-    /// Records that the secret in use follows the `former` ones and all that the group knows, so that no laptop goes back.
+    /// Records that the secret in use follows a `replaced` one and all that the group knows, so that no laptop goes back.
     #[doc(hidden)]
-    pub async fn record_secret(&self, former: &[secure::SecretId]) -> Result<(), Ended> {
+    pub async fn record_secret(&self, replaced: Option<secure::SecretId>) -> Result<(), Ended> {
         let secret = self.mesh.secrets().first().id();
-        let former: Vec<_> = former.iter().map(|id| id.0).collect();
-        self.call(move |cx| cx.member.record_secret(secret.0, &former, cx.now)).await
+        self.call(move |cx| cx.member.record_secret(secret.0, replaced.map(|id| id.0), cx.now)).await
     }
 
     /// Returns the members at the moment of admission, this one included, the oldest first.

@@ -164,8 +164,8 @@ impl Member {
 
     /// See [`Chat::record_secret`].
     #[doc(hidden)]
-    pub fn record_secret(&mut self, secret: SecretTag, former: &[SecretTag], now: Now) {
-        self.chat_mut().record_secret(secret, former, now.instant);
+    pub fn record_secret(&mut self, secret: SecretTag, replaced: Option<SecretTag>, now: Now) {
+        self.chat_mut().record_secret(secret, replaced, now.instant);
     }
 
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.

@@ -40,7 +40,7 @@ pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'st
 async fn apply(file: &SecretFile, node: &Node) {
     node.access().set_secrets(file.secrets().clone());
     // This fails only if the member has ended.
-    let _ = node.record_secret(&[]).await;
+    let _ = node.record_secret(None).await;
 }
 
 /// Waits until the member uses what its secret file holds now, if it has one.

@@ -138,7 +138,7 @@ async fn record_secret(admission: &Admission, origin: &Origin, node: &Node) {
     let is_new = matches!(origin, Origin::Saved(saved, _) if saved.change == Some(SecretChange::New));
     let replaced = if is_new { former_secrets::last_used(file.path()) } else { None };
     // This fails only if the member has ended, which the caller reports.
-    let _ = node.record_secret(replaced.as_slice()).await;
+    let _ = node.record_secret(replaced).await;
 }
 
 fn listen_for_page(mut settings: PageSettings) -> Result<Page, Failure> {
