@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Chat, Role};
+use chat::{Chat, KeepError, Role, Token};
 use group::{Event, LeftReason};
 use overlay::PeerId;
 
@@ -43,4 +43,19 @@ fn a_user_becomes_a_guest_when_the_facts_arrive_and_their_mail_goes_to_no_namesa
         alice.chat.poll_deliveries(|| message(2), now.wall).len()
     });
     assert_eq!(deliveries, [0, 1]);
+}
+
+#[test]
+fn an_account_that_was_renewed_since_its_last_visit_has_lapsed_rather_than_left() {
+    let mut chat = Stored::start(0, Vec::new()).chat;
+    let now = after(Duration::ZERO);
+    let [link, first, renewed, new_link] = [1, 2, 3, 4].map(|byte| Token([byte; 16]));
+    chat.handle_joined(peer(0), "alice".parse().unwrap(), Role::Member, now.wall);
+    chat.issue_link(link, false, now.instant);
+    chat.add_account(first, link, "dora".parse().unwrap(), false, now).unwrap();
+    visit(&mut chat, first.person().user_id(peer(0), 0), "dora", Role::Guest, 0);
+    chat.renew_account("dora", renewed, link, None, now.instant).unwrap();
+    chat.issue_link(new_link, true, now.instant);
+    let kept = chat.keep(message(1), peer(0), "dora", "psst".into(), now);
+    assert!(matches!(kept, Err(KeepError::Lapsed(_))), "{kept:?}");
 }
