@@ -99,6 +99,9 @@ pub(crate) struct Accounts {
     /// The reverse, including the renewals that do not count.
     predecessors: BTreeMap<Person, BTreeSet<Person>>,
     pub(crate) restored: BTreeSet<Person>,
+    pub(crate) last_restore: Option<Timestamp>,
+    /// The accounts that got their links after a restore, with its time.
+    pub(crate) issued_after: BTreeSet<(Person, Timestamp)>,
     /// The secrets from and to which links were confirmed.
     pub(crate) rotations: BTreeSet<([u8; 5], [u8; 5])>,
     /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
@@ -130,6 +133,19 @@ impl Accounts {
         self.remove(old);
         self.predecessors.entry(new).or_default().insert(old);
         self.successors.entry(old).and_modify(|known| *known = new.min(*known)).or_insert(new);
+    }
+
+    pub(crate) fn note_restore_time(&mut self, time: Timestamp) {
+        self.last_restore = self.last_restore.max(Some(time));
+    }
+
+    /// Returns true if an account got its link before the latest restore.
+    pub(crate) fn predates_restore(&self, person: Person) -> bool {
+        let predates = |restore| {
+            self.get(person).is_some_and(|account| account.created < restore)
+                && !self.issued_after.contains(&(person, restore))
+        };
+        self.restored.contains(&person) || self.last_restore.is_some_and(predates)
     }
 
     /// Follows an account through all its renewals. A cycle, which only a faulty member can make, leads to nobody.

@@ -7,7 +7,6 @@ mod hooks;
 mod inspect;
 pub(crate) mod links;
 mod names;
-mod restores;
 mod sending;
 mod unseen;
 
@@ -55,8 +54,6 @@ pub struct Chat {
     /// True if a waiting message may have become due.
     has_mail: bool,
     pages: BTreeMap<PeerId, String>,
-    /// What to publish on hearing of a restore. The disk of a member that was away is as doubtful as the backup.
-    restore_marks: Vec<Later>,
     actions: Actions,
 }
 
@@ -78,7 +75,6 @@ impl Chat {
             alerts,
             has_mail: false,
             pages,
-            restore_marks: Vec::new(),
             actions,
         };
         let mut interrupted = Vec::new();
@@ -106,7 +102,9 @@ impl Chat {
         chat.facts.end_replay();
         chat.unseen().iter().for_each(|private| chat.handle_private(private, me));
         interrupted.into_iter().for_each(|(number, file)| chat.close_upload(number, file, false, now));
-        chat.prepare_restore_marks(is_restored, now);
+        if is_restored {
+            chat.mark_accounts_as_restored(now);
+        }
         chat.settle(now);
         chat
     }
@@ -275,7 +273,6 @@ impl Chat {
                 }
                 Change::Room(room) => self.actions.notify(Notice::Room(room)),
                 Change::Edited(id) => self.actions.notify(Notice::Edited(id, self.replaced_by(id))),
-                Change::Restore => self.publish_restore_marks(now),
                 Change::Guests => {}
             }
         }

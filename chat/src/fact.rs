@@ -97,7 +97,7 @@ pub(crate) enum Later {
     Withdrawn(MessageId),
     /// The first account has ended, and the second is the same person with a new link.
     AccountRenewed(Person, Person),
-    /// This account is from before a restore. It may have been removed since, so its lapsed link is never confirmed.
+    /// A backup has brought this account back. It may have been removed since, so its lapsed link is never confirmed.
     AccountRestored(Person),
     /// Accounts were confirmed away from the first secret to the second. A member that accepts both, and has yet to
     /// promote the second, must not move them back.
@@ -108,6 +108,11 @@ pub(crate) enum Later {
     TakenOver(Timestamp),
     /// The secret with this id came into use as this [generation](crate::secret_order).
     SecretUsed([u8; 5], u64),
+    /// A backup was restored at this time. Every earlier account and hook counts as restored, even if the backup lacks
+    /// it, because the member that brings it back may have missed its removal.
+    RestoredAt(Timestamp),
+    /// This account got its link after the restore of this time. Its date cannot show that, since a renewal keeps it.
+    IssuedAfter(Person, Timestamp),
 }
 
 /// A file with the message that brings it.

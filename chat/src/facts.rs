@@ -54,8 +54,6 @@ pub(crate) enum Change {
     Room(Room),
     /// A message is a correction.
     Edited(MessageId),
-    /// The group was restored from a backup.
-    Restore,
 }
 
 #[derive(Clone, Debug)]
@@ -404,10 +402,12 @@ impl Facts {
             Later::HookRoom(id, binding) => self.hooks.bind(id, binding),
             Later::HookRevoked(id) => self.hooks.revoke(id),
             Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
-            Later::RestoredTo(time) => {
-                self.hooks.note_restore_point(time);
-                self.changes.push(Change::Restore);
+            Later::RestoredTo(time) => self.hooks.note_restore_point(time),
+            Later::RestoredAt(time) => {
+                self.hooks.note_restore_time(time);
+                self.change_accounts().note_restore_time(time);
             }
+            Later::IssuedAfter(person, time) => _ = self.change_accounts().issued_after.insert((person, time)),
             Later::TakenOver(time) => self.hooks.note_takeover(time),
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
             Later::Account(account) => self.change_account(account.person()).add(account),

@@ -199,11 +199,11 @@ impl Guests {
         self.accounts().filter(|account| self.lasting_seat(account.person()).is_none())
     }
 
-    /// Returns true for a lapsed account from a backup, whose link cannot be confirmed.
+    /// Returns true for a lapsed account from before a restore, whose link cannot be confirmed.
     #[doc(hidden)]
     pub fn is_restored(&self, person: Person) -> bool {
         // A seat alone proves nothing, because a member that had missed the removal may have brought it back.
-        self.accounts.restored.contains(&person) && self.account(person).is_none()
+        self.accounts.predates_restore(person) && self.account(person).is_none()
     }
 
     /// Returns the token of a guest URL that was issued under the secret that will remain.
@@ -247,8 +247,7 @@ impl Guests {
 
     /// Returns the accounts whose tokens have ended with their URL, and that nobody has removed or added again.
     pub fn lapsed_accounts(&self) -> impl Iterator<Item = &Account> {
-        let wanted = self.accounts.iter().filter(|account| !self.is_revoked(account.person()));
-        wanted.filter(|account| self.reserved(account.name.as_str()).is_none())
+        self.all_accounts().filter(|account| !self.is_valid(account))
     }
 
     /// Returns the name under which a guest moderates, if they may.

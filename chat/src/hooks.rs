@@ -74,6 +74,7 @@ pub(crate) struct Hooks {
     restores: BTreeMap<HookId, Restores>,
     /// The times to which restores have taken the group back.
     restore_points: BTreeSet<Timestamp>,
+    last_restore: Option<Timestamp>,
     last_takeover: Option<Timestamp>,
     bindings: BTreeMap<HookId, Binding>,
 }
@@ -147,6 +148,10 @@ impl Hooks {
         self.restore_points.insert(time);
     }
 
+    pub(crate) fn note_restore_time(&mut self, time: Timestamp) {
+        self.last_restore = self.last_restore.max(Some(time));
+    }
+
     pub(crate) fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
         self.restore_points.range(..=later).next_back().is_some_and(|point| earlier < *point)
     }
@@ -163,13 +168,17 @@ impl Hooks {
         !self.live.is_empty() || !self.revoked.is_empty()
     }
 
+    /// Returns the number that confirms a hook. For one from before the latest restore, it is at least that restore's
+    /// time, so that no earlier confirmation counts.
     pub(crate) fn latest_restore(&self, id: HookId) -> u64 {
-        self.restores.get(&id).map_or(0, |restores| restores.latest)
+        let counted = self.restores.get(&id).map_or(0, |restores| restores.latest);
+        let time = self.last_restore.filter(|time| self.live.get(&id).is_some_and(|hook| hook.created < *time));
+        counted.max(time.map_or(0, |time| time.as_millis()))
     }
 
     pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = &Hook> {
-        let open = self.restores.iter().filter(|(_, restores)| restores.confirmed < restores.latest);
-        open.filter_map(|(id, _)| self.live.get(id))
+        let confirmed = |id| self.restores.get(id).map_or(0, |restores| restores.confirmed);
+        self.live.iter().filter(move |(id, _)| confirmed(*id) < self.latest_restore(**id)).map(|(_, hook)| hook)
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = HookId> {

@@ -123,6 +123,8 @@ pub(crate) mod tests {
         let time = group::Timestamp::from_millis(7);
         assert_eq!(encode(&Later::RestoredTo(time)), encode(&(21_u32, 7_u64)));
         assert_eq!(encode(&Later::TakenOver(time)), encode(&(22_u32, 7_u64)));
+        assert_eq!(encode(&Later::RestoredAt(time)), encode(&(24_u32, 7_u64)));
+        assert_eq!(encode(&Later::IssuedAfter(Person([3; 6]), time)), encode(&(25_u32, [3_u8; 6], 7_u64)));
     }
 
     #[test]

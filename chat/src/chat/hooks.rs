@@ -9,10 +9,11 @@ use overlay::PeerId;
 use super::Chat;
 use crate::alerts::{Alert, AlertError, series_of};
 use crate::annotation::Annotation;
-use crate::fact::{Later, Receipt};
+use crate::fact::{Later, LaterFact, Receipt};
 use crate::hooks::{Hook, HookError};
 use crate::id::{HookId, Person};
 use crate::label;
+use crate::record::Record;
 use crate::syntax::Report;
 use crate::syntax::RoomName;
 
@@ -159,6 +160,19 @@ impl Chat {
         if self.facts.hooks().has_had_any() {
             self.publish_later(&Later::TakenOver(now.wall), now.instant);
         }
+    }
+
+    /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
+    #[doc(hidden)]
+    pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {
+        self.facts.hooks().has_had_any().then(|| LaterFact::new(&Later::RestoredTo(time)).record(true))
+    }
+
+    /// Returns the records that a restore adds to those of its backup. They mark every hook as restored.
+    pub fn records_of_restore(&self) -> Vec<Record> {
+        let hooks = self.facts.hooks();
+        let facts = hooks.ids().map(|id| Later::HookRestored(id, hooks.latest_restore(id).saturating_add(1)));
+        facts.map(|fact| LaterFact::new(&fact).record(true)).collect()
     }
 
     fn bind_hook(&mut self, id: HookId, room: &str, now: Now) -> Result<Receipt, HookError> {

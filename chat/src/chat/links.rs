@@ -2,14 +2,15 @@
 
 use std::time::Instant;
 
-use group::Name;
+use group::{Name, Timestamp};
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Access, Later, Receipt, Seat};
+use crate::fact::{Access, Later, LaterFact, Receipt, Seat};
 use crate::guests::nowhere;
 use crate::id::Token;
 use crate::limits::{Full, MAX_GUESTS};
+use crate::record::Record;
 
 /// What a confirmation adds to a seat's version. A move adds one, so no concurrent moves can bring the old seat back.
 const CONFIRMATION_STEP: u64 = 1 << 32;
@@ -109,6 +110,9 @@ impl Chat {
     pub(super) fn publish_account(&mut self, account: Account, now: Instant) -> Vec<Receipt> {
         let before = self.guests().clone();
         let name = account.name.as_str();
+        if let Some(restore) = before.accounts.last_restore {
+            self.publish_later(&Later::IssuedAfter(account.person(), restore), now);
+        }
         let mut receipts = vec![self.publish_later(&Later::Account(account.clone()), now)];
         for namesake in before.accounts.named(name) {
             let person = namesake.person();
@@ -119,6 +123,19 @@ impl Chat {
             receipts.push(self.revoke(person, now));
         }
         receipts
+    }
+
+    /// Returns the record that tells all members when a backup was restored.
+    #[doc(hidden)]
+    pub fn record_of_restore_time(time: Timestamp) -> Record {
+        LaterFact::new(&Later::RestoredAt(time)).record(true)
+    }
+
+    /// Marks a backup's accounts one by one, which holds even if the clock is behind.
+    pub(super) fn mark_accounts_as_restored(&mut self, now: Instant) {
+        for account in self.guests().accounts.clone().iter() {
+            self.publish_later(&Later::AccountRestored(account.person()), now);
+        }
     }
 
     fn confirmed_seat(&mut self, account: &Account, spare: Token, now: Instant) -> Seat {

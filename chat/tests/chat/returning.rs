@@ -18,7 +18,7 @@ fn an_account_from_before_a_restore_is_not_confirmed_whether_or_not_the_backup_h
     for is_in_backup in [true, false] {
         let mut absent = with_eli();
         let backup = if is_in_backup { back_up(&mut absent) } else { Vec::new() };
-        let mut restored = restore(backup);
+        let mut restored = restore(backup, 1);
         let mut returned = rejoin(absent, &mut restored);
         for member in [&mut restored, &mut returned] {
             assert_eq!(confirm_all(member), Err(AccountError::Restored(name("eli"))));
@@ -30,7 +30,7 @@ fn an_account_from_before_a_restore_is_not_confirmed_whether_or_not_the_backup_h
 fn the_link_from_after_a_restore_is_the_one_that_outlasts_the_next_secret() {
     for [lost, current] in RENEWALS {
         let mut absent = with_eli();
-        let mut restored = restore(back_up(&mut absent));
+        let mut restored = restore(back_up(&mut absent), 1);
         renew(&mut absent, lost);
         renew(&mut restored, current);
         rejoin(absent, &mut restored);
@@ -43,16 +43,34 @@ fn the_link_from_after_a_restore_is_the_one_that_outlasts_the_next_secret() {
 }
 
 #[test]
+fn a_second_restore_of_one_backup_outdates_the_links_of_the_first_but_not_its_own() {
+    for [lost, current] in RENEWALS {
+        let backup = back_up(&mut with_eli());
+        let mut first = restore(backup.clone(), 1);
+        renew(&mut first, lost);
+        first.actions();
+        let mut second = restore(backup, 2);
+        renew(&mut second, current);
+        rejoin(Stored::start(0, first.disk), &mut second);
+
+        second.chat.set_secrets(vec![[2; 5]], testkit::start());
+        assert_eq!(confirm_all(&mut second), Ok(vec![name("eli")]));
+        assert_eq!([lost, current].map(|token| admits(&second, token)), [false, true]);
+    }
+}
+
+#[test]
 fn a_hook_that_the_backup_lacks_must_be_confirmed_and_the_others_stay_confirmed() {
     let now = after(Duration::ZERO);
-    let create = |member: &mut Stored, byte, hook| {
-        member.chat.create_hook(Token([byte; 16]).hook(), name(hook), name("ana"), now).unwrap();
+    let create = |member: &mut Stored, second, hook| {
+        let time = after(Duration::from_secs(u64::from(second)));
+        member.chat.create_hook(Token([second; 16]).hook(), name(hook), name("ana"), time).unwrap();
     };
     let mut absent = with_eli();
     create(&mut absent, 1, "saved");
-    let mut restored = restore(back_up(&mut absent));
+    let mut restored = restore(back_up(&mut absent), 3);
     create(&mut absent, 2, "lost");
-    create(&mut restored, 3, "new");
+    create(&mut restored, 4, "new");
     restored.chat.confirm_hook("saved", now.instant).unwrap();
 
     let returned = rejoin(absent, &mut restored);
@@ -94,10 +112,10 @@ fn back_up(member: &mut Stored) -> Vec<Record> {
 }
 
 /// Starts a member on a backup, with a new secret.
-fn restore(mut backup: Vec<Record>) -> Stored {
-    let now = after(Duration::ZERO);
+fn restore(mut backup: Vec<Record>, second: u64) -> Stored {
+    let now = after(Duration::from_secs(second));
     backup.extend(Stored::start(1, backup.clone()).chat.records_of_restore());
-    backup.push(Chat::record_of_restore_point(now.wall));
+    backup.push(Chat::record_of_restore_time(now.wall));
     let mut member = Stored::start(1, backup);
     member.chat.set_secrets(vec![[1; 5]], now.instant);
     member.chat.issue_link(Token([9; 16]), false, now.instant);

@@ -9,8 +9,7 @@ use super::finding::{Finding, FindingKind};
 const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove NAME` for each";
 
 pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
-    let signed_out = guests.all_accounts().filter(|account| guests.account(account.person()).is_none());
-    let (restored, lapsed) = signed_out.partition(|account| guests.is_restored(account.person()));
+    let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
     let duplicated = guests.all_accounts().filter(|account| guests.is_duplicated(account)).collect();
     let findings = [

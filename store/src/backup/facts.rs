@@ -37,8 +37,10 @@ pub(super) fn mark_as_restored(backup: &Connection) -> columns::Result<()> {
     let chat = chat(backup)?;
     // The label has whole seconds, and its writer's clock may have been ahead. No new alert must look older than it.
     let rounded_up = Timestamp::from_millis(label::taken_at(backup)?.as_millis().saturating_add(1000));
+    let now = Timestamp::from(SystemTime::now());
     let mut marks = chat.records_of_restore();
-    marks.push(Chat::record_of_restore_point(rounded_up.min(Timestamp::from(SystemTime::now()))));
+    marks.push(Chat::record_of_restore_time(now));
+    marks.extend(chat.record_of_restore_point(rounded_up.min(now)));
     records::write(backup, &marks)?;
     Ok(())
 }
