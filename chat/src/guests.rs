@@ -181,6 +181,13 @@ impl Guests {
         others.any(|other| self.standing(other) == self.standing(account))
     }
 
+    /// Returns true if another renewal of an account exists beside it. Even a lapsed one keeps the private messages that
+    /// wait for it, and may count as the author of earlier public ones.
+    #[doc(hidden)]
+    pub fn has_concurrent_renewal(&self, account: &Account) -> bool {
+        self.unrevoked(account.name.as_str()).any(|other| other != account && other.created == account.created)
+    }
+
     /// Returns true if a name has had accounts, and all of them were removed.
     #[doc(hidden)]
     pub fn is_name_removed(&self, name: &str) -> bool {

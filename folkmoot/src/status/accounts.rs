@@ -11,9 +11,10 @@ const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove
 pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
     let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
-    let duplicated = guests.all_accounts().filter(|account| guests.is_duplicated(account)).collect();
+    let duplicated =
+        guests.all_accounts().filter(|it| guests.is_duplicated(it) || guests.has_concurrent_renewal(it)).collect();
     let findings = [
-        about(duplicated, FindingKind::DuplicateAccounts, "have two links, of which only one gets private messages"),
+        about(duplicated, FindingKind::DuplicateAccounts, "exist twice, so they can miss private messages and pages"),
         about(lapsed, FindingKind::LapsedAccounts, "cannot sign in since `web new` or a change of the secret"),
         about(restored, FindingKind::LapsedAccounts, "cannot sign in since a restore")
             .map(|finding| Finding { remedy: RENEW, ..finding }),

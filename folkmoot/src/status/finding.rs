@@ -137,7 +137,7 @@ pub enum FindingKind {
     MixedPaging,
     /// The group has fixed voters and accounts, but no host with both a disk and a page for their private messages.
     NoKeeper,
-    /// Accounts have two links, because both sides of a partition or takeover have added or renewed them.
+    /// Accounts exist twice, because both sides of a partition, restore or takeover have added or renewed them.
     DuplicateAccounts,
 }
 

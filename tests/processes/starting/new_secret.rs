@@ -106,6 +106,15 @@ fn a_newcomer_cannot_follow_a_straggler_back_to_a_secret_from_before_it_joined()
 
 #[test]
 fn doctor_names_an_account_that_two_laptops_have_renewed_without_meeting() {
+    renew_at_two_laptops(&["person renew eli"]);
+}
+
+#[test]
+fn doctor_names_such_an_account_even_if_one_of_its_links_has_lapsed() {
+    renew_at_two_laptops(&["web new", "person renew eli"]);
+}
+
+fn renew_at_two_laptops(second_laptops_commands: &[&str]) {
     let [ana, ben] = [(); 2].map(|()| User::new());
     let mut mesh = Cluster::empty();
     let invitation =
@@ -117,7 +126,9 @@ fn doctor_names_an_account_that_two_laptops_have_renewed_without_meeting() {
     assert_eq!(ana.run("person renew eli").code, 0);
     mesh.peer("ana").leave();
     mesh.start(ben.open(mesh.launch("ben").with("--web", 0))).ready();
-    assert_eq!(ben.run("person renew eli").code, 0);
+    for command in second_laptops_commands {
+        assert_eq!(ben.run(command).code, 0);
+    }
 
     mesh.start(ana.open(mesh.launch("ana").with("--web", 0))).ready();
     let is_reported = || ana.run("doctor --json").stdout.concat().contains("duplicate_accounts");
