@@ -83,7 +83,7 @@ pub enum AccountError {
     #[error("the name {0} is in use as the nick of the account {1}: choose another, or ask {1} to change it")]
     TakenAsNick(Name, Name),
     /// The account has several lapsed links, and only one of them may work again.
-    #[error("nothing was confirmed, because {0} has two links since a partition or takeover: run `person renew {0}`")]
+    #[error("nothing was confirmed, because {0} has two accounts: if they are one person, run `person renew {0}`")]
     Duplicated(Name),
 }
 

@@ -173,19 +173,23 @@ impl Guests {
         self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
     }
 
-    /// Returns true if another account has as good a claim to this one's name, so that nobody can tell which link its
-    /// owner uses. That happens when both sides of a partition or takeover add or renew it.
+    /// Returns the other accounts with this one's name, which members have added or renewed without knowing of it. Even
+    /// a lapsed one keeps its private messages, and the replies to its public ones.
     #[doc(hidden)]
-    pub fn is_duplicated(&self, account: &Account) -> bool {
-        let mut others = self.unrevoked(account.name.as_str()).filter(|other| *other != account);
-        others.any(|other| self.standing(other) == self.standing(account))
+    pub fn duplicates<'a>(&'a self, account: &'a Account) -> impl Iterator<Item = &'a Account> {
+        self.unrevoked(account.name.as_str()).filter(move |other| *other != account)
     }
 
-    /// Returns true if another renewal of an account exists beside it. Even a lapsed one keeps the private messages that
-    /// wait for it, and may count as the author of earlier public ones.
+    /// Returns the duplicates with as good a claim to the name, whose links the person is as likely to use.
     #[doc(hidden)]
-    pub fn has_concurrent_renewal(&self, account: &Account) -> bool {
-        self.unrevoked(account.name.as_str()).any(|other| other != account && other.created == account.created)
+    pub fn rivals<'a>(&'a self, account: &'a Account) -> impl Iterator<Item = &'a Account> {
+        self.duplicates(account).filter(|other| self.standing(other) == self.standing(account))
+    }
+
+    /// Returns every account that was neither removed nor renewed, including duplicates.
+    #[doc(hidden)]
+    pub fn unrevoked_accounts(&self) -> impl Iterator<Item = &Account> {
+        self.accounts.iter().filter(|account| !self.is_revoked(account.person()))
     }
 
     /// Returns true if a name has had accounts, and all of them were removed.

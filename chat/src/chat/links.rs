@@ -57,7 +57,7 @@ impl Chat {
             return Err(AccountError::Restored(name.clone()));
         }
         let mut lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none());
-        if let Some(account) = lapsed.find(|account| guests.is_duplicated(account)) {
+        if let Some(account) = lapsed.find(|account| guests.rivals(account).next().is_some()) {
             return Err(AccountError::Duplicated(account.name.clone()));
         }
         if guests.is_rotating() && !guests.is_closed() {
@@ -99,14 +99,15 @@ impl Chat {
         self.check_revival(std::slice::from_ref(&former))?;
         let digest = token.digest();
         let seat = self.checked_seat(Seat { digest, version: 0, ..self.seat_under(link, &former) })?;
-        let account = Account { digest, is_moderator: is_moderator.unwrap_or(former.is_moderator), ..former };
+        // If rivals disagree, either role may be the outdated one, so the lesser is the safe choice.
+        let was_moderator = former.is_moderator && self.guests().rivals(&former).all(|rival| rival.is_moderator);
+        let account = Account { digest, is_moderator: is_moderator.unwrap_or(was_moderator), ..former };
         let mut receipts = self.publish_account(account.clone(), now);
         receipts.push(self.publish(seat, now));
         Ok((account, receipts))
     }
 
-    /// Publishes an account as the successor of the one that has its name, and ends all others with that name. The
-    /// first receipt is the new account's.
+    /// Publishes an account as the successor of all that have its name. The first receipt is the new account's.
     pub(super) fn publish_account(&mut self, account: Account, now: Instant) -> Vec<Receipt> {
         let before = self.guests().clone();
         let name = account.name.as_str();
@@ -116,8 +117,7 @@ impl Chat {
         let mut receipts = vec![self.publish_later(&Later::Account(account.clone()), now)];
         for namesake in before.accounts.named(name) {
             let person = namesake.person();
-            // Renewals on both sides of a partition leave one person with two accounts, which have the same date.
-            if before.account_named(name).is_some_and(|former| former.created == namesake.created) {
+            if !before.is_revoked(person) {
                 receipts.push(self.publish_later(&Later::AccountRenewed(person, account.person()), now));
             }
             receipts.push(self.revoke(person, now));

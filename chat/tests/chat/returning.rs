@@ -98,6 +98,42 @@ fn neither_of_two_lapsed_links_is_confirmed_and_a_renewal_replaces_both() {
     assert_eq!([first, second, third].map(|token| admits(&survivor, token)), [false, false, true]);
 }
 
+#[test]
+fn a_renewal_merges_an_account_that_was_added_again_unless_the_first_is_removed() {
+    let [added_again, merged] = RENEWALS[0];
+    for is_same_person in [true, false] {
+        let now = after(Duration::from_secs(2));
+        let mut restored = restore(Vec::new(), 1);
+        let link = restored.chat.guests().link().unwrap();
+        restored.chat.add_account(added_again, link, name("eli"), false, now).unwrap();
+        rejoin(with_eli(), &mut restored);
+        let guests = restored.chat.guests();
+        assert_eq!(guests.duplicates(guests.reserved("eli").unwrap()).count(), 1);
+
+        if !is_same_person {
+            restored.chat.remove_person(&ORIGINAL.person().to_string(), now.instant).unwrap();
+        }
+        renew(&mut restored, merged);
+        let heir = |token: Token| restored.chat.guests().successor(token.person());
+        assert_eq!(heir(added_again), Some(merged.person()));
+        assert_eq!(heir(ORIGINAL), is_same_person.then(|| merged.person()));
+    }
+}
+
+#[test]
+fn merging_two_links_does_not_bring_back_a_moderator() {
+    for [promoted, demoted] in RENEWALS {
+        let mut absent = with_eli();
+        let mut survivor = Stored::start(1, Vec::new());
+        survivor.meet(&mut absent, true);
+        absent.chat.renew_account("eli", promoted, LINK, Some(true), testkit::start()).unwrap();
+        renew(&mut survivor, demoted);
+        survivor.meet(&mut absent, true);
+        renew(&mut survivor, Token([6; 16]));
+        assert!(!survivor.chat.guests().reserved("eli").unwrap().is_moderator);
+    }
+}
+
 fn with_eli() -> Stored {
     let now = after(Duration::ZERO);
     let mut member = Stored::start(0, Vec::new());

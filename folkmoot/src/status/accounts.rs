@@ -11,8 +11,7 @@ const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove
 pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
     let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
-    let duplicated =
-        guests.all_accounts().filter(|it| guests.is_duplicated(it) || guests.has_concurrent_renewal(it)).collect();
+    let duplicated = guests.all_accounts().filter(|account| guests.duplicates(account).next().is_some()).collect();
     let findings = [
         about(duplicated, FindingKind::DuplicateAccounts, "exist twice, so they can miss private messages and pages"),
         about(lapsed, FindingKind::LapsedAccounts, "cannot sign in since `web new` or a change of the secret"),

@@ -280,7 +280,10 @@ impl FindingKind {
                 "run `folkmoot person remove NAME` for those who have left, and then `folkmoot person confirm --all` to \
                  keep the others' links, or `folkmoot person renew NAME` for a new one"
             }
-            Self::DuplicateAccounts => "run `folkmoot person renew NAME` for each, which replaces both links",
+            Self::DuplicateAccounts => {
+                "run `folkmoot person renew NAME` for each, which merges both under a new link; if they are different \
+                 people, remove one by the id in `folkmoot person list` instead"
+            }
             Self::UnconfirmedAccounts => {
                 "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
             }

@@ -123,7 +123,7 @@ async fn list(node: &Node) -> Result<Vec<Listed>, CommandError> {
         describe(account.person(), account.name.clone(), if account.is_moderator { "moderator" } else { "account" })
     };
     let plain = guests.iter().filter(|guest| guests.account(guest.person).is_none());
-    let mut people: Vec<_> = guests.accounts().chain(guests.lapsed_accounts()).map(of_account).collect();
+    let mut people: Vec<_> = guests.unrevoked_accounts().map(of_account).collect();
     people.extend(plain.map(|Guest { person, name, .. }| describe(person, name, "guest")));
     people.sort_by_cached_key(|listed| (listed.role == "guest", listed.name.key()));
     Ok(people)

@@ -66,7 +66,8 @@ impl Client<'_, '_> {
         self.driver.log(format_args!("at {}: all accounts are confirmed", self.driver.host()));
         let guests = self.driver.process.application.guests.clone();
         // The command refuses a name with two lapsed links, so the operator confirms the others by name.
-        let is_refused = |account: &Account| guests.lapsed(account.person()).is_some() && guests.is_duplicated(account);
+        let is_refused =
+            |account: &Account| guests.lapsed(account.person()).is_some() && guests.rivals(account).next().is_some();
         let names: Vec<_> = guests.all_accounts().filter(|it| !is_refused(it)).map(|it| it.name.to_string()).collect();
         let names = guests.all_accounts().any(is_refused).then_some(names);
         for account in guests.lapsed_accounts().chain(guests.unconfirmed_accounts()).filter(|it| !is_refused(it)) {
