@@ -48,7 +48,8 @@ impl Driver<'_> {
     }
 
     pub(super) fn handle_lock(&mut self, request: u64, event: &LockEvent) {
-        let history = self.history();
+        // The leader can answer a resumption before a member that has lost its log has a history again.
+        let history = self.history().or_else(|| self.renewing_history());
         let handle = self.process.member().lock_handle(request).map(|(handle, terms)| (handle, terms.ttl));
         let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.get_mut(&request)) else {
             return;

@@ -22,6 +22,12 @@ fn locks_keep_their_promises_whatever_happens() {
     assert!(seeds.len() < 100 || counts.iter().all(|count| *count > 20), "{counts:?}");
 }
 
+#[test]
+fn successive_holders_resume_before_their_members_have_a_history() {
+    let [.., resumptions, _] = play_all(&[132], play)[0];
+    assert!(resumptions >= 2);
+}
+
 fn play(seed: u64) -> [u64; 7] {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, mut hosts) = with_locks(world(seed, [3, 3, 5][dice.random_range(0..3)]));
