@@ -84,12 +84,16 @@ impl Chat {
         latest.into_values().collect()
     }
 
-    /// A message does not say whether a user is a guest, and a new guest URL wipes out the record of who was. From then on
-    /// every such author counts as a guest, whose mail no namesake gets.
+    /// A message does not say whether a user is a guest, and a new guest URL or a restore wipes out the record of who was.
+    /// From then on every such author counts as a guest, whose mail no namesake gets.
     fn with_role(&self, author: &Known) -> Known {
-        let mut known = author.clone();
+        let guests = self.guests();
+        let has_lost_seats = guests.generation() > 0 || guests.accounts.last_restore.is_some();
+        // A restore by 0.1.3 is not recorded, but it keeps the accounts.
+        let is_known_guest = |person| self.is_guest(person) || guests.has_had_account(person);
         let is_client = |id: PeerId| self.people.all().any(|met| met.id == id && met.role == Role::User);
-        known.review_role(|id| self.is_guest(Person::of(id)) || self.guests().generation() > 0 && !is_client(id));
+        let mut known = author.clone();
+        known.review_role(|id| is_known_guest(Person::of(id)) || has_lost_seats && !is_client(id));
         known
     }
 }
