@@ -97,13 +97,7 @@ fn an_account_from_a_backup_is_renewed_but_never_confirmed() {
     let mut crew = Crew::of(&["alice"]);
     let ana = account(crew.peer("alice"), "ana");
     place_of(crew.peer("alice"), &crew.peer("alice").say("hello"));
-    crew.output("alice", "backup copy.db", 0);
-    crew.peer("alice").leave();
-    fs::remove_dir_all(crew.path("alice")).unwrap();
-    let mut restore = program::clean(program::node());
-    restore.arg("restore").arg(crew.path("copy.db")).arg("--data-dir").arg(crew.path("alice"));
-    assert_eq!(Outcome::of("restore", &mut restore).code, 0);
-    crew.start("alice");
+    restore_alice(&mut crew);
     crew.output("alice", "web new", 0);
     crew.peer("alice").leave();
     crew.start("alice");
@@ -113,6 +107,40 @@ fn an_account_from_a_backup_is_renewed_but_never_confirmed() {
     }
     let alice = crew.peer("alice");
     assert!(!is_refused(&renew(alice, "ana"), alice) && is_refused(&ana, alice));
+}
+
+#[test]
+fn a_guest_who_wrote_before_a_restore_gets_private_messages_only_once_renewed() {
+    let mut crew = Crew::of(&["alice"]);
+    let alice = crew.peer("alice");
+    for author in [account(alice, "ana"), account(alice, "ben"), guest_url(alice).join("cy")] {
+        let said = done(&author, &json!({"do": "say", "text": "hello"}));
+        place_of(alice, said["message"].as_str().unwrap());
+    }
+    restore_alice(&mut crew);
+    crew.output("alice", "person remove ben", 0);
+
+    for (name, reason) in [("ana", "person renew ana"), ("ben", "left for good"), ("cy", "left for good")] {
+        assert!(crew.output("alice", &format!("msg --keep {name} early"), 1).contains(reason), "{name}");
+    }
+    let ana = renew(crew.peer("alice"), "ana");
+    let (mut stream, _) = open_device(&ana);
+    crew.output("alice", "msg --keep ana welcome", 0);
+    assert_eq!(stream.until("the message", |event| event["event"] == "private").1["text"], "welcome");
+}
+
+#[test]
+fn no_private_message_waits_for_a_member_that_only_a_backup_knows() {
+    let mut crew = Crew::of(&["alice", "bob"]);
+    place_of(crew.peer("alice"), &crew.peer("bob").say("hello"));
+    crew.peer("bob").leave();
+    restore_alice(&mut crew);
+    crew.output("alice", "msg --keep bob early", 1);
+
+    let bob = guest_url(crew.peer("alice")).join("bob");
+    let (mut stream, _) = open_device(&bob);
+    crew.output("alice", "msg --keep bob welcome", 0);
+    assert_eq!(stream.until("the message", |event| event["event"] == "private").1["text"], "welcome");
 }
 
 #[test]
@@ -132,6 +160,16 @@ fn a_moderator_keeps_a_removed_guest_out_who_is_then_not_listed_as_away() {
     eventually("the URL is closed", || is_refused(&url, alice));
     stream.until("max leaves", |event| event["event"] == "left");
     assert_eq!(stream.until("the absent", |event: &Value| event["event"] == "away").1["away"], json!([]));
+}
+
+fn restore_alice(crew: &mut Crew) {
+    crew.output("alice", "backup copy.db", 0);
+    crew.peer("alice").leave();
+    fs::remove_dir_all(crew.path("alice")).unwrap();
+    let mut restore = program::clean(program::node());
+    restore.arg("restore").arg(crew.path("copy.db")).arg("--data-dir").arg(crew.path("alice"));
+    assert_eq!(Outcome::of("restore", &mut restore).code, 0);
+    crew.start("alice");
 }
 
 fn renew(peer: &Peer, name: &str) -> Visitor {

@@ -68,6 +68,21 @@ impl Chat {
             .max_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen))
     }
 
+    /// Returns who gets a private message for a name or an id. A member that is known only from before a restore does not
+    /// count, because its id may never return.
+    pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
+        let known = self.resolve(given)?;
+        let is_met = self.people.all().any(|met| met.id == known.id);
+        if known.role == Role::Member && !is_met && self.predates_restore(&known) {
+            return self.people.find(given).cloned();
+        }
+        Some(known)
+    }
+
+    fn predates_restore(&self, author: &Known) -> bool {
+        self.guests().accounts.last_restore.is_some_and(|restore| author.seen < restore)
+    }
+
     /// Returns the authors whom this member has not met since their latest message.
     pub(super) fn absent_authors(&self) -> Vec<Known> {
         // A guest has another id on each visit.
@@ -85,15 +100,15 @@ impl Chat {
     }
 
     /// A message does not say whether a user is a guest, and a new guest URL or a restore wipes out the record of who was.
-    /// From then on every such author counts as a guest, whose mail no namesake gets.
+    /// An author who may have been one counts as a guest, whose mail no namesake gets.
     fn with_role(&self, author: &Known) -> Known {
         let guests = self.guests();
-        let has_lost_seats = guests.generation() > 0 || guests.accounts.last_restore.is_some();
+        let may_have_lost_seat = guests.generation() > 0 || self.predates_restore(author);
         // A restore by 0.1.3 is not recorded, but it keeps the accounts.
         let is_known_guest = |person| self.is_guest(person) || guests.has_had_account(person);
         let is_client = |id: PeerId| self.people.all().any(|met| met.id == id && met.role == Role::User);
         let mut known = author.clone();
-        known.review_role(|id| is_known_guest(Person::of(id)) || has_lost_seats && !is_client(id));
+        known.review_role(|id| is_known_guest(Person::of(id)) || may_have_lost_seat && !is_client(id));
         known
     }
 }

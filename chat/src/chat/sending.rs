@@ -29,7 +29,7 @@ impl Chat {
         if self.is_ambiguous(to) {
             return Err(KeepError::Ambiguous(to.into()));
         }
-        let Some(to) = self.resolve(to) else {
+        let Some(to) = self.find_recipient(to) else {
             let lapsed = self.guests().lapsed_accounts().find(|account| account.name.key() == Name::key_of(to));
             return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
         };
@@ -116,7 +116,7 @@ impl Chat {
     #[doc(hidden)]
     pub fn fingerprint(&self, from: PeerId, to: &str, key: MessageKey, text: &str) -> Option<Fingerprint> {
         let original = |id| self.guests().identities(Person::of(id)).pop();
-        let to = self.resolve(to)?;
+        let to = self.find_recipient(to)?;
         let recipient = if to.role == Role::Guest { format!("guest {}", original(to.id)?) } else { to.key() };
         Some(Fingerprint::new(original(from)?, &recipient, key, text))
     }
@@ -133,7 +133,7 @@ impl Chat {
         if first.progress != Progress::Delivered {
             return self.all_waiting().find(|kept| kept.id == first.id);
         }
-        let to = self.resolve(to)?;
+        let to = self.find_recipient(to)?;
         Some(Kept {
             id: first.id,
             author: Person::of(from),
