@@ -137,10 +137,11 @@ fn no_private_message_waits_for_a_member_that_only_a_backup_knows() {
     restore_alice(&mut crew);
     crew.output("alice", "msg --keep bob early", 1);
 
-    let bob = guest_url(crew.peer("alice")).join("bob");
-    let (mut stream, _) = open_device(&bob);
+    crew.start("bob");
+    crew.peer("alice").meets("bob");
+    crew.peer("bob").leave();
     crew.output("alice", "msg --keep bob welcome", 0);
-    assert_eq!(stream.until("the message", |event| event["event"] == "private").1["text"], "welcome");
+    assert_eq!(crew.start("bob").wait("the message", |event| event.is("private"))["text"], "welcome");
 }
 
 #[test]

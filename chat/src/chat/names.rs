@@ -51,6 +51,12 @@ impl Chat {
         members.chain(named.map(|guest| guest.person.user_id(guest.home, 0))).collect()
     }
 
+    /// Returns the id of whoever would get a private message for a name or an id.
+    #[doc(hidden)]
+    pub fn recipient_id(&self, given: &str) -> Option<PeerId> {
+        self.find_recipient(given).map(|known| known.id)
+    }
+
     /// Returns whom a name or an id means, apart from accounts. Among absent namesakes, a member with a data directory
     /// goes first, unless it is removed, and then whoever was heard of last.
     pub(super) fn find_person(&self, given: &str) -> Option<Known> {

@@ -139,9 +139,9 @@ impl People<'_> {
     /// Returns whom a private message to a name would reach.
     #[doc(hidden)]
     pub async fn find(self, name: String) -> Result<PeerId, KeepError> {
-        let found = self.0.call(move |cx| match cx.member.chat().find(&name) {
+        let found = self.0.call(move |cx| match cx.member.chat().recipient_id(&name) {
             _ if cx.member.chat().is_ambiguous(&name) => Err(KeepError::Ambiguous(name)),
-            found => found.map(|(id, _)| id).ok_or(KeepError::Unknown(name)),
+            found => found.ok_or(KeepError::Unknown(name)),
         });
         found.await?
     }

@@ -209,7 +209,7 @@ impl Member {
         sent_at: Timestamp,
     ) -> Option<(Private, PeerId)> {
         let (from, _) = self.chat().person(from_id)?;
-        let (to_id, _) = self.chat().find(to)?;
+        let to_id = self.chat().recipient_id(to)?;
         let (to, _) = self.chat().person(to_id)?;
         Some((Private { id, from, from_id, to, text, sent_at }, to_id))
     }
