@@ -82,8 +82,11 @@ fn overflow_the_memory(mesh: &Cluster) {
     let fill = async {
         let (filler, events) = Node::start(config).await.unwrap();
         drop(events);
-        let appends = stream::iter(0..101_000).map(|_| filler.append(0, Bytes::new()));
-        appends.buffer_unordered(1_000).map(Result::unwrap).count().await;
+        // A snapshot is due every 10,000 entries. Pausing there keeps the last from drifting onto the test's messages.
+        for count in [10_000; 10].into_iter().chain([1_000]) {
+            let appends = stream::iter(0..count).map(|_| filler.append(0, Bytes::new()));
+            appends.buffer_unordered(1_000).map(Result::unwrap).count().await;
+        }
         filler.leave().await;
     };
     runtime::block_on(runtime::timeout(12 * PATIENCE, fill)).expect("the entries are confirmed");
