@@ -112,6 +112,8 @@ fn the_libraries_can_be_packaged() {
     let target = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(program::node().parent().unwrap(), target.path().join("debug")).unwrap();
     let mut package = cargo(program::root());
+    // Cargo's daily cleanup would delete the sources that it has just unpacked from its temporary registry.
+    package.env("CARGO_CACHE_AUTO_CLEAN_FREQUENCY", "never");
     package.args(PROFILE.map(|setting| format!("--config={setting}")));
     package.args(["package", "--allow-dirty", "--target-dir"]).arg(target.path());
     run(package.args(libraries.map(|name| format!("--package={name}"))));
