@@ -127,7 +127,9 @@ impl Shared {
             // Messages on the link before may be lost.
             [false, true].into_iter().for_each(|direct| self.emit(Event::Path { peer, direct }));
         }
-        self.announce_up(&link);
+        if !self.is_leftover(&link) {
+            self.announce_up(&link);
+        }
         let (mut reader, mut is_announced) = (Reader::new(link.clone(), opener), true);
         let reason = loop {
             self.wait_for_application().await;
@@ -171,8 +173,8 @@ impl Shared {
         }
     }
 
-    /// Returns true if a lost peer has closed this link already. A peer that dies just after a handshake leaves a
-    /// greeting behind, which would bring it back for a moment.
+    /// Returns true if a lost peer has closed this link already. A peer that dies just after a handshake leaves a link
+    /// and a greeting behind, and either could bring it back for a moment.
     fn is_leftover(&self, link: &Link) -> bool {
         let peer = link.peer.id;
         link.stream().is_read_closed() && self.overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))

@@ -157,7 +157,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Returns true if a lost peer has closed this link already. The real transport ignores its gossip too.
+    /// Returns true if a lost peer has closed this link already. The real transport ignores such a link too.
     fn is_leftover(&self, end: LinkEnd, peer: PeerId) -> bool {
         self.network.is_read_closed(end) && self.process.overlay.knows(peer) && !self.process.overlay.is_reachable(peer)
     }
@@ -224,7 +224,9 @@ impl Driver<'_> {
         }
         self.network.set_up(end);
         self.record(Entry::Up(self.host(), remote.id));
-        self.process.overlay.handle_link_up(&remote, self.scheduler.now());
+        if !self.is_leftover(end, remote.id) {
+            self.process.overlay.handle_link_up(&remote, self.scheduler.now());
+        }
         self.flush();
     }
 

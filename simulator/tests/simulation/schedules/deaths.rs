@@ -30,7 +30,8 @@ fn kill_leader_until_one() {
 
 #[test]
 fn a_member_that_dies_while_others_join_is_reported_gone_only_once() {
-    for seed in testkit::seeds("SIM", 1200, 100) {
+    // With the last seed, a handshake ends after its peer has been reported gone.
+    for seed in testkit::seeds("SIM", 1200, 100).into_iter().chain([1_798_899_228_565]) {
         let mut world = World::new(seed);
         let mut hosts = world.group_of(2);
         for _ in 0..3 {
