@@ -70,6 +70,29 @@ fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
 }
 
 #[test]
+fn no_private_message_waits_under_the_name_of_a_guest_whom_the_releases_restore_forgot() {
+    for release in V0_1_3.and_later() {
+        let solo = Solo::found(&release.node());
+        let guest = Visitor::with_link(&solo.alice().ask(json!({"do": "web"})).text("link")).join("cy");
+        place_of(solo.alice(), guest.act(r#"{"do":"say","text":"hello"}"#)["message"].as_str().unwrap());
+        assert_eq!(solo.run("backup copy.db").code, 0);
+        solo.alice().leave();
+        fs::remove_dir_all(solo.path("data")).unwrap();
+        assert_eq!(solo.run("restore copy.db --data-dir data").code, 0);
+
+        let mut mesh = Cluster::empty();
+        let alice = mesh.start(solo.alice().launch().clone());
+        eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
+        place_of(alice, &alice.say("restored"));
+        alice.leave();
+
+        let alice = mesh.start(solo.alice().launch().clone().using(program::node()));
+        let answer = alice.ask(json!({"do": "msg", "to": "cy", "text": "for the guest", "keep": true}));
+        assert_eq!(answer["code"], "unknown_member", "{answer:?}");
+    }
+}
+
+#[test]
 fn the_release_restores_unconfirmed_chat() {
     for release in V0_1_3.and_later() {
         let home = tempfile::tempdir().unwrap();

@@ -74,15 +74,25 @@ impl Chat {
             .max_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen))
     }
 
-    /// Returns who gets a private message for a name or an id. A member that is known only from before a restore does not
-    /// count, because its id may never return.
+    /// Returns who gets a private message for a name or an id. An author whom this member has not met counts only if
+    /// it could recognise them on their return.
     pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
         let known = self.resolve(given)?;
-        let is_met = self.people.all().any(|met| met.id == known.id);
-        if known.role == Role::Member && !is_met && self.predates_restore(&known) {
-            return self.people.find(given).cloned();
-        }
-        Some(known)
+        let is_met = self.people.all().any(|met| met.id == known.id && met.role == known.role);
+        let is_recognisable = match known.role {
+            Role::Member => !self.predates_restore(&known),
+            Role::User => !self.may_have_been_guest(&known),
+            Role::Diskless | Role::Guest => true,
+        };
+        if is_met || is_recognisable { Some(known) } else { self.people.find(given).cloned() }
+    }
+
+    /// A message does not say whether a user is a guest, whose mail no namesake may get. The member that the user wrote
+    /// through passes on the record of that, but a new guest URL wipes it out, and a backup lacks it.
+    fn may_have_been_guest(&self, user: &Known) -> bool {
+        let (number, _) = user.id.uuid().as_u64_pair();
+        let has_met_home = self.people.all().any(|met| met.is_member() && group::user_id(met.id, number) == user.id);
+        !has_met_home || self.guests().generation() > 0 || self.predates_restore(user)
     }
 
     fn predates_restore(&self, author: &Known) -> bool {
@@ -105,16 +115,10 @@ impl Chat {
         latest.into_values().collect()
     }
 
-    /// A message does not say whether a user is a guest, and a new guest URL or a restore wipes out the record of who was.
-    /// An author who may have been one counts as a guest, whose mail no namesake gets.
+    /// Returns an author as a guest if the facts say so.
     fn with_role(&self, author: &Known) -> Known {
-        let guests = self.guests();
-        let may_have_lost_seat = guests.generation() > 0 || self.predates_restore(author);
-        // A restore by 0.1.3 is not recorded, but it keeps the accounts.
-        let is_known_guest = |person| self.is_guest(person) || guests.has_had_account(person);
-        let is_client = |id: PeerId| self.people.all().any(|met| met.id == id && met.role == Role::User);
         let mut known = author.clone();
-        known.review_role(|id| is_known_guest(Person::of(id)) || may_have_lost_seat && !is_client(id));
+        known.review_role(|id| self.is_guest(Person::of(id)) || self.guests().has_had_account(Person::of(id)));
         known
     }
 }

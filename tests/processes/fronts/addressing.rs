@@ -2,6 +2,7 @@
 
 #![cfg(test)]
 
+use mesh_tests::client::{Client, DIRECT, MESSAGE};
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::{Cluster, Event, Launch, Peer};
@@ -98,6 +99,35 @@ fn a_message_for_a_removed_member_keeps_nobody_from_leaving() {
     let mut bob = open(&saved(&mesh, &home, "Bob"));
     bob.send_line("@exit").unwrap();
     assert!(!bob.exp_eof().unwrap().contains("undelivered"));
+}
+
+#[test]
+fn a_message_waits_for_a_gateway_client_whose_last_visit_its_author_missed() {
+    let mut mesh = Cluster::empty();
+    let home = tempfile::tempdir().unwrap();
+    mesh.start(mesh.launch("ana").with("--gateway", 0));
+    for text in ["never met", "met before a new guest URL"] {
+        let ana = mesh.peer("ana");
+        let mut gus = Client::join(ana, "gus");
+        gus.send(MESSAGE, text);
+        ana.hears(text);
+        disconnect(gus, ana);
+
+        let bob = mesh.start(saved(&mesh, &home, "Bob").with("--web", 0));
+        bob.hears(text);
+        assert_eq!(keep(bob, "gus", "welcome back")["state"], "waiting", "{text}");
+        let mut gus = Client::join(mesh.peer("ana"), "gus");
+        gus.hears(DIRECT, "[Bob -> you] welcome back");
+        let bob = mesh.peer("Bob");
+        disconnect(gus, bob);
+        assert!(bob.ask(json!({"do": "web", "new": true})).is("reply"));
+        bob.leave();
+    }
+}
+
+fn disconnect(client: Client, witness: &Peer) {
+    drop(client);
+    eventually("the client has left", || witness.members().iter().all(|member| member["via"] != "gateway"));
 }
 
 fn saved(mesh: &Cluster, home: &TempDir, name: &str) -> Launch {
