@@ -71,7 +71,7 @@ pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<
 
 /// Returns the name of the member that a name or an id means, if this member knows of its removal.
 pub(crate) fn removed_member(given: &str, chat: &Chat, group: &Group) -> Option<Name> {
-    let (id, _) = chat.find(given)?;
+    let id = chat.recipient_id(given).or_else(|| chat.find(given).map(|(id, _)| id))?;
     group.register().barred().find(|barred| barred.id == id).map(|barred| barred.name.clone())
 }
 

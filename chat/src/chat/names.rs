@@ -84,7 +84,11 @@ impl Chat {
             Role::User => !self.may_have_been_guest(&known),
             Role::Diskless | Role::Guest => true,
         };
-        if is_met || is_recognisable { Some(known) } else { self.people.find(given).cloned() }
+        if is_met || is_recognisable {
+            return Some(known);
+        }
+        // A member that had a user's name earlier is somebody else.
+        self.people.find(given).filter(|met| known.is_member() || !met.is_member()).cloned()
     }
 
     /// A message does not say whether a user is a guest, whose mail no namesake may get. The member that the user wrote
@@ -102,7 +106,7 @@ impl Chat {
     /// Returns the authors whom this member has not met since their latest message.
     pub(super) fn absent_authors(&self) -> Vec<Known> {
         // A guest has another id on each visit.
-        let identity = |known: &Known| (Person::of(known.id), (known.role != Role::Guest).then_some(known.id));
+        let identity = |known: &Known| (Person::of(known.id), known.is_member().then_some(known.id));
         let mut authors: Vec<_> = self.authors.iter().map(|author| self.with_role(author)).collect();
         authors.sort_by_key(|author| author.seen);
         let mut latest: BTreeMap<_, _> = authors.into_iter().map(|author| (identity(&author), author)).collect();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chat::{Chat, KeepError, Role, Token};
-use group::{Event, LeftReason};
+use group::{Event, LeftReason, Message};
 use overlay::PeerId;
 
 use crate::{Stored, after, message, peer};
@@ -12,6 +12,33 @@ fn visit(chat: &mut Chat, id: PeerId, name: &str, role: Role, second: u64) {
     let (now, name): (_, group::Name) = (after(Duration::from_secs(second)), name.parse().expect("it is a name"));
     chat.handle_joined(id, name.clone(), role, now.wall);
     chat.handle_event(&Event::Left { id, name, reason: LeftReason::Left, detail: String::new() }, now);
+}
+
+fn read_message_by_user(chat: &mut Chat, from_id: PeerId, name: &str, second: u64) {
+    let from = name.parse().expect("it is a name");
+    let sent_at = after(Duration::from_secs(second)).wall;
+    let said = Message { id: message(second), from, from_id, text: "hello".into(), sent_at, earlier: true };
+    chat.note_author(&said, || Some(true));
+}
+
+#[test]
+fn an_unmet_user_is_no_recipient_until_their_host_is_met_and_no_member_stands_in() {
+    let mut alice = Stored::start(0, Vec::new());
+    let user = group::user_id(peer(1), 7);
+    visit(&mut alice.chat, peer(2), "cy", Role::Diskless, 0);
+    read_message_by_user(&mut alice.chat, user, "cy", 1);
+    assert_eq!(alice.chat.recipient_id("cy"), None);
+    visit(&mut alice.chat, peer(1), "bob", Role::Member, 2);
+    assert_eq!(alice.chat.recipient_id("cy"), Some(user));
+}
+
+#[test]
+fn a_forgotten_guest_is_away_only_under_their_last_name() {
+    let mut alice = Stored::start(0, Vec::new());
+    let guest = Token([1; 16]).person();
+    read_message_by_user(&mut alice.chat, guest.user_id(peer(1), 1), "cy", 1);
+    read_message_by_user(&mut alice.chat, guest.user_id(peer(1), 2), "cyril", 2);
+    assert_eq!(alice.chat.away(), ["cyril".parse::<group::Name>().unwrap()]);
 }
 
 #[test]
