@@ -91,12 +91,12 @@ impl Chat {
         self.people.find(given).filter(|met| known.is_member() || !met.is_member()).cloned()
     }
 
-    /// A message does not say whether a user is a guest, whose mail no namesake may get. The member that the user wrote
-    /// through passes on the record of that, but a new guest URL wipes it out, and a backup lacks it.
+    /// A message does not say whether a user is a guest, whose mail no namesake may get. Only the member that the user
+    /// wrote through is sure to pass on the record of that, and only until a new guest URL wipes it out.
     fn may_have_been_guest(&self, user: &Known) -> bool {
         let (number, _) = user.id.uuid().as_u64_pair();
-        let has_met_home = self.people.all().any(|met| met.is_member() && group::user_id(met.id, number) == user.id);
-        !has_met_home || self.guests().generation() > 0 || self.predates_restore(user)
+        let is_home_here = self.people.present().any(|home| group::user_id(home.id, number) == user.id);
+        !is_home_here || self.guests().generation() > 0
     }
 
     fn predates_restore(&self, author: &Known) -> bool {

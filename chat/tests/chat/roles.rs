@@ -22,13 +22,14 @@ fn read_message_by_user(chat: &mut Chat, from_id: PeerId, name: &str, second: u6
 }
 
 #[test]
-fn an_unmet_user_is_no_recipient_until_their_host_is_met_and_no_member_stands_in() {
+fn an_unmet_user_is_a_recipient_only_while_their_host_is_here_and_no_member_stands_in() {
     let mut alice = Stored::start(0, Vec::new());
     let user = group::user_id(peer(1), 7);
+    visit(&mut alice.chat, peer(1), "bob", Role::Member, 0);
     visit(&mut alice.chat, peer(2), "cy", Role::Diskless, 0);
     read_message_by_user(&mut alice.chat, user, "cy", 1);
     assert_eq!(alice.chat.recipient_id("cy"), None);
-    visit(&mut alice.chat, peer(1), "bob", Role::Member, 2);
+    alice.chat.handle_joined(peer(1), "bob".parse().unwrap(), Role::Member, after(Duration::from_secs(2)).wall);
     assert_eq!(alice.chat.recipient_id("cy"), Some(user));
 }
 
