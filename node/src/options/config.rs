@@ -39,7 +39,7 @@ pub(super) fn find(arguments: &[OsString]) -> Option<PathBuf> {
     value.filter(|value| !value.is_empty()).map(PathBuf::from)
 }
 
-/// Adds the variables of a file to those of the environment, and returns the warnings about its lines.
+/// Adds the variables of a file to those of the environment, and returns the warnings about both.
 ///
 /// # Errors
 ///
@@ -64,15 +64,21 @@ pub(super) fn apply(
     {
         environment.retain(|name, _| IDENTIFYING.iter().all(|identifying| name != *identifying));
     }
+    let mut warnings = Vec::new();
     // Without its group, an inherited socket may be anybody's.
-    if implied.contains_key(CONTROL) && !environment.contains_key(&OsString::from(GROUP)) {
-        environment.remove(&OsString::from(CONTROL));
+    if let Some(socket) = implied.get(CONTROL)
+        && !environment.contains_key(&OsString::from(GROUP))
+    {
+        let inherited = environment.remove(&OsString::from(CONTROL));
+        let is_other_socket = inherited.is_some_and(|inherited| inherited != "none" && inherited != socket.as_str());
+        if is_other_socket && purpose == Purpose::Start && !last.contains_key(CONTROL) {
+            warnings.push(format!("the environment's {CONTROL} is ignored: set it in {} instead", path.display()));
+        }
     }
     for (name, value) in implied {
         environment.entry(name.into()).or_insert(value.into());
     }
 
-    let mut warnings = Vec::new();
     for Assignment { line, name, value } in last.into_values() {
         if purpose == Purpose::Ask && !IDENTIFYING.contains(&name.as_str()) {
             continue;

@@ -62,6 +62,15 @@ fn a_flag_wins_over_the_file_and_the_file_over_the_environment() {
 }
 
 #[test]
+fn a_member_warns_that_it_ignores_an_exported_socket() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("ops.env"), "FOLKMOOT_PORT=0\nFOLKMOOT_NAME=alpha\n").unwrap();
+    let mut member = command(&home, "--config ops.env --json");
+    let member = Process::start("alpha", member.env("FOLKMOOT_CONTROL", "cron.sock"), Arc::default(), |_| ());
+    member.complaint("the warning", |line| line.contains("FOLKMOOT_CONTROL is ignored: set it in ops.env"));
+}
+
+#[test]
 fn a_missing_or_malformed_file_is_named_with_its_line() {
     let home = tempfile::tempdir().unwrap();
     let assert_refused = |words: &str, says: &str| {
