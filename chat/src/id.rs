@@ -7,6 +7,10 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+/// The serial in the [id](Person::user_id) of a user who is not a guest. Guests get lower ones, so the history can tell
+/// the two apart once a guest's record is gone. Before 0.1.4, all serials were random.
+pub const CLIENT_SERIAL: u16 = 0xfff;
+
 /// A text that is not an identifier.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[error("it has {0} hexadecimal digits")]
@@ -77,6 +81,12 @@ impl Person {
         let ([a, b, c, d, e, f], [g, h]) = (self.0, serial.to_be_bytes());
         group::user_id(home, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }
+}
+
+/// Returns true if a user's id has the [`CLIENT_SERIAL`].
+pub(crate) fn is_client_id(user: PeerId) -> bool {
+    let (_, _, version_and_serial, _) = user.uuid().as_fields();
+    version_and_serial & CLIENT_SERIAL == CLIENT_SERIAL
 }
 
 impl Token {

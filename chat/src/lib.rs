@@ -18,6 +18,7 @@ mod accounts;
 mod action;
 mod alerts;
 mod alignment;
+mod ambiguity;
 mod annotation;
 mod authors;
 mod chat;
@@ -58,6 +59,8 @@ mod uploads;
 pub use crate::accounts::{Account, AccountError};
 pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
+#[doc(hidden)]
+pub use crate::ambiguity::AmbiguousName;
 pub use crate::annotation::Annotation;
 pub use crate::chat::Chat;
 #[doc(hidden)]
@@ -72,6 +75,8 @@ pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
 #[doc(hidden)]
 pub use crate::handle::MessageHandle;
 pub use crate::hooks::{Hook, HookError};
+#[doc(hidden)]
+pub use crate::id::CLIENT_SERIAL;
 pub use crate::id::{FileId, HookId, MessageKey, ParseIdError, Person, Token};
 pub use crate::limits::{Capacity, Full};
 pub use crate::mailbox::{KeepError, Kept, KeptState};

@@ -10,6 +10,7 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::ambiguity::AmbiguousName;
 use crate::disk::DiskError;
 use crate::id::Person;
 use crate::people::{Known, People};
@@ -93,6 +94,10 @@ pub enum KeepError {
     /// No disk has stored it. It may have taken effect all the same.
     #[error(transparent)]
     Disk(#[from] DiskError),
+    /// The name could mean several people who are away.
+    #[doc(hidden)]
+    #[error("nothing was sent: {0}")]
+    Several(AmbiguousName),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,7 +1,7 @@
 //! Whom a name belongs to, and whom it means.
 
 use chat::mention::EVERYONE;
-use chat::{Chat, Hook, Person, Role};
+use chat::{AmbiguousName, Chat, Hook, Person, Role};
 use group::{Group, Name};
 use overlay::PeerId;
 
@@ -15,6 +15,9 @@ pub enum Removable {
     Member(PeerId, Name),
     /// Whoever has this name according to the leader.
     Named(Name),
+    /// Nobody, because the name could mean several people.
+    #[doc(hidden)]
+    Several(AmbiguousName),
 }
 
 /// Returns the member with a data directory that may return to a name.
@@ -61,10 +64,12 @@ pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<
     Some(match (absent_owner(&name, chat, group).filter(|_| !is_held), guest) {
         (Some(owner), _) => Removable::Member(owner, name),
         (None, Some(guest)) => Removable::Guest(guest),
+        (None, None) if is_held || group.register().last_holder(given).is_some() => Removable::Named(name),
         // After groups have met, the register may lack a member whose messages are in the history.
-        (None, None) => match chat.find(given).filter(|_| !is_held && group.register().last_holder(given).is_none()) {
-            Some((id, Role::Member)) if !group.register().is_barred(id) => Removable::Member(id, name),
-            _ => Removable::Named(name),
+        (None, None) => match chat.check_unambiguous(given).map(|()| chat.find(given)) {
+            Ok(Some((id, Role::Member))) if !group.register().is_barred(id) => Removable::Member(id, name),
+            Ok(_) => Removable::Named(name),
+            Err(several) => Removable::Several(several),
         },
     })
 }

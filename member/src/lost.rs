@@ -27,6 +27,9 @@ pub enum NotLost {
     /// Several members have had the name. These are absent and not removed, each with when it was last seen, if ever.
     #[error("several laptops have had that name, so give an id; these are away and not removed yet: {}", last_seen(.0))]
     Several(Vec<(PeerId, Option<Timestamp>)>),
+    /// Somebody else has written under the name too.
+    #[error(transparent)]
+    Ambiguous(chat::AmbiguousName),
 }
 
 fn last_seen(members: &[(PeerId, Option<Timestamp>)]) -> String {

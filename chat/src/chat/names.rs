@@ -1,12 +1,13 @@
 //! Whom a name means, among the people whom this member has met and the authors in its history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use group::{Message, Name, Timestamp};
 use overlay::PeerId;
 
 use super::Chat;
-use crate::id::Person;
+use crate::ambiguity::AmbiguousName;
+use crate::id::{Person, is_client_id};
 use crate::people::{Known, Role};
 
 impl Chat {
@@ -57,38 +58,94 @@ impl Chat {
         self.find_recipient(given).map(|known| known.id)
     }
 
-    /// Returns whom a name or an id means, apart from accounts. Among absent namesakes, a member with a data directory
-    /// goes first, unless it is removed, and then whoever was heard of last.
+    /// Refuses a name if the history points to somebody other than the holder whom this member has met, or to several
+    /// people. It does not record renames, so the last to write under a name may only have borrowed it.
+    #[doc(hidden)]
+    pub fn check_unambiguous(&self, given: &str) -> Result<(), AmbiguousName> {
+        if Name::id_in(given).is_some() || self.guests().reserved(given).is_some() {
+            return Ok(());
+        }
+        let mut others = self.holders(given);
+        let Some(likeliest) = others.pop() else { return Ok(()) };
+        if let Some(met) = self.people.find(given) {
+            let is_met = met.key() == likeliest.key() && self.is_same_person(met, &likeliest);
+            if is_met || self.is_former_member(&likeliest) {
+                return Ok(());
+            }
+        }
+        others.retain(|other| !self.is_same_person(other, &likeliest));
+        // Whoever has gone for good leaves the name to a successor, unless that one is gone too or has another name.
+        if !self.is_former_member(&likeliest) && !self.was_met_under_other_name(&likeliest) {
+            others.retain(|other| !self.is_beyond_reach(other));
+        }
+        if others.is_empty() {
+            return Ok(());
+        }
+        let mut listed = BTreeSet::new();
+        let all = std::iter::once(&likeliest).chain(others.iter().rev());
+        let people = all.filter(|known| listed.insert(known.id)).map(|known| (known.id, known.seen)).collect();
+        Err(AmbiguousName { name: likeliest.name, people })
+    }
+
+    /// Returns whom a name or an id most likely means, apart from accounts.
     pub(super) fn find_person(&self, given: &str) -> Option<Known> {
-        let met = self.people.find(given).cloned();
-        if let Some(id) = Name::id_in(given) {
-            return met.or_else(|| self.authors.iter().find(|author| author.id == id).map(|it| self.with_role(it)));
-        }
-        if met.as_ref().is_some_and(|known| self.people.get(known.id).is_some()) {
-            return met;
-        }
-        let key = Name::key_of(given);
-        let authors = self.absent_authors().into_iter().filter(|author| author.name.key() == key);
-        authors
-            .chain(met)
-            .max_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen))
+        let Some(id) = Name::id_in(given) else { return self.holders(given).pop() };
+        let author = || self.authors.iter().find(|author| author.id == id).map(|author| self.with_role(author));
+        self.people.find(given).cloned().or_else(author)
     }
 
     /// Returns who gets a private message for a name or an id. An author whom this member has not met counts only if
     /// it could recognise them on their return.
     pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
-        let known = self.resolve(given)?;
-        let is_met = self.people.all().any(|met| met.id == known.id && met.role == known.role);
-        let is_recognisable = match known.role {
-            Role::Member => !self.predates_restore(&known),
-            Role::User => !self.may_have_been_guest(&known),
-            Role::Diskless | Role::Guest => true,
-        };
-        if is_met || is_recognisable {
-            return Some(known);
+        self.check_unambiguous(given).ok()?;
+        self.resolve(given).filter(|known| self.is_recognisable(known)).or_else(|| self.people.find(given).cloned())
+    }
+
+    /// Returns the people whom a name may mean, the likeliest last. If nobody has it now, that is a member with a data
+    /// directory, unless it is removed, or else whoever was heard of last.
+    fn holders(&self, name: &str) -> Vec<Known> {
+        let met = self.people.find(name);
+        if let Some(present) = met.and_then(|known| self.people.get(known.id)) {
+            return vec![present.clone()];
         }
-        // A member that had a user's name earlier is somebody else.
-        self.people.find(given).filter(|met| known.is_member() || !met.is_member()).cloned()
+        let key = Name::key_of(name);
+        let mut holders = self.absent_authors();
+        holders.retain(|author| author.name.key() == key);
+        // As on the roster, a nick is no claim to the name of a member who is away.
+        if met.is_some_and(|known| known.role == Role::Member) {
+            holders.retain(|author| !self.was_met_under_other_name(author));
+        }
+        holders.extend(met.cloned());
+        holders.sort_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen));
+        holders
+    }
+
+    fn was_met(&self, known: &Known) -> bool {
+        self.people.all().any(|met| met.id == known.id && met.role == known.role)
+    }
+
+    fn was_met_under_other_name(&self, author: &Known) -> bool {
+        self.people.all().any(|met| met.is(author) && met.name.key() != author.name.key())
+    }
+
+    /// Users are matched by name, but the ids can show that an author was a guest rather than a client's next visit.
+    fn is_same_person(&self, earlier: &Known, later: &Known) -> bool {
+        let was_client = earlier.role == Role::User && is_client_id(earlier.id);
+        earlier.is(later) && (!was_client || is_client_id(later.id) || self.is_recognisable(later))
+    }
+
+    fn is_recognisable(&self, known: &Known) -> bool {
+        match known.role {
+            Role::Member => !self.is_former_member(known),
+            Role::User => self.was_met(known) || !self.may_have_been_guest(known),
+            Role::Diskless | Role::Guest => true,
+        }
+    }
+
+    /// Returns true if no private message could reach somebody.
+    fn is_beyond_reach(&self, known: &Known) -> bool {
+        let is_revoked = known.role == Role::Guest && self.guests().get(Person::of(known.id)).is_none();
+        is_revoked || self.people.is_removed(known.id) || !self.is_recognisable(known)
     }
 
     /// A message does not say whether a user is a guest, whose mail no namesake may get. Only the member that the user
@@ -99,8 +156,10 @@ impl Chat {
         !is_home_here || self.guests().generation() > 0
     }
 
-    fn predates_restore(&self, author: &Known) -> bool {
-        self.guests().accounts.last_restore.is_some_and(|restore| author.seen < restore)
+    /// Returns true for a member that is known only from the time before a restore.
+    fn is_former_member(&self, known: &Known) -> bool {
+        let predates_restore = self.guests().accounts.last_restore.is_some_and(|restore| known.seen < restore);
+        known.role == Role::Member && predates_restore && !self.was_met(known)
     }
 
     /// Returns the authors whom this member has not met since their latest message.

@@ -30,6 +30,7 @@ impl Chat {
             return Err(KeepError::Ambiguous(to.into()));
         }
         let Some(to) = self.find_recipient(to) else {
+            self.check_unambiguous(to).map_err(KeepError::Several)?;
             let lapsed = self.guests().lapsed_accounts().find(|account| account.name.key() == Name::key_of(to));
             return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
         };

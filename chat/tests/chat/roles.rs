@@ -15,10 +15,58 @@ fn visit(chat: &mut Chat, id: PeerId, name: &str, role: Role, second: u64) {
 }
 
 fn read_message_by_user(chat: &mut Chat, from_id: PeerId, name: &str, second: u64) {
+    chat.note_author(&message_by(from_id, name, second), || Some(true));
+}
+
+fn read_message_by_member(chat: &mut Chat, from_id: PeerId, name: &str, second: u64) {
+    chat.note_author(&message_by(from_id, name, second), || Some(false));
+}
+
+fn message_by(from_id: PeerId, name: &str, second: u64) -> Message {
     let from = name.parse().expect("it is a name");
     let sent_at = after(Duration::from_secs(second)).wall;
-    let said = Message { id: message(second), from, from_id, text: "hello".into(), sent_at, earlier: true };
-    chat.note_author(&said, || Some(true));
+    Message { id: message(second), from, from_id, text: "hello".into(), sent_at, earlier: true }
+}
+
+#[test]
+fn a_nick_in_the_history_never_diverts_a_private_message() {
+    let (dee, cy) = (peer(1), peer(2));
+    for (met, recipient) in
+        [(&[(dee, "dee"), (cy, "cy")][..], Some(dee)), (&[(dee, "dee")], None), (&[(cy, "cy")], None), (&[], None)]
+    {
+        let mut chat = Stored::start(0, Vec::new()).chat;
+        for (id, name) in met {
+            visit(&mut chat, *id, name, Role::Member, 0);
+        }
+        read_message_by_member(&mut chat, dee, "dee", 1);
+        read_message_by_member(&mut chat, cy, "dee", 2);
+        assert_eq!(chat.recipient_id("dee"), recipient, "{met:?}");
+        assert_eq!(chat.recipient_id(&dee.to_string()), Some(dee));
+        read_message_by_member(&mut chat, cy, "cy", 3);
+        assert_eq!(chat.recipient_id("dee"), Some(dee), "{met:?}");
+    }
+}
+
+#[test]
+fn an_unmet_laptop_has_the_name_once_its_predecessor_is_removed() {
+    let mut chat = Stored::start(0, Vec::new()).chat;
+    visit(&mut chat, peer(1), "dee", Role::Member, 0);
+    read_message_by_member(&mut chat, peer(2), "dee", 1);
+    assert_eq!(chat.recipient_id("dee"), None);
+    chat.handle_removed([peer(1)]);
+    assert_eq!(chat.recipient_id("dee"), Some(peer(2)));
+}
+
+#[test]
+fn neither_of_two_unmet_guests_is_picked_by_their_shared_name() {
+    let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
+    let (dora, eve) = (bob.enrol(1, "dora"), bob.enrol(2, "eve"));
+    alice.meet(&mut bob, true);
+    read_message_by_user(&mut alice.chat, dora, "dora", 1);
+    assert_eq!(alice.chat.find_guest("dora"), Some(dora));
+    read_message_by_user(&mut alice.chat, eve, "dora", 2);
+    assert_eq!(alice.chat.find_guest("dora"), None);
+    assert_eq!(alice.chat.recipient_id("dora"), None);
 }
 
 #[test]

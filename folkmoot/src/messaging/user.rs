@@ -198,9 +198,9 @@ impl Drop for Place {
 }
 
 impl Users {
-    /// Returns a new id for a user.
+    /// Returns a new id for a user who is not a guest.
     pub(crate) fn next_id(&self) -> PeerId {
-        group::user_id(self.home, rand::random())
+        chat::Person(rand::random()).user_id(self.home, chat::CLIENT_SERIAL)
     }
 
     /// Brings a user into the chat: see [`Node::add_user`](crate::Node::add_user). The id is a new one.

@@ -113,7 +113,8 @@ impl Lobby<'_> {
     /// Brings a guest into the chat as a user of this member.
     #[doc(hidden)]
     pub async fn seat(self, person: Person, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
-        self.0.users.add(person.user_id(self.0.id(), rand::random()), name).await
+        let serial = rand::random::<u16>() % chat::CLIENT_SERIAL;
+        self.0.users.add(person.user_id(self.0.id(), serial), name).await
     }
 
     /// Revokes a guest's token, and deletes nothing.

@@ -141,7 +141,11 @@ impl People<'_> {
     pub async fn find(self, name: String) -> Result<PeerId, KeepError> {
         let found = self.0.call(move |cx| match cx.member.chat().recipient_id(&name) {
             _ if cx.member.chat().is_ambiguous(&name) => Err(KeepError::Ambiguous(name)),
-            found => found.ok_or(KeepError::Unknown(name)),
+            Some(id) => Ok(id),
+            None => {
+                cx.member.chat().check_unambiguous(&name).map_err(KeepError::Several)?;
+                Err(KeepError::Unknown(name))
+            }
         });
         found.await?
     }

@@ -81,6 +81,7 @@ impl Member {
         guests.moderator(moderator).ok_or(AccountError::NotModerator)?;
         match self.whom_to_remove(given) {
             Some(Removable::Guest(id)) if !guests.has_had_account(Person::of(id)) => Ok(id),
+            Some(Removable::Several(_)) => Err(AccountError::Ambiguous(given.into())),
             _ => Err(AccountError::Protected),
         }
     }

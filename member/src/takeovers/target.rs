@@ -40,6 +40,7 @@ pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostM
     let lost = match identity::whom_to_remove(given, chat, group) {
         Some(Removable::Member(id, name)) => LostMember { id, name },
         Some(Removable::Guest(_)) => return Err(NotLost::Guest),
+        Some(Removable::Several(several)) => return Err(NotLost::Ambiguous(several)),
         Some(Removable::Named(_)) | None => {
             let removed = group.register().barred().rfind(|barred| is_meant(barred.id, &barred.name));
             let removed = removed.ok_or(NotLost::Unknown)?;

@@ -65,6 +65,8 @@ pub(crate) enum CommandError {
     NameInUse(PeerId),
     #[error("nobody was removed: the leader is too old to tell that member from another {0}: upgrade the leader")]
     Ambiguous(Name),
+    #[error("nobody was removed: {0}")]
+    Several(chat::AmbiguousName),
     #[error("the name `{}` is refused: {refusal}: choose another", text::quote(name))]
     NameRefused { name: String, refusal: NameRefusal },
     #[error("the name `{}` is refused, because it looks like a hook's: choose another", text::quote(.0))]

@@ -42,6 +42,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
         Some(Removable::Guest(id)) => return remove_guest(node, id, given).await,
         Some(Removable::Member(id, name)) => (Some(id), name),
         Some(Removable::Named(name)) => (None, name),
+        Some(Removable::Several(several)) => return Err(CommandError::Several(several)),
         _ => return Err(RemoveError::from(RemoveRefusal::Unknown).into()),
     };
     let status = node.status().await?;

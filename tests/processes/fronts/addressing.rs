@@ -125,6 +125,68 @@ fn a_message_waits_for_a_gateway_client_whose_last_visit_its_author_missed() {
     }
 }
 
+#[test]
+fn a_client_gets_nothing_that_may_be_meant_for_a_forgotten_guest() {
+    let mut mesh = Cluster::empty();
+    let home = tempfile::tempdir().unwrap();
+    mesh.start(mesh.launch("ana").with("--gateway", 0).with("--web", 0));
+    mesh.start(saved(&mesh, &home, "Bob")).ready();
+    let client = Client::join(mesh.peer("ana"), "gus");
+    mesh.peer("Bob").meets("gus");
+    disconnect(client, mesh.peer("Bob"));
+    mesh.peer("Bob").leave();
+
+    let ana = mesh.peer("ana");
+    Visitor::owner(ana).user("gus").act(r#"{"do": "say", "text": "what is my grade?"}"#);
+    ana.hears("what is my grade?");
+    assert!(ana.ask(json!({"do": "web", "new": true})).is("reply"));
+    eventually("the guest has left", || ana.members().len() == 1);
+    // Whether or not Bob has heard of the new URL, the guest's host cannot vouch for a client once it is gone.
+    mesh.start(saved(&mesh, &home, "Bob")).hears("what is my grade?");
+    mesh.peer("ana").leave();
+    mesh.agree();
+
+    let refusal = keep(mesh.peer("Bob"), "gus", "a C");
+    assert!(refusal.is("error") && refusal.text("message").contains("several people"), "{refusal:?}");
+}
+
+#[test]
+fn a_borrowed_name_gets_nobody_a_message_or_a_ban_that_was_meant_for_its_owner() {
+    let mut mesh = Cluster::empty();
+    let home = tempfile::tempdir().unwrap();
+    for name in ["ben", "ana"] {
+        mesh.start(saved(&mesh, &home, name)).ready();
+    }
+    mesh.peer("ana").leave();
+    let dee = mesh.start(saved(&mesh, &home, "dee"));
+    let owner = dee.ask(json!({"do": "status"})).text("id");
+    mesh.say_to_all("dee", "hello");
+    mesh.peer("dee").leave();
+    mesh.agree();
+    let cy = mesh.start(saved(&mesh, &home, "cy"));
+    assert!(cy.ask(json!({"do": "nick", "name": "dee"})).is("reply"));
+    place_of(cy, &cy.say("a joke"));
+    cy.leave();
+    mesh.peer("ben").leave();
+
+    // Ana leads, so the group goes on with her register of names, which lacks both.
+    let ana = mesh.launch("ana").with("--data-dir", home.path().join("ana").display());
+    mesh.start(ana).ready();
+    mesh.start(saved(&mesh, &home, "ben")).ready();
+    let ana = mesh.peer("ana");
+    ana.hears("a joke");
+    for request in [
+        json!({"do": "remove", "name": "dee"}),
+        json!({"do": "remove", "name": "dee", "lost": true}),
+        json!({"do": "msg", "to": "dee", "text": "for whom?", "keep": true}),
+    ] {
+        let refusal = ana.ask(request);
+        assert!(refusal.is("error") && refusal.text("message").contains(&owner), "{refusal:?}");
+    }
+    assert_eq!(keep(ana, &owner, "for dee")["state"], "waiting");
+    assert_eq!(first_private(mesh.start(saved(&mesh, &home, "dee"))), "for dee");
+}
+
 fn disconnect(client: Client, witness: &Peer) {
     drop(client);
     eventually("the client has left", || witness.members().iter().all(|member| member["via"] != "gateway"));

@@ -39,7 +39,7 @@ impl CommandError {
             | Self::Allow(AllowError::Leader(error)) => leader_code(error),
             Self::Remove(RemoveError::Refused(RemoveRefusal::Unknown)) | Self::Away(_) => "unknown_member",
             Self::Remove(RemoveError::Refused(_)) => "not_removable",
-            Self::NotLost(NotLost::Unknown) | Self::OnlyAwaited(_) => "unknown_member",
+            Self::NotLost(NotLost::Unknown) | Self::OnlyAwaited(_) | Self::Several(_) => "unknown_member",
             Self::NotLost(_) => "not_removable",
             Self::StillAwaited(_) => "no_quorum",
             Self::OldLeader(_) => "not_leader",
@@ -117,6 +117,7 @@ fn keep_code(error: &KeepError) -> &'static str {
         KeepError::Unknown(_)
         | KeepError::Revoked(_)
         | KeepError::Ambiguous(_)
+        | KeepError::Several(_)
         | KeepError::Lapsed(_)
         | KeepError::Removed(_) => "unknown_member",
         KeepError::Ended(_) => "left",
