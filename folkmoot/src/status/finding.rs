@@ -273,7 +273,10 @@ impl FindingKind {
             Self::DamagedFile => {
                 "check its disk, and bring back a member that holds the file, send it again, or run `folkmoot discard ID`"
             }
-            Self::RestoredHooks => "run `folkmoot hook confirm NAME` or `folkmoot hook revoke NAME` for each",
+            Self::RestoredHooks => {
+                "run `folkmoot hook confirm NAME` or `folkmoot hook revoke NAME` for each, and test every sender: \
+                 URLs made after the backup no longer work"
+            }
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::LapsedAccounts => {
