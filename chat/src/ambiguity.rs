@@ -1,4 +1,6 @@
-//! The refusal of a name that could mean several people.
+//! The refusal of a name that could mean the wrong person.
+
+use std::fmt;
 
 use group::{Name, Timestamp};
 use overlay::PeerId;
@@ -7,20 +9,37 @@ use thiserror::Error;
 /// The most people that the refusal lists.
 const MAX_LISTED: usize = 5;
 
-/// Several absent people have used a name, and the history cannot show who has it now.
+/// Nobody who is here has a name, and the history cannot show whom it means.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("several people have been called {name}, so give an id: {}", last_seen(.people))]
+#[error("it is unclear who is called {name} now, so give an id: {}", list(.candidates))]
 pub struct AmbiguousName {
-    /// The name.
-    pub name: Name,
-    /// Each person's id, and when they last came, went or wrote. The likeliest is first.
-    pub people: Vec<(PeerId, Timestamp)>,
+    pub(crate) name: Name,
+    pub(crate) candidates: Vec<Candidate>,
 }
 
-fn last_seen(people: &[(PeerId, Timestamp)]) -> String {
-    let mut items: Vec<_> = people.iter().take(MAX_LISTED).map(|(id, at)| format!("{id} (last seen {at})")).collect();
-    if people.len() > MAX_LISTED {
-        items.push(format!("and {} more", people.len() - MAX_LISTED));
+/// Somebody who has used the name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) id: PeerId,
+    /// Their name when this member last met them, if it ever has.
+    pub(crate) met_as: Option<Name>,
+    pub(crate) seen: Timestamp,
+}
+
+impl fmt::Display for Candidate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { id, met_as, seen } = self;
+        match met_as {
+            Some(name) => write!(f, "{id} (met as {name}, last seen {seen})"),
+            None => write!(f, "{id} (never met, last wrote {seen})"),
+        }
+    }
+}
+
+fn list(candidates: &[Candidate]) -> String {
+    let mut items: Vec<_> = candidates.iter().take(MAX_LISTED).map(Candidate::to_string).collect();
+    if candidates.len() > MAX_LISTED {
+        items.push(format!("and {} more", candidates.len() - MAX_LISTED));
     }
     items.join(", ")
 }

@@ -64,14 +64,21 @@ pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<
     Some(match (absent_owner(&name, chat, group).filter(|_| !is_held), guest) {
         (Some(owner), _) => Removable::Member(owner, name),
         (None, Some(guest)) => Removable::Guest(guest),
-        (None, None) if is_held || group.register().last_holder(given).is_some() => Removable::Named(name),
-        // After groups have met, the register may lack a member whose messages are in the history.
-        (None, None) => match chat.check_unambiguous(given).map(|()| chat.find(given)) {
-            Ok(Some((id, Role::Member))) if !group.register().is_barred(id) => Removable::Member(id, name),
-            Ok(_) => Removable::Named(name),
-            Err(several) => Removable::Several(several),
-        },
+        (None, None) if is_held => Removable::Named(name),
+        (None, None) => removable_author(name, chat, group),
     })
+}
+
+/// After groups have met, the register may lack a member whose messages are in the history.
+fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
+    if let Err(ambiguous) = chat.check_unambiguous(name.as_str()) {
+        return Removable::Several(ambiguous);
+    }
+    let register = group.register();
+    match chat.find(name.as_str()).filter(|_| register.last_holder(name.as_str()).is_none()) {
+        Some((id, Role::Member)) if !register.is_barred(id) => Removable::Member(id, name),
+        _ => Removable::Named(name),
+    }
 }
 
 /// Returns the name of the member that a name or an id means, if this member knows of its removal.

@@ -107,8 +107,8 @@ impl Chat {
         if self.guests().reserved(name).is_some() && !self.is_ambiguous(name) {
             return self.resolve(name).map(|known| known.id);
         }
+        self.check_unambiguous(name).ok()?;
         let Some(found) = self.people.find(name) else {
-            self.check_unambiguous(name).ok()?;
             return self.find_person(name).map(|author| author.id).filter(|id| self.is_guest(Person::of(*id)));
         };
         if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {

@@ -6,7 +6,7 @@ use group::{Message, Name, Timestamp};
 use overlay::PeerId;
 
 use super::Chat;
-use crate::ambiguity::AmbiguousName;
+use crate::ambiguity::{AmbiguousName, Candidate};
 use crate::id::{Person, is_client_id};
 use crate::people::{Known, Role};
 
@@ -58,33 +58,26 @@ impl Chat {
         self.find_recipient(given).map(|known| known.id)
     }
 
-    /// Refuses a name if the history points to somebody other than the holder whom this member has met, or to several
-    /// people. It does not record renames, so the last to write under a name may only have borrowed it.
+    /// Refuses a name if the history leaves in doubt whom it means. It records no renames, so the last to write under
+    /// a name may only have borrowed it.
     #[doc(hidden)]
     pub fn check_unambiguous(&self, given: &str) -> Result<(), AmbiguousName> {
         if Name::id_in(given).is_some() || self.guests().reserved(given).is_some() {
             return Ok(());
         }
-        let mut others = self.holders(given);
-        let Some(likeliest) = others.pop() else { return Ok(()) };
-        if let Some(met) = self.people.find(given) {
-            let is_met = met.key() == likeliest.key() && self.is_same_person(met, &likeliest);
-            if is_met || self.is_former_member(&likeliest) {
-                return Ok(());
-            }
-        }
-        others.retain(|other| !self.is_same_person(other, &likeliest));
-        // Whoever has gone for good leaves the name to a successor, unless that one is gone too or has another name.
-        if !self.is_former_member(&likeliest) && !self.was_met_under_other_name(&likeliest) {
-            others.retain(|other| !self.is_beyond_reach(other));
-        }
-        if others.is_empty() {
+        let holders = self.holders(given);
+        let Some((likeliest, others)) = holders.split_last() else { return Ok(()) };
+        if !self.is_disputed(likeliest, others) {
             return Ok(());
         }
+        // No command would accept the id of an unrecognisable user.
+        let usable = holders.iter().rev().filter(|known| known.is_member() || self.is_recognisable(known));
         let mut listed = BTreeSet::new();
-        let all = std::iter::once(&likeliest).chain(others.iter().rev());
-        let people = all.filter(|known| listed.insert(known.id)).map(|known| (known.id, known.seen)).collect();
-        Err(AmbiguousName { name: likeliest.name, people })
+        let candidates: Vec<_> = usable
+            .filter(|known| listed.insert((known.key(), known.is_member().then_some(known.id))))
+            .map(|known| Candidate { id: known.id, met_as: self.met_as(known).cloned(), seen: known.seen })
+            .collect();
+        if candidates.is_empty() { Ok(()) } else { Err(AmbiguousName { name: likeliest.name.clone(), candidates }) }
     }
 
     /// Returns whom a name or an id most likely means, apart from accounts.
@@ -120,12 +113,29 @@ impl Chat {
         holders
     }
 
+    /// Returns true if the likeliest holder of a name rests on the history alone, and something speaks against it.
+    fn is_disputed(&self, likeliest: &Known, others: &[Known]) -> bool {
+        let is_former = self.is_former_member(likeliest);
+        if let Some(met) = self.people.find(likeliest.name.as_str())
+            && (is_former || met.key() == likeliest.key() && self.is_same_person(met, likeliest))
+        {
+            return false;
+        }
+        // Whoever has gone for good leaves the name to a successor, unless that one is gone too.
+        let mut rivals = others.iter().filter(|other| is_former || !self.is_beyond_reach(other));
+        self.was_met_under_other_name(likeliest) || rivals.any(|rival| !self.is_same_person(rival, likeliest))
+    }
+
+    fn met_as(&self, known: &Known) -> Option<&Name> {
+        self.people.find(&known.id.to_string()).map(|met| &met.name)
+    }
+
     fn was_met(&self, known: &Known) -> bool {
         self.people.all().any(|met| met.id == known.id && met.role == known.role)
     }
 
     fn was_met_under_other_name(&self, author: &Known) -> bool {
-        self.people.all().any(|met| met.is(author) && met.name.key() != author.name.key())
+        self.met_as(author).is_some_and(|name| name.key() != author.name.key())
     }
 
     /// Users are matched by name, but the ids can show that an author was a guest rather than a client's next visit.

@@ -48,6 +48,19 @@ fn a_nick_in_the_history_never_diverts_a_private_message() {
 }
 
 #[test]
+fn a_nick_in_the_history_is_doubted_even_if_its_owner_has_never_written() {
+    let mut chat = Stored::start(0, Vec::new()).chat;
+    visit(&mut chat, peer(2), "cy", Role::Member, 0);
+    read_message_by_member(&mut chat, peer(2), "dee", 1);
+    assert_eq!(chat.recipient_id("dee"), None);
+    visit(&mut chat, peer(1), "dee", Role::Diskless, 0);
+    let refusal = chat.check_unambiguous("dee").unwrap_err().to_string();
+    for (id, name) in [(peer(1), "dee"), (peer(2), "cy")] {
+        assert!(refusal.contains(&format!("{id} (met as {name},")), "{refusal}");
+    }
+}
+
+#[test]
 fn an_unmet_laptop_has_the_name_once_its_predecessor_is_removed() {
     let mut chat = Stored::start(0, Vec::new()).chat;
     visit(&mut chat, peer(1), "dee", Role::Member, 0);
@@ -58,7 +71,7 @@ fn an_unmet_laptop_has_the_name_once_its_predecessor_is_removed() {
 }
 
 #[test]
-fn neither_of_two_unmet_guests_is_picked_by_their_shared_name() {
+fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
     let (dora, eve) = (bob.enrol(1, "dora"), bob.enrol(2, "eve"));
     alice.meet(&mut bob, true);
@@ -67,6 +80,8 @@ fn neither_of_two_unmet_guests_is_picked_by_their_shared_name() {
     read_message_by_user(&mut alice.chat, eve, "dora", 2);
     assert_eq!(alice.chat.find_guest("dora"), None);
     assert_eq!(alice.chat.recipient_id("dora"), None);
+    visit(&mut alice.chat, dora, "dora", Role::Guest, 1);
+    assert_eq!(alice.chat.find_guest("dora"), None);
 }
 
 #[test]
@@ -76,9 +91,10 @@ fn an_unmet_user_is_a_recipient_only_while_their_host_is_here_and_no_member_stan
     visit(&mut alice.chat, peer(1), "bob", Role::Member, 0);
     visit(&mut alice.chat, peer(2), "cy", Role::Diskless, 0);
     read_message_by_user(&mut alice.chat, user, "cy", 1);
-    assert_eq!(alice.chat.recipient_id("cy"), None);
+    let recipients = |chat: &Chat| [chat.recipient_id("cy"), chat.recipient_id(&user.to_string())];
+    assert_eq!(recipients(&alice.chat), [None, None]);
     alice.chat.handle_joined(peer(1), "bob".parse().unwrap(), Role::Member, after(Duration::from_secs(2)).wall);
-    assert_eq!(alice.chat.recipient_id("cy"), Some(user));
+    assert_eq!(recipients(&alice.chat), [None, Some(user)]);
 }
 
 #[test]

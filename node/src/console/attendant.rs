@@ -181,7 +181,8 @@ impl Attendant {
             }
             // A person's message waits for somebody who is away. Scripts must ask for that.
             Ok(Typed::Command(Command::Msg { to, text })) => {
-                if known_names("@", &self.node).await.iter().all(|name| name.key() != Name::key_of(&to)) {
+                let known = known_names("@", &self.node).await;
+                if Name::id_in(&to).is_none() && known.iter().all(|name| name.key() != Name::key_of(&to)) {
                     let to = text::quote(&to);
                     return Err(self.hold(format!("there is no member `{to}` here now: nothing was sent")));
                 }

@@ -147,17 +147,17 @@ fn a_client_gets_nothing_that_may_be_meant_for_a_forgotten_guest() {
     mesh.agree();
 
     let refusal = keep(mesh.peer("Bob"), "gus", "a C");
-    assert!(refusal.is("error") && refusal.text("message").contains("several people"), "{refusal:?}");
+    assert!(refusal.is("error") && refusal.text("message").contains("give an id"), "{refusal:?}");
 }
 
 #[test]
 fn a_borrowed_name_gets_nobody_a_message_or_a_ban_that_was_meant_for_its_owner() {
     let mut mesh = Cluster::empty();
     let home = tempfile::tempdir().unwrap();
-    for name in ["ben", "ana"] {
+    for name in ["ana", "Bob"] {
         mesh.start(saved(&mesh, &home, name)).ready();
     }
-    mesh.peer("ana").leave();
+    mesh.peer("Bob").leave();
     let dee = mesh.start(saved(&mesh, &home, "dee"));
     let owner = dee.ask(json!({"do": "status"})).text("id");
     mesh.say_to_all("dee", "hello");
@@ -167,23 +167,27 @@ fn a_borrowed_name_gets_nobody_a_message_or_a_ban_that_was_meant_for_its_owner()
     assert!(cy.ask(json!({"do": "nick", "name": "dee"})).is("reply"));
     place_of(cy, &cy.say("a joke"));
     cy.leave();
-    mesh.peer("ben").leave();
+    mesh.peer("ana").leave();
 
-    // Ana leads, so the group goes on with her register of names, which lacks both.
-    let ana = mesh.launch("ana").with("--data-dir", home.path().join("ana").display());
-    mesh.start(ana).ready();
-    mesh.start(saved(&mesh, &home, "ben")).ready();
-    let ana = mesh.peer("ana");
-    ana.hears("a joke");
+    // Bob leads, so the group goes on with his register of names, which lacks both.
+    let bob = mesh.launch("Bob").with("--data-dir", home.path().join("Bob").display());
+    mesh.start(bob).ready();
+    mesh.start(saved(&mesh, &home, "ana")).ready();
+    let bob = mesh.peer("Bob");
+    bob.hears("a joke");
     for request in [
         json!({"do": "remove", "name": "dee"}),
         json!({"do": "remove", "name": "dee", "lost": true}),
         json!({"do": "msg", "to": "dee", "text": "for whom?", "keep": true}),
     ] {
-        let refusal = ana.ask(request);
+        let refusal = bob.ask(request);
         assert!(refusal.is("error") && refusal.text("message").contains(&owner), "{refusal:?}");
     }
-    assert_eq!(keep(ana, &owner, "for dee")["state"], "waiting");
+    bob.leave();
+
+    let mut bob = open(&saved(&mesh, &home, "Bob"));
+    bob.send_line(&format!("@msg {owner} for dee")).unwrap();
+    bob.exp_string("waiting").unwrap();
     assert_eq!(first_private(mesh.start(saved(&mesh, &home, "dee"))), "for dee");
 }
 
