@@ -21,16 +21,16 @@ pub struct AmbiguousName {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Candidate {
     pub(crate) id: PeerId,
-    /// Their name when this member last met them, if it ever has.
-    pub(crate) met_as: Option<Name>,
+    /// The name by which this member knows them, apart from their messages.
+    pub(crate) known_as: Option<Name>,
     pub(crate) seen: Timestamp,
 }
 
 impl fmt::Display for Candidate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { id, met_as, seen } = self;
-        match met_as {
-            Some(name) => write!(f, "{id} (met as {name}, last seen {seen})"),
+        let Self { id, known_as, seen } = self;
+        match known_as {
+            Some(name) => write!(f, "{id} (known as {name}, last seen {seen})"),
             None => write!(f, "{id} (never met, last wrote {seen})"),
         }
     }

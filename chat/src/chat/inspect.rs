@@ -108,11 +108,13 @@ impl Chat {
             return self.resolve(name).map(|known| known.id);
         }
         self.check_unambiguous(name).ok()?;
-        let Some(found) = self.people.find(name) else {
-            return self.find_person(name).map(|author| author.id).filter(|id| self.is_guest(Person::of(*id)));
-        };
+        let likeliest = self.find_person(name).map(|known| known.id).filter(|id| self.is_guest(Person::of(*id)));
+        let Some(found) = self.people.find(name) else { return likeliest };
         if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {
             return (found.role == Role::Guest).then_some(found.id);
+        }
+        if likeliest.is_some_and(|id| self.guests().get(Person::of(id)).is_some()) {
+            return likeliest;
         }
         let guests = self.people.away_as(name).filter(|known| known.role == Role::Guest);
         guests.max_by_key(|known| (!self.facts.is_removed(Person::of(known.id)), known.seen)).map(|known| known.id)

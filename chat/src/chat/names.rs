@@ -75,7 +75,7 @@ impl Chat {
         let mut listed = BTreeSet::new();
         let candidates: Vec<_> = usable
             .filter(|known| listed.insert((known.key(), known.is_member().then_some(known.id))))
-            .map(|known| Candidate { id: known.id, met_as: self.met_as(known).cloned(), seen: known.seen })
+            .map(|known| Candidate { id: known.id, known_as: self.known_as(known).cloned(), seen: known.seen })
             .collect();
         if candidates.is_empty() { Ok(()) } else { Err(AmbiguousName { name: likeliest.name.clone(), candidates }) }
     }
@@ -106,7 +106,7 @@ impl Chat {
         holders.retain(|author| author.name.key() == key);
         // As on the roster, a nick is no claim to the name of a member who is away.
         if met.is_some_and(|known| known.role == Role::Member) {
-            holders.retain(|author| !self.was_met_under_other_name(author));
+            holders.retain(|author| !self.has_other_name(author));
         }
         holders.extend(met.cloned());
         holders.sort_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen));
@@ -115,27 +115,29 @@ impl Chat {
 
     /// Returns true if the likeliest holder of a name rests on the history alone, and something speaks against it.
     fn is_disputed(&self, likeliest: &Known, others: &[Known]) -> bool {
-        let is_former = self.is_former_member(likeliest);
-        if let Some(met) = self.people.find(likeliest.name.as_str())
-            && (is_former || met.key() == likeliest.key() && self.is_same_person(met, likeliest))
-        {
-            return false;
+        if let Some(met) = self.people.find(likeliest.name.as_str()) {
+            let mut namesakes = self.people.away_as(likeliest.name.as_str()).chain([met]);
+            let was_met = namesakes.any(|met| met.key() == likeliest.key() && self.is_same_person(met, likeliest));
+            if was_met || self.is_former_member(likeliest) {
+                return false;
+            }
         }
-        // Whoever has gone for good leaves the name to a successor, unless that one is gone too.
-        let mut rivals = others.iter().filter(|other| is_former || !self.is_beyond_reach(other));
-        self.was_met_under_other_name(likeliest) || rivals.any(|rival| !self.is_same_person(rival, likeliest))
+        let is_rival = |other: &Known| !self.is_gone(other) && !self.is_same_person(other, likeliest);
+        self.has_other_name(likeliest) || others.iter().any(is_rival)
     }
 
-    fn met_as(&self, known: &Known) -> Option<&Name> {
-        self.people.find(&known.id.to_string()).map(|met| &met.name)
+    /// Returns the name under which this member last met somebody, or else the one in the list of guests.
+    fn known_as(&self, known: &Known) -> Option<&Name> {
+        let met = self.people.find(&known.id.to_string()).map(|met| &met.name);
+        met.or_else(|| self.guests().own_name(self.guests().current(Person::of(known.id))))
     }
 
     fn was_met(&self, known: &Known) -> bool {
         self.people.all().any(|met| met.id == known.id && met.role == known.role)
     }
 
-    fn was_met_under_other_name(&self, author: &Known) -> bool {
-        self.met_as(author).is_some_and(|name| name.key() != author.name.key())
+    fn has_other_name(&self, author: &Known) -> bool {
+        self.known_as(author).is_some_and(|name| name.key() != author.name.key())
     }
 
     /// Users are matched by name, but the ids can show that an author was a guest rather than a client's next visit.
@@ -152,10 +154,13 @@ impl Chat {
         }
     }
 
-    /// Returns true if no private message could reach somebody.
-    fn is_beyond_reach(&self, known: &Known) -> bool {
-        let is_revoked = known.role == Role::Guest && self.guests().get(Person::of(known.id)).is_none();
-        is_revoked || self.people.is_removed(known.id) || !self.is_recognisable(known)
+    /// Returns true if somebody cannot return, or could not be recognised, and so leaves their name to a successor.
+    fn is_gone(&self, known: &Known) -> bool {
+        match known.role {
+            Role::Member | Role::Diskless => self.people.is_removed(known.id),
+            Role::Guest => self.guests().get(Person::of(known.id)).is_none(),
+            Role::User => !self.is_recognisable(known),
+        }
     }
 
     /// A message does not say whether a user is a guest, whose mail no namesake may get. Only the member that the user

@@ -56,7 +56,7 @@ fn a_nick_in_the_history_is_doubted_even_if_its_owner_has_never_written() {
     visit(&mut chat, peer(1), "dee", Role::Diskless, 0);
     let refusal = chat.check_unambiguous("dee").unwrap_err().to_string();
     for (id, name) in [(peer(1), "dee"), (peer(2), "cy")] {
-        assert!(refusal.contains(&format!("{id} (met as {name},")), "{refusal}");
+        assert!(refusal.contains(&format!("{id} (known as {name},")), "{refusal}");
     }
 }
 
@@ -82,6 +82,28 @@ fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
     assert_eq!(alice.chat.recipient_id("dora"), None);
     visit(&mut alice.chat, dora, "dora", Role::Guest, 1);
     assert_eq!(alice.chat.find_guest("dora"), None);
+}
+
+#[test]
+fn an_unmet_guest_is_doubted_under_a_nick_but_succeeds_a_revoked_namesake() {
+    let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
+    let dora = bob.enrol(1, "dora");
+    alice.meet(&mut bob, true);
+    read_message_by_user(&mut alice.chat, dora, "eve", 1);
+    assert_eq!([alice.chat.recipient_id("eve"), alice.chat.find_guest("eve")], [None; 2]);
+    let revoked = Token([77; 16]).person().user_id(peer(1), 1);
+    visit(&mut alice.chat, revoked, "dora", Role::Guest, 2);
+    read_message_by_user(&mut alice.chat, dora, "dora", 3);
+    assert_eq!([alice.chat.recipient_id("dora"), alice.chat.find_guest("dora")], [Some(dora); 2]);
+}
+
+#[test]
+fn among_namesakes_who_were_met_the_last_to_write_has_the_name() {
+    let mut chat = Stored::start(0, Vec::new()).chat;
+    visit(&mut chat, peer(1), "dee", Role::Member, 0);
+    visit(&mut chat, peer(2), "dee", Role::Member, 1);
+    read_message_by_member(&mut chat, peer(1), "dee", 2);
+    assert_eq!(chat.recipient_id("dee"), Some(peer(1)));
 }
 
 #[test]
