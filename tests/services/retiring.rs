@@ -97,6 +97,7 @@ fn a_group_that_was_founded_again_fails_doctor() {
     hosts.start("a", "ax");
     let found = hosts.finding('x', "second_group");
     assert!(found["problem"].as_str().unwrap().contains("jobs can run twice"), "{found}");
+    assert!(found["remedy"].as_str().unwrap().contains("in --leader"), "{found}");
     assert_eq!(hosts.run('x', "doctor").code, 1);
 }
 

@@ -233,7 +233,7 @@ impl FindingKind {
             Self::SlowLink => "check the bandwidth and load of both hosts, or write less",
             Self::HistoryDiverged => {
                 "either side may hold acknowledged writes, so back up each side, choose one, stop all members of the other, \
-                 and start them with empty data directories"
+                 and start them with empty data directories and a remaining member in --leader"
             }
             Self::DamagedStore => {
                 "check its disk, and do not restart it; it exits by itself once the other voters have a quorum without it, \
@@ -257,8 +257,8 @@ impl FindingKind {
             Self::AwaitingVoters => "none is needed; if a laptop is gone for good, run `folkmoot remove NAME --lost`",
             Self::FilesElsewhere => "none is needed; they can be fetched whenever a laptop that holds them is here",
             Self::LeftBehind | Self::SecondGroup | Self::ForeignMembers => {
-                "stop the members of the group that should not go on, and start them with empty data directories; if \
-                 both should, give each its own secret"
+                "stop the members of the group that should not go on, and start them with empty data directories and a \
+                 member of the other in --leader; if both should go on, give each its own secret"
             }
             Self::HistoryGap => {
                 "back up a member that has them before you retire it; to fetch them, start this one with an empty data \

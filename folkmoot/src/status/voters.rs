@@ -26,7 +26,8 @@ pub(crate) fn blame_takeover(findings: &mut Vec<Finding>, group: &Group) {
         let problem =
             format!("a takeover has given up the history of {name}, which joins the new one once that has a quorum");
         let remedy = "run `folkmoot doctor` at the leader, which names the missing voters; to keep this history instead, \
-                      stop all voters of the takeover, and empty their data directories";
+                      stop all voters of the takeover, and start them with empty data directories and this member in \
+                      --leader";
         findings.retain(|found| found.kind != FindingKind::NoQuorum);
         findings.push(Finding { kind: FindingKind::NoQuorum, members: vec![name.clone()], problem, remedy });
     }
