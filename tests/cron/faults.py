@@ -9,6 +9,9 @@ from functools import partial
 
 from benchmarks.disk import Disk
 
+# The first partition is total and outlasts a claim, so that every seed has missed runs.
+OUTAGE_SECONDS = 15
+
 
 class Faults:
     def __init__(self, fleet, callers, seed, kills):
@@ -65,12 +68,14 @@ class Faults:
     def partition(self, dice):
         """Cuts one link, the two links of one host, or all three."""
         hosts = self.fleet.hosts
-        links = dice.sample([{one, other} for one in hosts for other in hosts if one < other], dice.randint(1, 3))
+        is_first = "partitions" not in self.kinds
+        count, seconds = (3, OUTAGE_SECONDS) if is_first else (dice.randint(1, 3), dice.uniform(1, 9))
+        links = dice.sample([{one, other} for one in hosts for other in hosts if one < other], count)
         self.fleet.note(f"these links are cut: {links}")
         for name, host in hosts.items():
             if unheard := ", ".join(hosts[other].ip for other in hosts if {name, other} in links):
                 host.filter(f"ip saddr {{ {unheard} }} drop")
-        self.over.wait(dice.uniform(1, 9))
+        self.over.wait(seconds)
         for host in hosts.values():
             host.filter("accept")
         self.fleet.note("the links are back")
