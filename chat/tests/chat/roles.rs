@@ -30,7 +30,8 @@ fn message_by(from_id: PeerId, name: &str, second: u64) -> Message {
 
 #[test]
 fn a_nick_in_the_history_never_diverts_a_private_message() {
-    let (dee, cy) = (peer(1), peer(2));
+    let dee = peer(1);
+    let cy = peer(2);
     for (met, recipient) in
         [(&[(dee, "dee"), (cy, "cy")][..], Some(dee)), (&[(dee, "dee")], None), (&[(cy, "cy")], None), (&[], None)]
     {
@@ -73,7 +74,8 @@ fn an_unmet_laptop_has_the_name_once_its_predecessor_is_removed() {
 #[test]
 fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
-    let (dora, eve) = (bob.enrol(1, "dora"), bob.enrol(2, "eve"));
+    let dora = bob.enrol(1, "dora");
+    let eve = bob.enrol(2, "eve");
     alice.meet(&mut bob, true);
     read_message_by_user(&mut alice.chat, dora, "dora", 1);
     assert_eq!(alice.chat.find_guest("dora"), Some(dora));
