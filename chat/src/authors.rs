@@ -1,6 +1,6 @@
 //! The authors in the history, whom this member may never have met. Nothing here is stored: the history has it all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use group::Message;
 use history::Author;
@@ -11,15 +11,30 @@ use crate::people::{Known, Role};
 /// The most authors remembered. Members with data directories are forgotten last, and the longest silent first.
 const MAX_AUTHORS: usize = 1024;
 
-/// Each author with the name and the time of their latest message.
+/// An author's latest message on the disk.
+#[derive(Clone, Debug)]
+pub struct StoredAuthor {
+    /// The message, without its text.
+    pub message: Message,
+    /// True if a user wrote it rather than a member.
+    pub is_user: bool,
+    /// True if it has a [key](crate::MessageKey).
+    pub has_key: bool,
+}
+
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Authors(BTreeMap<PeerId, Known>);
+pub(crate) struct Authors {
+    /// Each author with the name and the time of their latest message.
+    latest: BTreeMap<PeerId, Known>,
+    /// Those of them who have given a message a key.
+    with_keys: BTreeSet<PeerId>,
+}
 
 impl Authors {
     /// Notes a message. Returns true if its author is new, or has another name.
     pub(crate) fn note(&mut self, message: &Message, is_by_user: impl FnOnce() -> Option<bool>) -> bool {
         let id = message.from_id;
-        if let Some(known) = self.0.get_mut(&id) {
+        if let Some(known) = self.latest.get_mut(&id) {
             if message.sent_at < known.seen {
                 return false;
             }
@@ -32,18 +47,30 @@ impl Authors {
             Some(false) => Role::Member,
             None => return false,
         };
-        self.0.insert(id, Known { id, name: message.from.clone(), role, seen: message.sent_at, said_goodbye: false });
-        if self.0.len() > MAX_AUTHORS
+        let known = Known { id, name: message.from.clone(), role, seen: message.sent_at, said_goodbye: false };
+        self.latest.insert(id, known);
+        if self.latest.len() > MAX_AUTHORS
             && let Some(first) =
                 self.iter().min_by_key(|known| (known.role == Role::Member, known.seen)).map(|it| it.id)
         {
-            self.0.remove(&first);
+            self.latest.remove(&first);
+            self.with_keys.remove(&first);
         }
-        self.0.contains_key(&id)
+        self.latest.contains_key(&id)
+    }
+
+    pub(crate) fn note_key(&mut self, author: PeerId) {
+        if self.latest.contains_key(&author) {
+            self.with_keys.insert(author);
+        }
+    }
+
+    pub(crate) fn uses_keys(&self, author: PeerId) -> bool {
+        self.with_keys.contains(&author)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Known> {
-        self.0.values()
+        self.latest.values()
     }
 }
 

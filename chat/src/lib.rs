@@ -62,6 +62,8 @@ pub use crate::alerts::{Alert, AlertError};
 #[doc(hidden)]
 pub use crate::ambiguity::AmbiguousName;
 pub use crate::annotation::Annotation;
+#[doc(hidden)]
+pub use crate::authors::StoredAuthor;
 pub use crate::chat::Chat;
 #[doc(hidden)]
 pub use crate::chat::links::Confirmation;

@@ -2,8 +2,8 @@
 //!
 //! Events cover the latest and the unconfirmed messages. The older ones reach a newcomer's log without any event.
 
-use chat::Chat;
-use group::{Event, Group, Message, News};
+use chat::{Annotation, Chat, StoredAuthor};
+use group::{Event, Group, Message, News, extension};
 use history::Lineage;
 use overlay::PeerId;
 
@@ -28,10 +28,16 @@ impl AuthorSearch {
         let searched = std::mem::replace(&mut self.searched, log.decided());
         let mut has_new_name = false;
         for (_, batch) in log.lines().rev().take_while(|(first, batch)| first.number() + batch.count() > searched + 1) {
-            if let Some(author) = batch.author().filter(|author| chat.is_absent_person(PeerId::new(author.id())))
-                && let Some(message) = News::messages(batch).and_then(last_message)
-            {
+            let Some(author) = batch.author() else { continue };
+            let id = PeerId::new(author.id());
+            if !chat.is_absent_person(id) {
+                continue;
+            }
+            if let Some(message) = News::messages(batch).and_then(last_message) {
                 has_new_name |= chat.note_author(&message, || Some(author.is_user()));
+            }
+            if author.is_user() && batch.bodies().any(has_key) {
+                chat.note_key(id);
             }
         }
         has_new_name
@@ -44,7 +50,26 @@ pub(crate) fn follow(news: &News, chat: &mut Chat, group: &Group) -> bool {
         return false;
     }
     let Some(message) = last_message(news.clone()) else { return false };
-    chat.note_author(&message, || group.find_recent(message.id, usize::MAX).map(|(_, is_by_user)| is_by_user))
+    let is_by_user = || group.find_recent(message.id, usize::MAX).map(|(_, is_by_user)| is_by_user);
+    let has_new_name = chat.note_author(&message, is_by_user);
+    if chat.annotation(message.id).is_some_and(|annotation| annotation.key.is_some()) {
+        chat.note_key(message.from_id);
+    }
+    has_new_name
+}
+
+/// Notes the authors whom a member has found on its disk.
+pub(crate) fn restore(authors: Vec<StoredAuthor>, chat: &mut Chat) {
+    for author in authors {
+        chat.note_author(&author.message, || Some(author.is_user));
+        if author.has_key {
+            chat.note_key(author.message.from_id);
+        }
+    }
+}
+
+fn has_key(body: &[u8]) -> bool {
+    extension::annotation(body).and_then(|(tag, content)| Annotation::decode(tag, content)?.key).is_some()
 }
 
 fn last_message(news: News) -> Option<Message> {

@@ -1,8 +1,8 @@
 //! The settings and the stored data with which a member starts.
 
-use chat::{FileLimits, Record};
+use chat::{FileLimits, Record, StoredAuthor};
+use group::Recovered;
 use group::service::{Machine, Service};
-use group::{Message, Recovered};
 
 use crate::call::PagingSetup;
 use crate::chat_layer::Reading;
@@ -20,9 +20,9 @@ pub struct Setup {
     pub recovered: Option<Recovered>,
     /// The chat's stored records, in the order in which they were stored.
     pub records: Vec<Record>,
-    /// The latest stored message of each author, with true if a user wrote it.
+    /// The latest stored message of each author.
     #[doc(hidden)]
-    pub authors: Vec<(Message, bool)>,
+    pub authors: Vec<StoredAuthor>,
     /// The index after which the disk has all entries.
     pub log_base: u64,
     /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.

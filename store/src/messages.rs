@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::Bytes;
-use chat::Annotation;
+use chat::{Annotation, StoredAuthor};
 use group::service::RecordedRun;
 use group::{HistoryError, Line, Message, Page, TextFilter, Timestamp, extension};
 use history::{Entry, Index, MessageId};
@@ -45,9 +45,9 @@ impl Messages<'_> {
         self.0.ask(move |reader| reader.damage.note(find(&reader.connection, id)))
     }
 
-    /// Returns the latest message of each author without its text, and with true if a user wrote it.
+    /// Returns the latest message of each author.
     #[doc(hidden)]
-    pub fn authors(self) -> impl Future<Output = Result<Vec<(Message, bool)>, HistoryError>> + Send + use<> {
+    pub fn authors(self) -> impl Future<Output = Result<Vec<StoredAuthor>, HistoryError>> + Send + use<> {
         // The audit finds any damage. A start must not fail for the sake of a name.
         let unreadable = |_| HistoryError::Disk("the authors in the history cannot be read".into());
         self.0.ask(move |reader| authors(&reader.connection).map_err(unreadable))
@@ -113,7 +113,7 @@ pub(super) fn is_in_log(connection: &Connection, id: MessageId) -> columns::Resu
     Ok(message.exists(key)? || envelope(connection, id)?.is_some())
 }
 
-fn authors(connection: &Connection) -> columns::Result<Vec<(Message, bool)>> {
+fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
     let mut latest = connection.prepare("SELECT idx, from_id FROM entries ORDER BY idx DESC LIMIT ?")?;
     let mut whole = connection.prepare(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
     let mut rows = latest.query([AUTHOR_SEARCH_ENTRIES])?;
@@ -124,8 +124,10 @@ fn authors(connection: &Connection) -> columns::Result<Vec<(Message, bool)>> {
             && let Some(entry) = whole.query([row.get::<_, i64>(0)?])?.next()?
         {
             let entry = columns::entry(entry)?;
-            let is_by_user = is_by_user(&entry);
-            authors.extend(entry.line.map(|message| (Message { text: String::new(), ..message }, is_by_user)));
+            let is_user = is_by_user(&entry);
+            let Some(message) = entry.line else { continue };
+            let has_key = annotations(connection, vec![message.id])?.values().any(|it| it.key.is_some());
+            authors.push(StoredAuthor { message: Message { text: String::new(), ..message }, is_user, has_key });
         }
     }
     Ok(authors)

@@ -18,6 +18,12 @@ impl Chat {
         self.is_absent_person(message.from_id) && self.authors.note(message, is_by_user)
     }
 
+    /// Notes that an author, who must have been noted first, has given a message a key.
+    #[doc(hidden)]
+    pub fn note_key(&mut self, author: PeerId) {
+        self.authors.note_key(author);
+    }
+
     /// Returns false for an author whom [`note_author`](Self::note_author) would ignore.
     #[doc(hidden)]
     pub fn is_absent_person(&self, id: PeerId) -> bool {
@@ -140,10 +146,12 @@ impl Chat {
         self.known_as(author).is_some_and(|name| name.key() != author.name.key())
     }
 
-    /// Users are matched by name, but the ids can show that an author was a guest rather than a client's next visit.
+    /// Users are matched by name, unless the history shows that a guest has followed a client.
     fn is_same_person(&self, earlier: &Known, later: &Known) -> bool {
         let was_client = earlier.role == Role::User && is_client_id(earlier.id);
-        earlier.is(later) && (!was_client || is_client_id(later.id) || self.is_recognisable(later))
+        // The id alone is no proof, as 0.1.3 does not mark its clients. The page sends keys, and gateways never do.
+        let is_from_page = !is_client_id(later.id) && self.authors.uses_keys(later.id);
+        earlier.is(later) && (!was_client || !is_from_page || self.is_recognisable(later))
     }
 
     fn is_recognisable(&self, known: &Known) -> bool {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Chat, KeepError, Role, Token};
+use chat::{CLIENT_SERIAL, Chat, KeepError, Person, Role, Token};
 use group::{Event, LeftReason, Message};
 use overlay::PeerId;
 
@@ -119,6 +119,26 @@ fn an_unmet_user_is_a_recipient_only_while_their_host_is_here_and_no_member_stan
     assert_eq!(recipients(&alice.chat), [None, None]);
     alice.chat.handle_joined(peer(1), "bob".parse().unwrap(), Role::Member, after(Duration::from_secs(2)).wall);
     assert_eq!(recipients(&alice.chat), [None, Some(user)]);
+}
+
+#[test]
+fn a_known_client_keeps_its_name_unless_a_guest_has_used_it_since() {
+    let client = Person([1; 6]).user_id(peer(1), CLIENT_SERIAL);
+    for (author, serial, has_key, recipient) in [
+        ("a client", CLIENT_SERIAL, false, Some(client)),
+        ("a client of 0.1.3", 7, false, Some(client)),
+        ("a library's user", CLIENT_SERIAL, true, Some(client)),
+        ("a guest", 7, true, None),
+    ] {
+        let mut chat = Stored::start(0, Vec::new()).chat;
+        visit(&mut chat, client, "bot", Role::User, 0);
+        let id = Person([2; 6]).user_id(peer(2), serial);
+        read_message_by_user(&mut chat, id, "bot", 1);
+        if has_key {
+            chat.note_key(id);
+        }
+        assert_eq!(chat.recipient_id("bot"), recipient, "{author}");
+    }
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! What a member finds in its data directory when it starts.
 
-use chat::Record;
+use chat::{Record, StoredAuthor};
 use group::service::{Charter, Level};
-use group::{Message, Recovered, Restored, extension};
+use group::{Recovered, Restored, extension};
 use history::{Entry, Index, MAX_MESSAGE_BYTES, Say};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
@@ -27,8 +27,7 @@ pub(crate) struct Saved {
     pub(crate) restored: Restored,
     pub(crate) recovered: Recovered,
     pub(crate) records: Vec<Record>,
-    /// The latest message of each author, with true if a user wrote it.
-    pub(crate) authors: Vec<(Message, bool)>,
+    pub(crate) authors: Vec<StoredAuthor>,
     pub(crate) charter: Option<Charter>,
     pub(crate) level: Level,
     /// The index after which the disk has all entries.

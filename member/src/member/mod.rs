@@ -24,6 +24,7 @@ use overlay::PeerId;
 
 use crate::alerts::Alerts;
 use crate::audits::Audits;
+use crate::authors;
 use crate::board::Board;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
@@ -103,9 +104,7 @@ impl Member {
         let mut chat = Chat::new(me, setup.records.clone(), now.instant);
         let people = People::new(&settings, &setup, &chat, &mut outbox, now);
         chat.set_file_limits(setup.files);
-        for (message, is_by_user) in setup.authors {
-            chat.note_author(&message, || Some(is_by_user));
-        }
+        authors::restore(setup.authors, &mut chat);
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         group.enable_extensions();

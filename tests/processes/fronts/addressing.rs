@@ -137,7 +137,8 @@ fn a_client_gets_nothing_that_may_be_meant_for_a_forgotten_guest() {
     mesh.peer("Bob").leave();
 
     let ana = mesh.peer("ana");
-    Visitor::owner(ana).user("gus").act(r#"{"do": "say", "text": "what is my grade?"}"#);
+    let as_on_the_page = json!({"do": "say", "text": "what is my grade?", "key": "ab".repeat(16)});
+    Visitor::owner(ana).user("gus").act(&as_on_the_page.to_string());
     ana.hears("what is my grade?");
     assert!(ana.ask(json!({"do": "web", "new": true})).is("reply"));
     eventually("the guest has left", || ana.members().len() == 1);
@@ -146,8 +147,17 @@ fn a_client_gets_nothing_that_may_be_meant_for_a_forgotten_guest() {
     mesh.peer("ana").leave();
     mesh.agree();
 
-    let refusal = keep(mesh.peer("Bob"), "gus", "a C");
-    assert!(refusal.is("error") && refusal.text("message").contains("give an id"), "{refusal:?}");
+    let assert_refused = |bob: &Peer| {
+        let refusal = keep(bob, "gus", "a C");
+        assert!(refusal.is("error") && refusal.text("message").contains("give an id"), "{refusal:?}");
+    };
+    assert_refused(mesh.peer("Bob"));
+    // A restart does not show a message from that far back.
+    flood(mesh.peer("Bob"), "chatter", 450);
+    mesh.peer("Bob").leave();
+    let bob = mesh.start(saved(&mesh, &home, "Bob"));
+    bob.ready();
+    assert_refused(bob);
 }
 
 #[test]
