@@ -39,7 +39,7 @@ pub(crate) fn waiting(all: &[Kept], removed: &[PeerId]) -> String {
 
 /// The refusal of a private answer to somebody who cannot return under the same identity.
 pub(crate) const SENDER_GONE: &str =
-    "nothing was sent: the sender has left or restarted; @msg NAME TEXT writes to whoever has that name now";
+    "nothing was sent: the recipient is unknown, or has left or restarted; @msg NAME TEXT writes to whoever has a name";
 
 /// Announces a guest or a gateway's client with a name that another had last. It may be one person with a new browser.
 pub(crate) fn namesake(name: &Name) -> Shown {
