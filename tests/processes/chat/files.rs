@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 
 use mesh_tests::PATIENCE;
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::json;
@@ -70,6 +71,30 @@ fn a_damaged_copy_is_never_passed_on() {
     damage(&crew, "bob");
     assert_ne!(crew.run("carol", &["fetch", &id, "--output", "second"]).code, 0);
     assert!(!crew.path("second").exists());
+}
+
+#[test]
+fn a_backup_names_a_lost_file_until_it_is_copied_back_from_an_old_directory() {
+    let mut crew = Crew::of(&["alice"]);
+    let bytes = create(&crew, "dump", 1000);
+    let id = crew.output("alice", &["send", "dump"]);
+    let bob = crew.launch("bob").with("--data-dir", crew.path("bob").display()).with("--file-quota", 0);
+    let bob = crew.mesh.start(bob);
+    place_of(bob, &bob.say("I have no room for files"));
+    until_voters(&crew.mesh, 2);
+    crew.mesh.peer("alice").leave();
+    fs::rename(crew.path("alice"), crew.path("old")).unwrap();
+    crew.start("alice");
+    let backup = crew.run("bob", &["backup", "first.db", "--files", "first"]);
+    assert!(backup.code == 1 && backup.stderr.iter().any(|line| line.contains(&id)), "{backup:?}");
+
+    crew.mesh.peer("alice").leave();
+    assert!(Command::new("cp").args(["-a", "old/files", "alice/"]).current_dir(&crew.home).status().unwrap().success());
+    crew.start("alice");
+    crew.mesh.all_linked();
+    crew.output("bob", &["backup", "second.db", "--files", "second"]);
+    crew.output("bob", &["fetch", &id, "--output", "copy"]);
+    assert!(has(&crew, "copy", &bytes));
 }
 
 #[test]
