@@ -167,7 +167,10 @@ fn a_borrowed_name_gets_nobody_a_message_or_a_ban_that_was_meant_for_its_owner()
     for name in ["ana", "Bob"] {
         mesh.start(saved(&mesh, &home, name)).ready();
     }
-    mesh.peer("Bob").leave();
+    // Bob needs a stored history to start alone later.
+    let bob = mesh.peer("Bob");
+    place_of(bob, &bob.say("back soon"));
+    bob.leave();
     let dee = mesh.start(saved(&mesh, &home, "dee"));
     let owner = dee.ask(json!({"do": "status"})).text("id");
     mesh.say_to_all("dee", "hello");
