@@ -5,6 +5,9 @@
 //! costs more than a small message does.
 //!
 //! All other files use the traits of `futures`, so another runtime is a change to this module only.
+//!
+//! The functions that start a task or a thread box their argument at once. Without the box, the compiler would generate
+//! the whole machinery of a task or a thread again for every caller.
 
 mod event_loop;
 mod readiness;
@@ -13,12 +16,13 @@ mod stream;
 mod tests;
 mod timer;
 
+use std::any::Any;
 use std::future::{Future, pending};
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{LazyLock, Once};
-use std::thread;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use async_global_executor::GlobalExecutorConfig;
@@ -30,7 +34,7 @@ pub use async_std::net::{TcpListener as UnixListener, TcpStream as UnixStream};
 #[cfg(unix)]
 pub use async_std::os::unix::net::{UnixListener, UnixStream};
 use futures::channel::oneshot;
-use futures::future::{Either, select};
+use futures::future::{BoxFuture, Either, select};
 use overlay::Address;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tracing::debug;
@@ -50,6 +54,9 @@ const THIN_UNSENT_BYTES: u32 = 4 * 1024;
 /// The most connections that the kernel holds before the mesh accepts them: a group that joins at once.
 const BACKLOG: i32 = 1024;
 
+/// The result of a function, in a box that hides its type.
+type AnyResult = Box<dyn Any + Send>;
+
 /// Starts async-std with one thread, unless the program has started it already. `ASYNC_STD_THREAD_COUNT` overrides the number.
 fn start() {
     static STARTED: Once = Once::new();
@@ -65,7 +72,7 @@ static EVENT_LOOP: LazyLock<EventLoop> = LazyLock::new(|| {
     let (event_loop, poller) = EventLoop::new().expect("cannot open the event loop's descriptors");
     // As a task of async-std, so that an application's handlers can use `task::current` and task-local values.
     let run = || async_std::task::block_on(async { EVENT_LOOP.run(poller) });
-    thread::Builder::new().name("event-loop".into()).spawn::<_, ()>(run).expect("cannot start the event loop's thread");
+    spawn_thread("event-loop", run).expect("cannot start the event loop's thread");
     event_loop
 });
 
@@ -73,6 +80,10 @@ static EVENT_LOOP: LazyLock<EventLoop> = LazyLock::new(|| {
 ///
 /// A task that blocks, for example in [`block_on`], delays other such tasks but no member.
 pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
+    spawn_boxed(Box::pin(future));
+}
+
+fn spawn_boxed(future: BoxFuture<'static, ()>) {
     start();
     drop(async_std::task::spawn(future));
 }
@@ -81,7 +92,7 @@ pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
 ///
 /// The future must never block or call [`block_on`], because the members would stop with it. If in doubt, use [`spawn`].
 pub fn spawn_on_event_loop(future: impl Future<Output = ()> + Send + 'static) {
-    EVENT_LOOP.spawn(future);
+    EVENT_LOOP.spawn(Box::pin(future));
 }
 
 /// Runs a future on this thread until it ends.
@@ -100,9 +111,28 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 ///
 /// The system has no thread left, or the function panicked.
 pub async fn spawn_blocking<T: Send + 'static>(function: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
+    let result = spawn_blocking_boxed(Box::new(move || Box::new(function()))).await?;
+    Ok(*result.downcast().expect("the function returned this type"))
+}
+
+async fn spawn_blocking_boxed(function: Box<dyn FnOnce() -> AnyResult + Send>) -> io::Result<AnyResult> {
     let (done, result) = oneshot::channel();
-    thread::Builder::new().name("blocking".into()).spawn(move || drop(done.send(function())))?;
+    spawn_thread("blocking", move || drop(done.send(function())))?;
     result.await.map_err(|_| io::Error::other("the thread ended by a fault"))
+}
+
+/// Runs a function on a new thread with this name.
+///
+/// # Errors
+///
+/// The system has no thread left.
+#[doc(hidden)]
+pub fn spawn_thread(name: &str, function: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+    spawn_thread_boxed(name, Box::new(function))
+}
+
+fn spawn_thread_boxed(name: &str, function: Box<dyn FnOnce() + Send>) -> io::Result<JoinHandle<()>> {
+    thread::Builder::new().name(name.to_owned()).spawn(function)
 }
 
 /// Waits for a duration.

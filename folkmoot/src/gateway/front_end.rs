@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
-use std::thread;
 use std::time::Instant;
 
 use async_channel::Receiver;
@@ -108,7 +107,7 @@ pub(crate) fn start(
         }
         join(serving, front_end.run(inputs)).await;
     };
-    let thread = thread::Builder::new().name("gateway".into()).spawn(|| runtime::block_on(serve));
+    let thread = runtime::spawn_thread("gateway", || runtime::block_on(serve));
     thread.map(drop).map_err(|source| ListenError::Bind { address, source })
 }
 

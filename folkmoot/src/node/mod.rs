@@ -24,6 +24,7 @@ mod unseen;
 pub(crate) mod upload;
 pub(crate) mod visitor;
 
+use std::any::Any;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -428,34 +429,54 @@ impl Node {
             .await;
     }
 
+    // The next four functions have about a hundred callers, so they only box their closure. If they were `async`, the
+    // compiler would generate a state machine for each caller.
+
     /// Runs a closure on the driver and returns its result.
-    async fn call<T: Send + 'static>(&self, call: impl FnOnce(Context<'_>) -> T + Send + 'static) -> Result<T, Ended> {
-        self.ask(|cx, reply| drop(reply.send(call(cx)))).await
+    fn call<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(Context<'_>) -> T + Send + 'static,
+    ) -> impl Future<Output = Result<T, Ended>> {
+        // The result travels in a box too, so that all types of result share the code of one channel.
+        unbox(self.ask(|cx, reply: oneshot::Sender<AnyResult>| drop(reply.send(Box::new(call(cx))))))
     }
 
     /// Starts a numbered request and waits for the [`member::Output`] with its answer, which must be a `T`.
-    async fn ask_member<T: Send + 'static>(
+    fn ask_member<T: Send + 'static>(
         &self,
         start: impl FnOnce(&mut member::Member, u64, Now) + Send + 'static,
-    ) -> Result<T, Ended> {
-        self.ask(|cx, reply| start(cx.member, cx.outputs.replies.add(reply), cx.now)).await
+    ) -> impl Future<Output = Result<T, Ended>> {
+        self.ask(|cx, reply| start(cx.member, cx.outputs.replies.add(reply), cx.now))
     }
 
     /// Does the same for a request that the group answers by itself.
-    async fn ask_group<T: Send + 'static>(
+    fn ask_group<T: Send + 'static>(
         &self,
         start: impl FnOnce(&mut Group, u64, Now) + Send + 'static,
-    ) -> Result<T, Ended> {
-        self.ask_member(|member, request, now| start(member.group_mut(), request, now)).await
+    ) -> impl Future<Output = Result<T, Ended>> {
+        self.ask_member(|member, request, now| start(member.group_mut(), request, now))
     }
 
     /// Runs a closure on the driver and waits for its reply, which may come later.
-    async fn ask<T: Send + 'static>(
+    fn ask<T: Send + 'static>(
         &self,
         call: impl FnOnce(Context<'_>, oneshot::Sender<T>) + Send + 'static,
-    ) -> Result<T, Ended> {
+    ) -> impl Future<Output = Result<T, Ended>> {
         let (reply, answer) = oneshot::channel();
-        self.calls.send(Call::Run(Box::new(|cx| call(cx, reply)))).await.map_err(|_| Ended)?;
+        self.send_and_wait(Call::Run(Box::new(|cx| call(cx, reply))), answer)
+    }
+
+    /// Hands a call to the driver, and waits for the answer that the call will send.
+    async fn send_and_wait<T>(&self, call: Call, answer: oneshot::Receiver<T>) -> Result<T, Ended> {
+        self.calls.send(call).await.map_err(|_| Ended)?;
         answer.await.map_err(|_| Ended)
     }
+}
+
+/// The result of a closure, in a box that hides its type.
+type AnyResult = Box<dyn Any + Send>;
+
+async fn unbox<T: 'static>(answer: impl Future<Output = Result<AnyResult, Ended>>) -> Result<T, Ended> {
+    let result = answer.await?;
+    Ok(*result.downcast().expect("the closure returned this type"))
 }

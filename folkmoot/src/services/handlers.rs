@@ -6,7 +6,6 @@ use std::panic::AssertUnwindSafe;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -202,7 +201,7 @@ fn start_thread() -> Option<mpsc::UnboundedSender<BoxFuture<'static, ()>>> {
     let (sender, work) = mpsc::unbounded();
     let serving =
         work.for_each_concurrent(None, |work: BoxFuture<'static, ()>| AssertUnwindSafe(work).catch_unwind().map(drop));
-    let started = thread::Builder::new().name("handlers".into()).spawn(|| runtime::block_on(serving));
+    let started = runtime::spawn_thread("handlers", || runtime::block_on(serving));
     started
         .inspect_err(|error| tracing::warn!(target: LOG_TARGET, %error, "a request cannot be served"))
         .ok()

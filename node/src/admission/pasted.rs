@@ -1,12 +1,12 @@
 //! A secret text on stdin: pasted by a person, or written by a program.
 
 use std::io::{self, IsTerminal as _};
-use std::thread;
 
 use folkmoot::internal::input::{self, Utf16};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use secure::Zeroizing;
+use transport::runtime::spawn_thread;
 
 use crate::logs::diagnostics;
 use crate::platform::terminal;
@@ -29,7 +29,7 @@ pub(crate) async fn unless_signalled<T: Send + 'static>(
     read: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<Option<T>, Failure> {
     let (sender, outcome) = oneshot::channel();
-    thread::Builder::new().name("stdin".into()).spawn(move || _ = sender.send(read())).map_err(Failure::no_thread)?;
+    spawn_thread("stdin", move || _ = sender.send(read())).map_err(Failure::no_thread)?;
     match select(outcome, signals.next()).await {
         Either::Left((Ok(outcome), _)) => outcome.map(Some).map_err(Failure::stdin),
         _ => Ok(None),

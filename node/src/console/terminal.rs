@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, IsTerminal as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc as std_mpsc};
-use std::thread;
 use std::time::Instant;
 
 use futures::channel::mpsc;
@@ -19,6 +18,7 @@ use rustyline::{
     Cmd, ColorMode, CompletionType, ConditionalEventHandler, Config, Context, Editor, Event, EventContext,
     EventHandler, Helper, KeyCode, KeyEvent, Modifiers, Movement, RepeatCount,
 };
+use transport::runtime::spawn_thread;
 
 use super::draft::Draft;
 use super::keys::Keys;
@@ -95,7 +95,7 @@ impl Terminal {
         let (prompts, asked) = std_mpsc::channel();
         let (lines, typed) = mpsc::channel(MAX_LINES_WAITING);
         let pressed = keys.clone();
-        thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, &pressed, lines))?;
+        spawn_thread("editor", move || edit(editor, &asked, &pressed, lines))?;
         let before = Settings::save();
         Ok(Some((Self { present, keys, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
     }

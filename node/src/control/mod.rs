@@ -10,15 +10,15 @@ mod server;
 mod streams;
 
 use std::convert::Infallible;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use std::{io, thread};
 
 use async_channel::Sender;
 use folkmoot::{Config, Name, Node};
-use transport::runtime::block_on;
+use transport::runtime::{block_on, spawn_thread};
 
 use crate::platform::socket::Socket;
 use crate::process::exit::Failure;
@@ -81,7 +81,7 @@ impl Control {
             block_on(server::serve(listener, watched, node, closed));
             drop(end);
         };
-        thread::Builder::new().name("control".into()).spawn(serve)?;
+        spawn_thread("control", serve)?;
         Ok(Self { closing, ended, path, _socket: socket })
     }
 }

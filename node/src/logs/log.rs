@@ -1,13 +1,14 @@
 //! One log: the lines on their way to its disk, which may hang. Lines that find no room are lost.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
-use std::{io, thread};
 
 use folkmoot::Timestamp;
 use tracing::warn;
+use transport::runtime::spawn_thread;
 
 use super::file::DailyFile;
 use crate::stdio::queue::Queue;
@@ -39,7 +40,7 @@ impl Log {
         let file = DailyFile::open(directory, name, mode)?;
         let log = Arc::new(Self { name, lines: Queue::new(WAITING_BYTES), is_full: AtomicBool::new(false) });
         let writer = log.clone();
-        thread::Builder::new().name("logs".into()).spawn(move || writer.write_to(file))?;
+        spawn_thread("logs", move || writer.write_to(file))?;
         Ok(log)
     }
 

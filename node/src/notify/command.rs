@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use folkmoot::text::escape;
 use folkmoot::{Name, Node};
+use transport::runtime::spawn_thread;
 
 use crate::platform;
 
@@ -79,7 +80,7 @@ impl PageCommand {
             let _ = stderr.by_ref().take(MAX_OUTPUT).read_to_end(&mut start);
             let _ = (said.send(start), io::copy(&mut stderr, &mut io::sink()));
         };
-        let talking = thread::Builder::new().name("notify".into()).spawn(talk);
+        let talking = spawn_thread("notify", talk);
         let failure = wait(&mut child)?;
         let said = failure.as_ref().and_then(|_| output.recv_timeout(OUTPUT_TIMEOUT).ok()).unwrap_or_default();
         let said = escape(&String::from_utf8_lossy(said.trim_ascii())).into_owned();

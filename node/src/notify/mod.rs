@@ -7,13 +7,13 @@ mod troubles;
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use async_channel::Receiver;
 use folkmoot::internal::{Extras, PagerTask};
 use folkmoot::{Name, Node, runtime};
 use member::Call;
+use transport::runtime::spawn_thread;
 
 use self::command::{Failed, PageCommand};
 use self::record::{Record, Unopened};
@@ -106,7 +106,7 @@ fn begin(call: &Call, commands: Arc<Commands>, node: &Node) {
             end(&call, failed.map(|failed| failed.how), &node);
         }
     };
-    if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
+    if let Err(error) = spawn_thread("notify", run) {
         end(call, Some(format!("cannot run: {error}")), node);
     }
 }

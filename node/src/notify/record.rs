@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use std::{fs, io, thread};
+use std::{fs, io};
 
 use folkmoot::Timestamp;
 use folkmoot::internal::{now, private_file};
 use member::{OwnCall, OwnerRecord};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
+use transport::runtime::spawn_thread;
 
 const LOG_TARGET: &str = "node::cli::notify::record";
 
@@ -93,7 +94,7 @@ impl Unopened {
             write(&path, &contents);
             let contents = contents.clone();
             let keep = move || changes.iter().for_each(|()| write(&path, &contents));
-            thread::Builder::new().name("notify".into()).spawn(keep)?;
+            spawn_thread("notify", keep)?;
         }
         Ok(Record { contents, changed })
     }

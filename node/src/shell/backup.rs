@@ -5,12 +5,12 @@ pub(super) mod files;
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::{env, process, thread};
+use std::{env, process};
 
 use folkmoot::backup::{self, BackupError, Contents};
 use futures::StreamExt as _;
 use serde_json::json;
-use transport::runtime::block_on;
+use transport::runtime::{block_on, spawn_thread};
 
 use self::files::Saving;
 use super::find::find;
@@ -239,5 +239,5 @@ fn remove_at_signal(scratch: PathBuf) -> Result<(), Failure> {
         let _ = fs::remove_file(&scratch).or_else(|_| fs::remove_dir_all(&scratch));
         process::exit(128 + number);
     };
-    thread::Builder::new().spawn(wait).map(drop).map_err(Failure::no_thread)
+    spawn_thread("signals", wait).map(drop).map_err(Failure::no_thread)
 }

@@ -2,11 +2,11 @@
 
 use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::sync::mpsc;
-use std::thread;
 use std::time::Duration;
 
 use folkmoot::internal::input;
 use folkmoot::text::MAX_TEXT_BYTES;
+use transport::runtime::spawn_thread;
 
 use crate::options::TextSource;
 use crate::process::exit::Failure;
@@ -34,8 +34,8 @@ fn has_input() -> Result<bool, Failure> {
     }
     let (sender, receiver) = mpsc::channel();
     // The bytes stay in the buffer of stdin, which all threads share.
-    let peek = move || sender.send(io::stdin().lock().fill_buf().is_ok_and(|bytes| !bytes.is_empty()));
-    thread::Builder::new().name("stdin".into()).spawn(peek).map_err(Failure::stdin)?;
+    let peek = move || _ = sender.send(io::stdin().lock().fill_buf().is_ok_and(|bytes| !bytes.is_empty()));
+    spawn_thread("stdin", peek).map_err(Failure::stdin)?;
     receiver.recv_timeout(FIRST_BYTE_TIMEOUT).map_err(|_| {
         let remedy = "write --stdin to wait for the text, or `-- -` to send a dash";
         Failure::Arguments(format!("stdin was silent for {FIRST_BYTE_TIMEOUT:?}, so nothing was sent: {remedy}"))

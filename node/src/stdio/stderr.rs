@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
+
+use transport::runtime::spawn_thread;
 
 use crate::stdio::queue::Queue;
 
@@ -91,7 +92,7 @@ impl Repeats {
 pub(crate) fn start() {
     // Nobody can learn of an error here.
     let write = |lines: &[u8]| io::stderr().write_all(lines).or(Ok(()));
-    let started = thread::Builder::new().name("stderr".into()).spawn(move || LINES.queue.write_on(write));
+    let started = spawn_thread("stderr", move || drop(LINES.queue.write_on(write)));
     HAS_THREAD.store(started.is_ok(), Ordering::Relaxed);
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use folkmoot::internal::input::{BOM, Utf16};
 use futures::SinkExt as _;
 use futures::channel::mpsc;
+use transport::runtime::spawn_thread;
 
 const LOG_TARGET: &str = "node::cli::stdio::stdin";
 
@@ -37,7 +38,7 @@ pub(crate) enum Input {
 /// Starts to read stdin until its end.
 pub(crate) fn lines() -> io::Result<mpsc::Receiver<Input>> {
     let (lines, received) = mpsc::channel(MAX_LINES_WAITING);
-    thread::Builder::new().name("stdin".into()).spawn(move || forward(in_utf8(io::stdin().lock()), lines))?;
+    spawn_thread("stdin", move || forward(in_utf8(io::stdin().lock()), lines))?;
     Ok(received)
 }
 

@@ -2,15 +2,16 @@
 //! nothing.
 
 use std::future::Future;
+use std::io;
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
-use std::{io, thread};
 
 use futures::FutureExt as _;
 use futures::future::{Fuse, poll_fn, select};
 use futures::task::AtomicWaker;
 use thiserror::Error;
+use transport::runtime::spawn_thread;
 
 use crate::platform::terminal;
 use crate::stdio::queue::Queue;
@@ -59,7 +60,7 @@ impl Output {
     pub(crate) fn stdout() -> io::Result<Self> {
         let output = Self::start("stdout", terminal::write)?;
         let watched = output.clone();
-        thread::Builder::new().name("stdout-watch".into()).spawn(move || {
+        spawn_thread("stdout-watch", move || {
             if terminal::wait_until_output_closes() {
                 watched.0.fail(OutputError::Closed);
             }
@@ -77,7 +78,7 @@ impl Output {
     pub(crate) fn start(name: &str, write: impl FnMut(&[u8]) -> io::Result<()> + Send + 'static) -> io::Result<Self> {
         let output = Self::nowhere();
         let shared = output.0.clone();
-        thread::Builder::new().name(name.into()).spawn(move || {
+        spawn_thread(name, move || {
             let error = shared.lines.write_on(write);
             shared.fail(match error.kind() {
                 io::ErrorKind::BrokenPipe => OutputError::Closed,

@@ -41,11 +41,10 @@ mod tls;
 mod uploads;
 mod waiting;
 
-use std::thread;
-
 use folkmoot::{Node, Token};
 use futures::executor::LocalPool;
 use transport::PlainListener;
+use transport::runtime::spawn_thread;
 
 use self::tls::Tls;
 pub(crate) use self::tls::check_certificate;
@@ -137,6 +136,6 @@ impl Page {
             // After an error the member has left already.
             let _ = pool.run_until(serving::run(listener, node, (owner, data_dir), guard, spawner));
         };
-        thread::Builder::new().name("web".into()).spawn(serve).map(drop).map_err(Failure::no_thread)
+        spawn_thread("web", serve).map(drop).map_err(Failure::no_thread)
     }
 }

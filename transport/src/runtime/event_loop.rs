@@ -8,6 +8,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use async_task::Runnable;
+use futures::future::BoxFuture;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Registry, Token};
 
@@ -71,7 +72,7 @@ impl EventLoop {
     }
 
     /// Runs a future until it ends. Tasks run in the order in which they were woken, and a panic ends only its own.
-    pub(super) fn spawn(&'static self, future: impl Future<Output = ()> + Send + 'static) {
+    pub(super) fn spawn(&'static self, future: BoxFuture<'static, ()>) {
         let schedule = |task| {
             lock(&self.tasks).push_back(task);
             self.end_wait();

@@ -6,7 +6,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use async_channel::Sender;
@@ -85,7 +84,7 @@ pub(crate) fn start<M: StateMachine>(
     let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone(), expected };
     let waiting = Waiting::new();
     let worker = Worker { machine, progress, initial, states, served, waiting, refuses_reads: false, exchange, inbox };
-    thread::Builder::new().name("state".into()).spawn(move || worker.run(&work, &callers, &driver))?;
+    runtime::spawn_thread("state", move || worker.run(&work, &callers, &driver))?;
     Ok((replicated, Started { link, snapshot, keyspace }))
 }
 
@@ -177,7 +176,7 @@ impl<M: StateMachine> Worker<M> {
                     let state = block_on(snapshots::download(peer, offer, &exchange, &states));
                     drop(inbox.send(Work::Downloaded(state)));
                 };
-                return Ok(thread::Builder::new().name("state-fetch".into()).spawn(download).err().map(failed));
+                return Ok(runtime::spawn_thread("state-fetch", download).err().map(failed));
             }
             Work::Downloaded(Ok(mut state)) => {
                 *progress = load(machine, &mut state)?;

@@ -1,9 +1,9 @@
 //! This process: its limits, the signals that it gets, and what it tells systemd.
 
+use std::io;
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::time::Duration;
-use std::{io, thread};
 
 use async_signal::Signal;
 use futures::stream::{BoxStream, Fuse, Stream, select};
@@ -12,6 +12,7 @@ use nix::sys::signal::{SIGCHLD, SIGINT, SIGXFSZ, SigSet};
 use nix::unistd::{User, setgid, setuid};
 use rustix::process::{Resource, Rlimit, setrlimit, umask};
 use sd_notify::NotifyState;
+use transport::runtime::spawn_thread;
 
 /// Sets the umask, the limits and the signal mask. It must run before the first thread starts.
 pub(crate) fn prepare() -> io::Result<()> {
@@ -110,7 +111,7 @@ fn blocked_interrupts() -> io::Result<async_channel::Receiver<()>> {
     let (sender, interrupts) = async_channel::bounded(1);
     if SigSet::thread_get_mask()?.contains(SIGINT) {
         let forward = move || while SigSet::from(SIGINT).wait().is_ok() && sender.send_blocking(()).is_ok() {};
-        thread::Builder::new().name("interrupts".into()).spawn(forward)?;
+        spawn_thread("interrupts", forward)?;
     }
     Ok(interrupts)
 }

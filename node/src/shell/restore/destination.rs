@@ -3,11 +3,11 @@
 use std::io::{self, Read, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::{env, fs, process, thread};
+use std::{env, fs, process};
 
 use folkmoot::backup::{Restore, RestoreError};
 use futures::StreamExt as _;
-use transport::runtime::block_on;
+use transport::runtime::{block_on, spawn_thread};
 
 use crate::platform::process::requests_to_end;
 use crate::process::exit::Failure;
@@ -39,7 +39,7 @@ impl Destination {
             }
             process::exit(128 + number);
         };
-        thread::Builder::new().spawn(undo_at_signal).map_err(Failure::no_thread)?;
+        spawn_thread("signals", undo_at_signal).map_err(Failure::no_thread)?;
         Ok(destination)
     }
 

@@ -8,7 +8,6 @@ use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
-use std::thread;
 use std::time::Duration;
 
 use folkmoot::Node;
@@ -65,7 +64,7 @@ impl Consul {
             let _ = spawner.spawn_local(accept(listener, tls, server, spawner.clone()));
             pool.run();
         };
-        thread::Builder::new().name("consul".into()).spawn(serve).map(|_| consul).map_err(Failure::no_thread)
+        runtime::spawn_thread("consul", serve).map(|_| consul).map_err(Failure::no_thread)
     }
 
     pub(crate) fn serve(self, node: &Node) {

@@ -7,13 +7,14 @@ use std::fs::File;
 use std::io::{self, IsTerminal as _};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{env, mem, thread};
+use std::{env, mem};
 
 use nix::sys::signal::{SIGTTIN, SIGTTOU, SigSet};
 use nix::unistd;
 use rustix::process::{Pid, Signal, getpgrp, getpid, kill_current_process_group, kill_process_group};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr, tcsetpgrp};
 use transport::clock::uptime;
+use transport::runtime::spawn_thread;
 
 use super::canary::Canary;
 use super::family::{Family, is_running, own_group};
@@ -144,7 +145,7 @@ impl Terminal {
         }
         let device = self.device.clone();
         // The system suspends a neighbour that wants the terminal, such as a pager, by signalling this whole group.
-        let _ = thread::Builder::new().name("terminal".into()).spawn(move || {
+        let _ = spawn_thread("terminal", move || {
             while background_signals().wait().is_ok() {
                 pass(&device, command, getpgrp());
             }
