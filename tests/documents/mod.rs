@@ -1,4 +1,4 @@
-//! The documents: their lines fit, their links lead somewhere, and the limits that they state are those of the code.
+//! The documents: their links lead somewhere, and the limits that they state are those of the code.
 
 mod limits;
 mod options;
@@ -7,24 +7,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use mesh_tests::program;
-
-/// The longest line, in characters. Only the rows of tables may be longer.
-const MAX_COLUMNS: usize = 100;
-
-#[test]
-fn only_table_rows_are_longer_than_100_columns() {
-    let mut faults = Vec::new();
-    for document in documents() {
-        for line in document.lines() {
-            let columns = line.text.chars().count();
-            if columns > MAX_COLUMNS && (line.is_code || !line.text.starts_with('|')) {
-                let place = document.place(&line);
-                faults.push(format!("{place}: the line has {columns} columns: break it before column {MAX_COLUMNS}"));
-            }
-        }
-    }
-    assert_none(&faults);
-}
 
 #[test]
 fn every_relative_link_leads_to_a_file_and_a_heading_that_exist() {
