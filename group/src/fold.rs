@@ -445,6 +445,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "it is slow; `scripts/check simulation` runs it"]
     fn a_snapshot_at_level_3_keeps_the_reserve_and_as_many_texts_as_fit() {
         let claim = |fold: &mut Fold, minute: u64, name: &RunName| {
             let id = MessageId { session: history::Session::new(uuid::Uuid::nil()), number: minute };

@@ -1,4 +1,4 @@
-//! What the standard test harness lacks: visible skips, timings for the benchmark, short runs and isolation.
+//! What the standard test harness lacks: visible skips, timings for the benchmark, and isolation.
 
 use std::fmt::Display;
 use std::io::{self, Write as _};
@@ -28,11 +28,6 @@ pub fn timing(what: &str, took: Duration, goal: Duration) {
         report(&format!("{what}: {took:.1?} (goal: under {goal:?})"));
         assert!(took < goal, "{what} took {took:?}");
     }
-}
-
-/// Returns how many rounds a test plays: all of them under `scripts/check campaigns`, and otherwise a tenth.
-pub fn rounds(all: u64) -> u64 {
-    if is_on("MESH_CAMPAIGN") { all } else { all.div_ceil(10) }
 }
 
 /// Runs the body of a test in a process of its own, for tests that observe the whole process.

@@ -2,16 +2,18 @@
 //! fuzzer has found.
 
 mod harness;
+mod seeds;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
-use std::time::{Instant, SystemTime};
-use std::{env, fs};
+use std::time::Instant;
 
-pub use harness::{isolated, rounds, skip, timing};
+pub use harness::{isolated, skip, timing};
+pub use seeds::{rounds, seed, seeds};
 
 /// The events to come, in the order of their moments. Those of one moment come in the order in which they were added.
 #[derive(Clone, Debug)]
@@ -57,28 +59,6 @@ pub fn in_order<W: Ord, At: Copy + Ord>(last: &mut BTreeMap<W, At>, way: W, at: 
 pub fn start() -> Instant {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     *START
-}
-
-/// Returns the seeds to play: `usual` ones that are the same each time, and `fresh` ones from the clock. The variables
-/// `NAME_SEEDS` and `NAME_FRESH` change these numbers. `NAME_SEED` is the first of the only ones, or the only one.
-///
-/// A campaign plays the defaults in full, and `scripts/check soak` a tenth of them. A plain `cargo test` plays a
-/// thirtieth of the usual seeds and no fresh ones, so its result is the same every time.
-pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
-    let number = |what: &str| env::var(format!("{name}_{what}")).ok()?.parse::<u64>().ok();
-    let count = number("SEEDS");
-    if let Some(first) = number("SEED") {
-        return (first..first + count.unwrap_or(1)).collect();
-    }
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let first = u64::try_from(since.as_millis()).unwrap_or_default();
-    let is_long = harness::is_on("MESH_CAMPAIGN") || harness::is_on("MESH_ENDURANCE");
-    let usual = count.unwrap_or(if is_long { rounds(usual) } else { usual.div_ceil(30) });
-    let fresh = number("FRESH").unwrap_or(if is_long { rounds(fresh) } else { 0 });
-    if fresh > 0 {
-        println!("fresh seeds, to replay: {name}_SEED={first} {name}_SEEDS={fresh}");
-    }
-    (0..usual).chain(first..first + fresh).collect()
 }
 
 /// Plays seeds on all processors at once, and returns the outcomes in the order of the seeds.

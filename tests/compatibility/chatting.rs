@@ -3,11 +3,11 @@
 use std::fs;
 
 use bytes::Bytes;
+use folkmoot::{Config, Node};
 use futures::{StreamExt as _, stream};
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within, history, place_of, until_voters};
 use mesh_tests::{Cluster, PATIENCE};
-use node::{Config, Node};
 use serde_json::json;
 use transport::runtime;
 

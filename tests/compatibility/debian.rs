@@ -6,9 +6,9 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::Command;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::eventually;
 use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
-use node::{Secret, SecretFile, Secrets};
 
 use crate::release::{Release, V0_1_1, V0_1_2};
 

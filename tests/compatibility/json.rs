@@ -6,10 +6,10 @@ use std::iter;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::{Cluster, PATIENCE};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};

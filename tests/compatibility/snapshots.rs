@@ -80,7 +80,7 @@ fn log_lacks_the_first_value(data_dir: &Path) -> bool {
     let scratch = tempfile::tempdir().unwrap();
     let backup = scratch.path().join("backup");
     let entry = format!("set first {FIRST}");
-    node::backup::write(data_dir, &backup, |_, _| ()).is_ok()
+    folkmoot::backup::write(data_dir, &backup, |_, _| ()).is_ok()
         && !String::from_utf8_lossy(&fs::read(backup).unwrap()).contains(&entry)
 }
 

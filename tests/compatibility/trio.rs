@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
-use node::{Secret, SecretFile, Secrets};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -6,7 +6,6 @@ mod chat;
 #[path = "../documents/mod.rs"]
 mod documents;
 mod faults;
-mod first_release;
 mod fronts;
 #[path = "../gateway/mod.rs"]
 mod gateway;

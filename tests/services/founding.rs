@@ -74,6 +74,7 @@ fn upgrade_accepts_a_level_that_is_reached_and_refuses_an_unknown_one() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_wiped_founder_that_is_alone_founds_nothing_and_later_takes_its_old_seat() {
     let trio = Trio::new();
     let [alice, bob, carol] = trio.found(&[]);

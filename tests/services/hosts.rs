@@ -5,9 +5,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::eventually;
 use mesh_tests::{Outcome, Process, ports, program, unique_group};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -4,12 +4,12 @@ use std::io::{self, Read, Write};
 use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
+use folkmoot::runtime::{block_on, timeout};
+use folkmoot::{Builder, Bytes, ChangeError, Config, DiskError, Entry, Node, StateMachine, SubmitError, Unavailable};
 use futures::future::{join, join3};
 use futures::{FutureExt as _, StreamExt as _};
 use mesh_tests::PATIENCE;
 use mesh_tests::places::eventually;
-use node::runtime::{block_on, timeout};
-use node::{Builder, Bytes, ChangeError, Config, DiskError, Entry, Node, StateMachine, SubmitError, Unavailable};
 
 use crate::load::on_own_event_loop;
 use crate::trio::{NAMES, Trio};
@@ -196,7 +196,7 @@ fn a_leader_whose_state_machine_panics_hands_over_and_says_why() {
         assert_eq!(block_on(at_bob.submit(1, Bytes::new())), Ok(()));
 
         eventually("bob leads", || block_on(bob.lease()).unwrap().is_some());
-        assert_eq!(block_on(alice.unready()), Ok(Some(node::Unready::Stopped)));
+        assert_eq!(block_on(alice.unready()), Ok(Some(folkmoot::Unready::Stopped)));
         assert_eq!(block_on(at_alice.submit(1, Bytes::new())), Err(SubmitError::NotApplied(Unavailable::Stopped)));
         assert_eq!(block_on(at_bob.submit(1, Bytes::new())), Ok(()));
         eventually("carol knows why", || {

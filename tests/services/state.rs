@@ -91,7 +91,7 @@ fn outgrow_the_log(trio: &Trio) -> [Process; 3] {
     let backup = |at: usize| {
         let file = trio.path("backup");
         let _ = fs::remove_file(&file);
-        node::backup::write(&trio.path(NAMES[at]), &file, |_, _| ())
+        folkmoot::backup::write(&trio.path(NAMES[at]), &file, |_, _| ())
             .map_or(u64::MAX, |_| fs::metadata(&file).unwrap().len())
     };
     eventually("the logs are cut", || (0..3).all(|at| backup(at) < (ROUNDS * KEYS * VALUE_BYTES / 4) as u64));

@@ -23,6 +23,7 @@
 mod bell;
 pub mod bench;
 pub mod browser;
+mod cases;
 pub mod client;
 mod cluster;
 mod control;
@@ -48,6 +49,7 @@ pub mod votes;
 pub mod watch;
 
 pub use bell::{Bell, PATIENCE};
+pub use cases::side_by_side;
 pub use cluster::{Cluster, unique_group};
 pub use control::Control;
 pub use heartbeats::Heartbeats;

@@ -59,29 +59,26 @@ fn built(name: &str) -> &'static Path {
     PROGRAMS.get_or_init(build).get(name).unwrap_or_else(|| panic!("cargo built no {name}"))
 }
 
-/// Builds the program and all examples. `cargo test --workspace` has built them with the same features, so cargo then
-/// finds nothing to do: without the examples, or for one package, it would build most crates again.
+/// Builds the program and all examples, and returns their paths by name.
 fn build() -> BTreeMap<String, PathBuf> {
     // Some tests open a thousand connections, and most systems start a process with room for 1,024 files.
     let files = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
+    // This is what `scripts/spawn_mesh.sh` builds, so the tests and the mesh share one program.
+    let mut programs = cargo_build(&["--package", "node", "--bin", "node"]);
+    // This selection has the features of `cargo test --workspace`, which has therefore built the dependencies.
+    programs.extend(cargo_build(&["--workspace", "--bin", "kv", "--examples"]));
+    programs
+}
+
+fn cargo_build(targets: &[&str]) -> BTreeMap<String, PathBuf> {
     let (target, profile) = place();
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
     forget_package(&mut command);
     let output = command
-        .args([
-            "build",
-            "--workspace",
-            "--bin",
-            "node",
-            "--bin",
-            "kv",
-            "--examples",
-            "--message-format",
-            "json-render-diagnostics",
-        ])
-        .args(["--profile", &profile])
+        .args(["build", "--message-format", "json-render-diagnostics", "--profile", &profile])
+        .args(targets)
         .arg("--target-dir")
         .arg(target)
         .arg("--manifest-path")
@@ -100,7 +97,7 @@ fn place() -> (PathBuf, String) {
     let directory = test.ancestors().nth(2).expect("the test program lies in deps");
     let target = directory.parent().expect("a profile's directory lies in the target directory");
     let profile = match directory.file_name().and_then(|name| name.to_str()) {
-        Some("debug") | None => "test",
+        Some("debug") | None => "dev",
         Some(other) => other,
     };
     (target.to_owned(), profile.to_owned())

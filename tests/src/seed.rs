@@ -1,7 +1,5 @@
 //! Randomness that can be had again.
 
-use std::env;
-
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 
@@ -10,16 +8,13 @@ use rand::rngs::SmallRng;
 pub struct Seed(u64);
 
 impl Seed {
-    /// The value of an environment variable, to replay a run; a fresh one if it is not set.
+    /// Returns the seed that [`testkit::seed`] chooses. Setting the variable replays a run.
     ///
     /// # Panics
     ///
     /// If the variable is no number.
     pub fn from_env(variable: &str) -> Self {
-        match env::var(variable) {
-            Ok(text) => Self(text.parse().unwrap_or_else(|_| panic!("{variable} is no seed: {text}"))),
-            Err(_) => Self(rand::random()),
-        }
+        Self(testkit::seed(variable))
     }
 
     /// The number to print, and to set the variable to.

@@ -4,11 +4,11 @@
 
 use std::time::Instant;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::client::Client;
 use mesh_tests::http::{EventStream, Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within, until_merged};
 use mesh_tests::{Cluster, PATIENCE, Peer};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::json;
 
 use crate::crew::{Crew, account, assert_refused, done, guest_url, holds, open_device};

@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::http::Visitor;
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, PATIENCE, Peer};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::{Value, json};
 
 use crate::mesh;

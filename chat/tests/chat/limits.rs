@@ -24,7 +24,7 @@ fn private(number: u64, from_id: PeerId) -> Private {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn retractions_beyond_the_released_limit_spread_and_survive_a_restart() {
     let ([mut alice, mut bob, mut older], none) =
         ([0, 1, 2].map(|at| Stored::start(at, Vec::new())), Annotation::default());

@@ -77,6 +77,12 @@ fn three_peers_of_which_the_highest_ranked_has_just_arrived() {
 }
 
 #[test]
+fn two_peers_that_nobody_leads() {
+    explore(group(Start::Leaderless, Bounds { peers: 2, ..THREE }), &[LEADERLESS], 1_700);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn three_peers_that_nobody_leads() {
     explore(group(Start::Leaderless, THREE), &[LEADERLESS], 130_000);
 }

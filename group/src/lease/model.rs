@@ -347,7 +347,7 @@ fn jobs_never_overlap_without_an_upset() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn jobs_never_overlap_and_tokens_grow() {
     Leases::new(SMALL).checker().spawn_dfs().join().assert_properties();
 }
@@ -372,7 +372,7 @@ fn jobs_never_overlap_with_a_renewal_more() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn the_checker_finds_an_overlap_with_too_much_drift_or_a_broken_promise() {
     assert!(overlaps(Leases { drift: 20, ..Leases::new(SMALL) }));
     assert!(overlaps(Leases { ignores_promises: true, ..Leases::new(SMALL) }));

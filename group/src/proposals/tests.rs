@@ -155,6 +155,7 @@ fn the_seventeenth_that_is_open_fails_and_the_last_hundred_decided_are_remembere
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn what_is_kept_fits_whatever_is_proposed_and_however_many_vote() {
     let called = |n: usize| -> Name { format!("{n}-{}", "ö".repeat(26)).parse().unwrap() };
     let crowd: Vec<_> = (0..3_000).map(|n| (peer(n), called(n))).collect();

@@ -92,7 +92,7 @@ fn an_establishment_without_the_promised_logs_is_noticed() {
 /// A leader that needs a quorum of the newest configuration in its log and of no other: whoever is not in that one
 /// might as well have promised.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn a_quorum_of_the_newest_configuration_only_is_noticed() {
     fn newest(log: &Log<Id>, to: Id, _: Option<&Log<Id>>, message: &LogMessage<Id>) -> Option<LogMessage<Id>> {
         let LogMessage::Prepare(Prepare { ballot, .. }) = message else {

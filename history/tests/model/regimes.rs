@@ -161,7 +161,7 @@ fn a_takeover_without_a_persons_word_is_noticed() {
 
 /// A log knows from its entries of which history it is: a wrong name in a message misleads nobody for good.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn a_log_named_by_what_it_accepted_does_no_harm() {
     // Except for a non-voter whose takeover failed: if it misnamed its log, the voters would withhold theirs.
     for whole in spaces().into_iter().filter(|space| space.newcomers.is_empty()) {

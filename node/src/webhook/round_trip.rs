@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn no_prose_changes_the_identity_or_the_state_of_an_alert() {
         let pieces: Vec<_> = PIECES.split('~').collect();
-        for seed in testkit::seeds("SIM", 3_000, 1_000) {
+        for seed in testkit::seeds("SIM", 30_000, 1_000) {
             println!("seed {seed}");
             let mut dice = SmallRng::seed_from_u64(seed);
             let mut text =

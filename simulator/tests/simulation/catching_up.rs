@@ -30,7 +30,6 @@ fn a_voter_catches_up_while_a_follower_writes_long_messages() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_voter_catches_up_while_a_follower_writes_short_messages() {
     Absence { authors: &[1], bytes: 150, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(4);
 }
@@ -41,7 +40,6 @@ fn a_distant_voter_catches_up_under_load() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_distant_voter_fills_a_faster_link_too() {
     let round_trip = Duration::from_millis(100);
     Absence { round_trip, bandwidth: 8 * MBIT, bytes: 30_000, ..Absence::default() }.must_be_made_up(8);

@@ -131,7 +131,6 @@ fn an_author_that_waits_for_each_confirmation_is_hardly_delayed() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_stream_survives_the_end_of_its_leader_at_any_moment() {
     play_all(&Vec::from_iter(0..12), |seed| {
         let (mut world, hosts) = five(on_a_fast_network(seed));
@@ -149,7 +148,6 @@ fn a_stream_survives_the_end_of_its_leader_at_any_moment() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_follower_that_is_late_in_a_flood_waits_for_the_leader_and_skips_nothing() {
     let mut world = on_a_fast_network(1);
     world.set_memory(Memory { entries: 8, snapshot: 8 });
@@ -197,7 +195,6 @@ fn after_a_clean_stop_the_next_job_starts_while_the_lease_still_waits_out_its_ma
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_state_that_has_outgrown_the_log_is_saved_less_often() {
     let (mut world, hosts) = loud_world(1, 1);
     recover(&mut world, &hosts);

@@ -58,7 +58,7 @@ fn whatever_happens_a_group_comes_to_rest_as_one() {
 /// removal. Then some lines arrive after the news that the rest of their session is lost. In the last, a peer that
 /// never answers must not use up all comparisons of the log.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn rare_schedules_come_to_rest() {
     for seed in [901_003_014, 901_003_759, 901_017_151, 901_006_988, 908_008_678, 908_008_133, 909_010_665] {
         played(seed).unwrap();
@@ -73,13 +73,14 @@ fn a_welcome_describes_one_history() {
 
 /// The leader has passed over the last lines of a dead author. A follower that never saw them must be told so.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn lines_that_only_the_leader_knows_to_be_lost_are_reported() {
     played(910_008_945).unwrap();
 }
 
 /// A member with a disk is shown a line late, because it first looks for a peer with more than a snapshot.
 #[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn the_search_for_old_entries_may_delay_a_line() {
     played(910_009_189).unwrap();
 }
@@ -87,7 +88,7 @@ fn the_search_for_old_entries_may_delay_a_line() {
 /// A revocation is still spreading when the faults end (the first two), a recipient is renamed while a waiting message is
 /// under way (the next two), and the only holder of a message drops it along with a gap.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn rare_schedules_with_the_chat_come_to_rest() {
     for seed in [942_002_218, 942_005_818, 942_003_371, 942_006_198, 942_001_804] {
         played(seed).unwrap();
@@ -97,6 +98,7 @@ fn rare_schedules_with_the_chat_come_to_rest() {
 /// Hellos are lost, so that two members would never exchange facts, and the only holder of a revocation leaves while it
 /// spreads.
 #[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn rare_schedules_with_guests_come_to_rest() {
     for seed in [1_798_320_006_567, 1_798_320_009_092, 1_798_320_008_396] {
         played(seed).unwrap();
@@ -106,7 +108,7 @@ fn rare_schedules_with_guests_come_to_rest() {
 /// A member that is far behind loses the answer to its fetch. A member on probation finds no quorum to try its links
 /// against. A voter's complaint about the leader's link outlives the congestion.
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn members_recover_promptly_once_a_slow_spell_is_over() {
     for seed in [1_798_600_016_218, 1_798_600_017_933, 1_798_600_018_921] {
         played(seed).unwrap();

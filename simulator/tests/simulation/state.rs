@@ -42,7 +42,6 @@ fn a_sole_survivor_that_has_just_fetched_the_state_keeps_it_in_a_takeover() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_whose_history_loses_has_no_vote_until_it_has_rebuilt_its_state() {
     play_all(&[1, 2, 3, 4], |seed| {
         let (mut world, hosts) = founded(seed);

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::process::Command;
 
+use folkmoot::{Secret, SecretFile};
 use mesh_tests::{Cluster, Launch, Outcome, unique_group, write_private};
-use node::{Secret, SecretFile};
 use rustix::process::Signal;
 
 use super::{Folder, code, node, text};

@@ -3,9 +3,9 @@
 use std::fs;
 use std::process::Command;
 
+use folkmoot::SecretFile;
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Launch, PATIENCE, program, unique_group, write_private};
-use node::SecretFile;
 use rexpect::session::spawn_command;
 
 use super::{Folder, node, text};

@@ -11,8 +11,8 @@ mod service;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::{Outcome, program};
-use node::{Secret, SecretFile, Secrets};
 use tempfile::TempDir;
 
 /// A folder with secret files, which is deleted at the end.

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::{Cluster, Launch, Peer};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::json;
 
 use super::Folder;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use folkmoot::{SecretFile, SecretId, Secrets};
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, PATIENCE, Peer};
-use node::{SecretFile, SecretId, Secrets};
 use serde_json::{Value, json};
 
 use super::Folder;
@@ -62,7 +62,7 @@ fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_mem
         talk.until("all accept these secrets", |mesh| mesh.live().iter().all(|peer| accepted(peer) == wanted));
     };
 
-    let (old, new) = (before.secrets().first().id(), node::Secret::random());
+    let (old, new) = (before.secrets().first().id(), folkmoot::Secret::random());
     change(&mut talk, &|secrets| secrets.add(new.clone()).unwrap());
     // One dies meanwhile, and comes back with the new file.
     let dave = talk.mesh.peer("dave");
@@ -102,7 +102,7 @@ fn doctor_names_a_forgotten_drop_and_status_counts_a_voter_that_is_away() {
     let mut mesh = Cluster::empty();
     let current = folder.secret("current");
     let mut both = current.secrets().clone();
-    both.add(node::Secret::random()).unwrap();
+    both.add(folkmoot::Secret::random()).unwrap();
     let forgotten = SecretFile::create(folder.path("forgotten"), both).unwrap();
     for (name, file) in [("alice", &current), ("bob", &current), ("carol", &forgotten)] {
         let launch = mesh.through_first(name).with("--secret-file", file.path().display());

@@ -5,6 +5,7 @@ use std::process::Command;
 use serde_json::Value;
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_program_without_a_leader_leaves_the_rows_of_failover_empty() {
     for row in rows("failover") {
         assert!(is_positive(&row["ours"]) && is_positive(&row["floor"]), "{row}");

@@ -90,7 +90,7 @@ fn the_first_cut_of_a_log_without_snapshots_spares_the_latest_messages() {
     alice.ready();
     eventually_within(6 * PATIENCE, "the log is cut", || {
         place_of(alice, &alice.say(&"filler ".repeat(300)));
-        alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(1)
+        first_index(alice) > Some(1)
     });
     let kept = crew.output("alice", &["export"]).len();
     assert!((200_000..1_000_000).contains(&kept), "{kept} bytes are left");
@@ -145,11 +145,16 @@ fn a_spare_that_was_ready_waits_for_the_files_of_a_retired_host() {
 
 /// Writes until every member has deleted another part of its log.
 fn write_until_trimmed(crew: &Crew) {
-    let first = |peer: &Peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64();
     let peers = crew.mesh.live();
-    let before: Vec<_> = peers.iter().map(|peer| first(peer)).collect();
+    let before: Vec<_> = peers.iter().map(|peer| first_index(peer)).collect();
     eventually_within(6 * PATIENCE, "all have cut their logs", || {
         place_of(peers[0], &peers[0].say(&"filler ".repeat(1_000)));
-        peers.iter().zip(&before).all(|(peer, before)| first(peer) > *before)
+        peers.iter().zip(&before).all(|(peer, before)| first_index(peer) > *before)
     });
+}
+
+/// Returns the index of the oldest message that a member still has.
+fn first_index(peer: &Peer) -> Option<u64> {
+    // A whole page of these long messages would take an unoptimised member longer than the write before it.
+    peer.ask(json!({"do": "history", "from": 1, "limit": 1}))["first"].as_u64()
 }

@@ -30,12 +30,13 @@ fn whatever_is_killed_the_rest_agrees_and_the_chat_goes_on() {
     let seconds = env::var("CHAOS_SECONDS").map_or(SECONDS, |text| text.parse().expect("CHAOS_SECONDS is a number"));
     let seed = Seed::from_env("CHAOS_SEED");
     println!("CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed.number());
-    let until = Instant::now() + Duration::from_secs(seconds);
 
     let mut pace = seed.generator();
     let mut monkey = Monkey::new(seed.generator());
     let users = Users::arrive(seed, &monkey.gateways());
     let mut said_at_rest = Vec::new();
+    // The time counts from here, because starting the first member may have to build the program.
+    let until = Instant::now() + Duration::from_secs(seconds);
     while Instant::now() < until {
         users.hurry(true);
         burst(&mut monkey, &mut pace);

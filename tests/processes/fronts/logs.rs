@@ -184,7 +184,7 @@ fn a_stranger_with_an_endless_name_fills_no_disk() {
 fn days_of(directory: &Path, name: &str) -> Vec<PathBuf> {
     let now = SystemTime::now();
     let of = |time: SystemTime| {
-        let time = node::Timestamp::from(time).to_string();
+        let time = folkmoot::Timestamp::from(time).to_string();
         directory.join(format!("{name}.{}.log", &time[..10]))
     };
     vec![of(now), of(now + Duration::from_secs(24 * 60 * 60))]

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Launch, Process, ports, program};
-use node::{Secret, SecretFile, Secrets};
 use serde_json::json;
 
 /// Starts a member under a `ulimit`, and waits until it is ready.

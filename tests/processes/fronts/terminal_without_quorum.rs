@@ -8,11 +8,11 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use folkmoot::internal::MessageHandle;
+use folkmoot::runtime::block_on;
+use folkmoot::{Config, MessageId, Node};
 use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::{Cluster, Control, Launch, Outcome, Peer, program};
-use node::internal::MessageHandle;
-use node::runtime::block_on;
-use node::{Config, MessageId, Node};
 use rexpect::session::PtySession;
 use serde_json::json;
 

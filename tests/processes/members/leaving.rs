@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use folkmoot::{Config, Event, Node, runtime};
 use futures::StreamExt as _;
 use mesh_tests::{Cluster, Peer};
-use node::{Config, Event, Node, runtime};
 use rustix::process::Signal;
 use serde_json::json;
 

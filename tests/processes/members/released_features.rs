@@ -9,7 +9,7 @@ use std::fs;
 use mesh_tests::http::Visitor;
 use mesh_tests::kv::Kv;
 use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{Launch, ports, program};
+use mesh_tests::{Launch, ports, program, side_by_side};
 use serde_json::json;
 
 use super::released_keyspace::{check_keys_and_sessions, check_locks};
@@ -78,9 +78,7 @@ fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
 
 #[test]
 fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
-    for level in [1, 2] {
-        check_state_recording("cfab34b", level);
-    }
+    side_by_side([1, 2], |level| check_state_recording("cfab34b", level));
 }
 
 #[test]
@@ -114,9 +112,7 @@ fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
 
 #[test]
 fn state_snapshots_of_0_1_3_and_their_backups_open_whole_at_every_level() {
-    for level in [1, 2, 3] {
-        check_state_recording("b3d5b3bc", level);
-    }
+    side_by_side([1, 2, 3], |level| check_state_recording("b3d5b3bc", level));
 }
 
 /// Checks a data directory that also has accounts, rooms and runs, and a backup that has the shared files.

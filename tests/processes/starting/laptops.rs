@@ -36,6 +36,7 @@ fn three_laptops_that_come_and_go_and_change_address_keep_one_history() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_laptop_behind_a_firewall_follows_the_other_through_each_change_of_address() {
     let Some(crew) = Crew::of(&NAMES[..2]) else { return };
     crew.network.filter("ben", &["iif eth0 tcp flags == syn drop"]);

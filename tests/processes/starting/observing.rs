@@ -1,14 +1,14 @@
 //! `folkmoot open` among fixed voters.
 
-use mesh_tests::Cluster;
 use mesh_tests::places::place_of;
+use mesh_tests::{Cluster, side_by_side};
 use serde_json::json;
 
 use super::{User, assert_says};
 
 #[test]
 fn a_laptop_chats_among_fixed_voters_but_is_no_spare() {
-    for (locks, own_locks) in [("0", "0"), ("1", "0"), ("1", "1")] {
+    side_by_side([("0", "0"), ("1", "0"), ("1", "1")], |(locks, own_locks)| {
         let [host, user] = [User::new(), User::new()];
         let mut mesh = Cluster::empty();
         host.run("secret new secret");
@@ -39,5 +39,5 @@ fn a_laptop_chats_among_fixed_voters_but_is_no_spare() {
         mesh.peer("server").leave();
         let news = mesh.peer("ana").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
         assert_eq!(news["missing"], json!(["server"]));
-    }
+    });
 }

@@ -16,6 +16,7 @@ fn a_voter_with_a_damaged_log_and_mark_waits_for_the_one_that_has_the_write() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_old_copy_that_a_witness_has_seen_move_on_waits_too_however_often_it_restarts() {
     let site = Site::found();
     site.kill(&[1]);

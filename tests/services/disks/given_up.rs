@@ -2,9 +2,9 @@
 
 use std::pin::pin;
 
+use folkmoot::runtime::block_on;
+use folkmoot::{AppendError, Bytes};
 use futures::FutureExt as _;
-use node::runtime::block_on;
-use node::{AppendError, Bytes};
 use serde_json::json;
 
 use super::site::{ALL, Site};
@@ -14,6 +14,7 @@ use crate::load::on_own_event_loop;
 const CHAT: [&str; 3] = ["one", "two", "three"];
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_returning_voter_brings_its_chat_but_none_of_its_writes() {
     let site = take_over_without_alice();
     site.start(&[0]);
@@ -47,6 +48,7 @@ fn an_entry_that_waits_in_the_old_history_fails_and_the_next_is_confirmed() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_returning_majority_waits_for_the_voters_of_the_takeover_instead_of_undoing_it() {
     let site = take_over_without_alice();
     site.until_ready(&[1, 2]);

@@ -7,6 +7,7 @@ use mesh_tests::Outcome;
 use super::site::{ALL, Site};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn tokens_grow_through_takeovers_restores_and_a_new_foundation() {
     let site = Site::found();
     assert_eq!(site.trio.ask(0, &["backup", "backup.db"]).code, 0);

@@ -5,7 +5,7 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::Command;
 
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE};
+use mesh_tests::{Outcome, PATIENCE, side_by_side};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -51,7 +51,7 @@ fn the_next_holder_waits_until_the_command_of_a_killed_one_has_stopped() {
 
 #[test]
 fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
-    for signal in [Signal::KILL, Signal::TERM, Signal::STOP] {
+    side_by_side([Signal::KILL, Signal::TERM, Signal::STOP], |signal| {
         let trio = Trio::new();
         let (alice, _) = solo(&trio, &[]);
         let script = "trap 'touch stopped; exit 0' TERM; echo running; sleep 600 & wait";
@@ -60,7 +60,7 @@ fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
         assert!(alice.signal(signal));
         fails(&holder, 76, "the lock `a` was lost");
         assert!(fs::exists(trio.path("stopped")).unwrap(), "{signal:?}");
-    }
+    });
 }
 
 #[test]

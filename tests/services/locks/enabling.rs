@@ -70,7 +70,7 @@ fn a_directory_that_lacks_the_keys_yields_no_backup() {
     let [_alice, _bob, carol] = found_with_snapshots(&trio);
     carol.signal(Signal::TERM);
     assert_eq!(carol.exit_code(), 0);
-    let back_up = |name: &str| node::backup::write(&trio.path("carol"), &trio.path(name), |_, _| ());
+    let back_up = |name: &str| folkmoot::backup::write(&trio.path("carol"), &trio.path(name), |_, _| ());
     back_up("whole.db").unwrap();
     fs::remove_dir_all(trio.path("carol/state")).unwrap();
     let error = back_up("keyless.db").unwrap_err().to_string();

@@ -1,11 +1,11 @@
 //! Named locks in the Rust library.
 
+use folkmoot::runtime::block_on;
+use folkmoot::{LockError, LockOptions, LockRefusal};
 use futures::FutureExt as _;
 use futures::future::join3;
 use mesh_tests::kv::Kv;
 use mesh_tests::{Launch, program};
-use node::runtime::block_on;
-use node::{LockError, LockOptions, LockRefusal};
 use rustix::process::Signal;
 
 use super::solo;

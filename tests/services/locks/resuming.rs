@@ -29,6 +29,7 @@ fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_holder_outlasts_a_restart_on_a_disk_that_makes_ten_syncs_in_its_ttl() {
     let trio = Trio::new();
     let [_alice, _bob, carol] = trio.found(&["--locks"]);

@@ -39,6 +39,7 @@ fn the_command_gets_the_answer_in_a_substitution_and_after_suspending_itself_as_
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_nested_command_that_asks_at_once_gets_the_terminal_every_time() {
     let mut shell = Shell::start();
     // The question races with the start of the inner lock's threads.

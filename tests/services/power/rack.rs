@@ -204,7 +204,7 @@ impl Rack {
     pub(super) fn has_trimmed(&self, host: &str, entry: &str) -> bool {
         let backup = self.path("backup");
         let _ = fs::remove_file(&backup);
-        node::backup::write(&self.path(host).join("data"), &backup, |_, _| ())
+        folkmoot::backup::write(&self.path(host).join("data"), &backup, |_, _| ())
             .is_ok_and(|_| !String::from_utf8_lossy(&fs::read(&backup).unwrap()).contains(entry))
     }
 

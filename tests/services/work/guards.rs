@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use folkmoot::runtime::{block_on, sleep};
+use folkmoot::{Builder, MemberWork, Node, WorkState};
 use futures::FutureExt as _;
 use futures::future::{join, join3};
-use node::runtime::{block_on, sleep};
-use node::{Builder, MemberWork, Node, WorkState};
 
 use crate::library::{builder, soon};
 use crate::load::on_own_event_loop;

@@ -13,6 +13,7 @@ use crate::preload::SLOW_DISK;
 use crate::trio::{Trio, fails, spawn};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_outage_delays_a_caller_that_waits_and_leaves_the_others_run_on_record() {
     let trio = Trio::new();
     let page = ports::free();
@@ -41,6 +42,7 @@ fn an_outage_delays_a_caller_that_waits_and_leaves_the_others_run_on_record() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_clean_stop_during_a_claim_frees_the_key_even_on_a_slow_disk() {
     let trio = Trio::new();
     let alice = spawn("alice", trio.solo(&["--json"]).env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
@@ -126,6 +128,7 @@ fn a_wait_needs_once_and_is_at_most_an_hour() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_exit_code_reaches_a_member_that_returns_after_the_caller_has_gone() {
     let trio = Trio::new();
     let alice = solo(&trio);

@@ -127,6 +127,7 @@ fn a_host_that_stops_hands_all_its_private_messages_to_a_slow_standby() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members() {
     let trio = Trio::new();
     let members = [0, 1, 2].map(|at| {

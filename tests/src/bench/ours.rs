@@ -1,12 +1,12 @@
-//! A member of the mesh under test: the library `node`, and nothing between it and the measurements.
+//! A member of the mesh under test: the library `folkmoot`, and nothing between it and the measurements.
 
 use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
+use folkmoot::{Address, Config, Event, Events, Index, Node, PeerId, runtime};
 use futures::channel::oneshot;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, stream};
-use node::{Address, Config, Event, Events, Index, Node, PeerId, runtime};
 
 use super::clock::now_ns;
 use super::contract::{Go, Header, Kind, Place, member_of};

@@ -7,9 +7,9 @@ use std::error::Error;
 use std::io::BufRead as _;
 
 use bytes::Bytes;
+use folkmoot::{Address, Config, Job, Node, runtime};
 use futures::future::{Either, select};
 use futures::{StreamExt as _, channel::mpsc};
-use node::{Address, Config, Job, Node, runtime};
 
 /// The name of the question.
 const FENCE: &str = "fence";

@@ -264,6 +264,7 @@ fn all_members_have_one_record_of_leaders_and_a_newcomer_has_it_too() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn a_founder_may_leave_at_any_moment_and_the_others_confirm_lines() {
     for (apart, stays) in
         [0, 20, 100, 300].into_iter().flat_map(|apart| (10..900).step_by(35).map(move |ms| (apart, ms)))

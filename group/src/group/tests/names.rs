@@ -58,7 +58,7 @@ fn a_new_name_stays_when_the_leader_dies() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn two_groups_with_900_users_each_of_the_same_names_become_one_and_nobody_leaves() {
     let mut net = Net::new();
     let one = net.founder_and(&["bob"]);

@@ -1,6 +1,5 @@
 //! Strangers: a member handles their request to join, and ignores all else that they say.
 
-use std::env;
 use std::sync::Arc;
 
 use history::{Author, Entry, Message as Said, Say, Session};
@@ -281,7 +280,7 @@ fn spoilt(frame: &[u8], ids: &[PeerId], random: &mut SmallRng) -> Vec<u8> {
 
 #[test]
 fn nothing_that_a_peer_makes_of_any_message_stops_a_member() {
-    let seed = env::var("FUZZ_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or_else(|| rand::rng().random());
+    let seed = testkit::seed("FUZZ_SEED");
     println!("to replay: FUZZ_SEED={seed}");
     let mut random = SmallRng::seed_from_u64(seed);
     for (message, _) in golden() {

@@ -151,7 +151,7 @@ fn one_kept_disk_is_enough_when_another_is_wiped_twice() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn the_checker_finds_the_second_history_once_all_disks_are_wiped_or_one_forgets_its_pledge() {
     assert!(founds_twice(Founding { wipes: [1, 1, 1], forgets: false }));
     assert!(founds_twice(Founding { wipes: [0, 1, 1], forgets: true }));

@@ -246,6 +246,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "it is slow; `scripts/check simulation` runs it"]
     fn keys_with_random_ids_fill_the_reserve_but_push_out_no_recurring_job() {
         let mut record = Record::new();
         assert!(record.claim_named("backup-1", 0) && record.claim_named("backup-2", 0));
@@ -333,6 +334,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "it is slow; `scripts/check simulation` runs it"]
     fn the_record_fits_a_snapshot_however_many_keys_are_reborn() {
         for runner in ["a".into(), "😀".repeat(32)] {
             let mut record = Record(Keys::default(), 0, runner);

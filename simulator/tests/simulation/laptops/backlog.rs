@@ -9,7 +9,6 @@ use crate::schedules::secs;
 const BACKLOG: usize = 2_200;
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_long_backlog_survives_a_restart_reaches_a_latecomer_and_is_confirmed() {
     let (mut world, hosts) = crew(1, 3);
     let [ana, ben, cy] = hosts[..] else { panic!("there are three") };

@@ -46,7 +46,6 @@ fn a_member_without_locks_does_not_lead_even_if_only_it_has_work() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_returning_favourite_takes_the_lead_only_once_it_has_the_keyspace() {
     for (identity, writes) in [(Identity::Lost, 60), (Identity::Kept, 60), (Identity::Kept, 12)] {
         let (mut world, hosts) = trio(1);

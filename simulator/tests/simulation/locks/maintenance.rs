@@ -92,7 +92,6 @@ fn a_restarted_member_takes_its_former_waiters_out_of_the_queue() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn sessions_that_fill_a_group_at_level_2_trip_fair_share() {
     must_catch("fair share", Mutation::OnlyLevel2, |mutation| {
         let (mut world, hosts) = with_locks(world(1, 3));
@@ -106,7 +105,6 @@ fn sessions_that_fill_a_group_at_level_2_trip_fair_share() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_leader_hands_over_more_timers_than_fit_an_entry() {
     let (mut world, hosts) = trio(1);
     world.must_keep_locks();

@@ -81,7 +81,6 @@ fn a_newcomer_has_the_retractions_before_it_shows_earlier_messages() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_that_returns_from_a_partition_has_the_retractions_before_it_catches_up() {
     let (mut world, hosts) = group_with_disks(5, 3);
     world.rules(Rule::split(&hosts[..2], &hosts[2..], for_(secs(60))));

@@ -8,7 +8,6 @@ use super::{has_quorum, must_confirm_all, must_end_well, secs};
 const UNDECIDED_BYTES: usize = 4 << 20;
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_leader_without_a_quorum_proposes_four_mebibytes_and_no_more() {
     let mut world = World::new(1);
     world.give_disks(1.0);

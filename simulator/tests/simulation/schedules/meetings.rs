@@ -77,7 +77,6 @@ fn three_foundations() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn loser_quorum_returns() {
     for (seed, away) in [1, 6, 60].into_iter().enumerate() {
         let mut world = World::new(seed as u64);

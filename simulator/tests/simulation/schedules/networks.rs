@@ -21,13 +21,11 @@ fn is_one_group(world: &World) -> bool {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_group_is_one_within_ten_seconds_after_an_outage() {
     [3, 20, 260].into_iter().for_each(reunite_after);
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_group_is_one_within_ten_seconds_after_an_outage_of_an_hour() {
     reunite_after(3_600);
 }
@@ -52,7 +50,6 @@ fn forgetting_a_member_that_refuses_is_noticed() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_follower_that_stalls_does_not_interrupt_the_lease() {
     for seed in 0..20 {
         let (mut world, hosts) = group_with_disks(seed, 3);

@@ -94,7 +94,6 @@ fn omnipaxos_constrained_election() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn omnipaxos_chained() {
     nobody_notices(3, &[(0, 1), (1, 2)], secs(30));
     nobody_notices(5, &[(0, 1), (1, 2), (2, 3), (3, 4)], secs(30));
@@ -106,7 +105,6 @@ fn howard_abraham_five_nodes() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn cloudflare_2020_half_dead_switch() {
     for (from, to) in [(0, 1), (1, 0), (1, 2)] {
         let mut world = World::new(1);
@@ -171,7 +169,6 @@ fn a_pair_that_comes_and_goes_is_noticed_by_nobody() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn whatever_links_are_cut_at_once_nobody_notices() {
     let seeds: Vec<_> = (0..testkit::rounds(60)).collect();
     testkit::play(&seeds, |seed| {

@@ -19,7 +19,6 @@ fn start(world: &mut World, via: &[HostId], priority: u16) -> HostId {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_replaced_disk_moves_no_message_whatever_the_boot_order() {
     for (seed, boots) in (0..).zip([[1, 30], [30, 1], [15, 40], [40, 15], [1, 1]]) {
         for (priority, founds) in [(0, false), (9, false), (0, true), (9, true)] {
@@ -66,7 +65,6 @@ fn a_merge_loses_nothing_even_if_it_is_interrupted() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_disk_that_reboots_during_a_merge_is_waited_for() {
     let mut world = small_world(0);
     let (winner, loser) = (world.group_of(3)[0], start(&mut world, &[], 0));

@@ -166,7 +166,6 @@ fn snapshot_older_than_the_fork() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn welcome_just_before_a_raise() {
     for (seed, before) in (0..testkit::rounds(5)).flat_map(|seed| [0, 2, 5, 20, 100].map(|before| (seed, before))) {
         let (mut world, hosts) = voters(seed, 4);

@@ -111,7 +111,6 @@ fn flapping_top_rank() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_top_rank_that_is_lost_again_and_again_moves_the_lead_seldom() {
     let mut world = World::new(1);
     let hosts = world.group_of(5);

@@ -22,7 +22,6 @@ fn work_that_fails_after_a_minute_moves_for_good() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn late_failures_count_across_restarts_and_however_rare_they_are() {
     fails_late(Program::ExitingJob, 62);
     fails_late(Program::Guard, 700);

@@ -120,14 +120,12 @@ fn work_runs_on_a_healthy_member_or_everybody_says_why_not() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_election_that_knows_nothing_of_work_trips_running_work() {
     some_seed_trips("running work", &Mutation::Swallow("Candidacy"), play);
     some_seed_trips("running work", &Mutation::UnreportedFailure, play);
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn members_that_hear_nothing_of_work_trip_visible_work() {
     some_seed_trips("visible work", &Mutation::Swallow("Candidacy"), play);
 }
@@ -147,7 +145,6 @@ fn a_witness_of_the_highest_rank_neither_takes_nor_keeps_the_lead() {
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_broken_favourite_interrupts_healthy_work_ever_more_rarely_even_across_its_restarts() {
     for program in [Program::ExitingJob, Program::Guard] {
         let mut site = Site::new(2, &[Workload { program, ..job() }, job(), job()]);
@@ -162,7 +159,6 @@ fn a_broken_favourite_interrupts_healthy_work_ever_more_rarely_even_across_its_r
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_favourite_whose_job_never_passes_its_check_tries_once_more_and_then_waits_for_its_repair() {
     let mut site = Site::new(8, &[Workload { health: Health::Hangs, has_job_check: true, ..job() }, job(), job()]);
     site.must_work_on(1, SECOND * 80);
@@ -175,7 +171,6 @@ fn a_favourite_whose_job_never_passes_its_check_tries_once_more_and_then_waits_f
 }
 
 #[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_flapping_host_is_held_back_for_longer_each_time() {
     let mut site = Site::new(3, &[Workload { host_check: Some(Probe::Passes), ..job() }, job(), job()]);
     site.must_work_on(0, SECOND * 10);

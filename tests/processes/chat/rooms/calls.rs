@@ -44,6 +44,7 @@ fn a_member_is_paged_once_for_an_edited_call_and_never_for_a_reaction() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_account_is_paged_once_for_an_edited_call_and_never_for_a_reaction() {
     let mut crew = Crew::with_rooms(&["alice"], &["db"]);
     let ready = start_pager(&mut crew, "--notify-person").say("ready");
@@ -68,6 +69,7 @@ fn an_account_is_paged_once_for_an_edited_call_and_never_for_a_reaction() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_restarted_member_pages_a_call_behind_300_reactions() {
     assert_reactions_bury_no_call("--notify", "bob");
 }
