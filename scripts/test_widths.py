@@ -25,8 +25,8 @@ class WidthsTest(unittest.TestCase):
         places = [line.split(":")[0] for line in result.stdout.splitlines()]
         self.assertEqual(places, ["docs/guide.md, line 2", "docs/guide.md, line 5"])
 
-    def test_the_documents_of_dependencies_do_not_count(self):
-        result = check({"README.md": "short", "target/a.md": "x" * 101, ".ci/b.md": "x" * 101})
+    def test_hidden_and_built_documents_do_not_count(self):
+        result = check({"README.md": "short", "target/a.md": "x" * 101, ".ci/b.md": "x" * 101, ".#c.md": "x" * 101})
         self.assertEqual((result.returncode, result.stdout), (0, ""))
 
     def test_finding_no_document_is_a_failure(self):

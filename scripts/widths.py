@@ -11,11 +11,11 @@ MAX_COLUMNS = 100
 
 
 def documents(root: Path) -> list[Path]:
-    """Returns the Markdown files below a folder, except those in hidden folders and in cargo's."""
+    """Returns the Markdown files below a folder, except hidden ones and those in cargo's folder."""
     found = []
     for folder, subfolders, files in os.walk(root):
         subfolders[:] = [name for name in subfolders if name != "target" and not name.startswith(".")]
-        found += [Path(folder, name) for name in files if name.endswith(".md")]
+        found += [Path(folder, name) for name in files if name.endswith(".md") and not name.startswith(".")]
     return sorted(found)
 
 
@@ -38,13 +38,13 @@ def main() -> int:
     root: Path = parser.parse_args().folder
     paths = documents(root)
     if not paths:
-        print(f"there is no Markdown file in {root}")
+        print(f"{root} is not a folder with Markdown files")
         return 1
     status = 0
     for path in paths:
-        for number, columns in long_lines(path.read_text(encoding="utf-8")):
+        for number, columns in long_lines(path.read_text(encoding="utf-8", errors="replace")):
             place = f"{path.relative_to(root)}, line {number}"
-            print(f"{place}: the line has {columns} columns: break it before column {MAX_COLUMNS}")
+            print(f"{place}: the line has {columns} columns: break it so that it has at most {MAX_COLUMNS}")
             status = 1
     return status
 

@@ -29,7 +29,7 @@ pub fn seed(variable: &str) -> u64 {
 /// | --- | --- | --- |
 /// | `cargo test`, which is not optimised | one in 300, and at least one | none |
 /// | `scripts/check simulation` | a tenth | none |
-/// | `scripts/check soak` | a tenth | all |
+/// | `scripts/check soak` | as in those two | all if optimised, and otherwise one in 300 |
 /// | `scripts/check campaigns` | all | none |
 ///
 /// The variables `NAME_SEEDS` and `NAME_FRESH` override these numbers. `NAME_SEED` replays one seed, or with
@@ -45,7 +45,8 @@ pub fn seeds(name: &str, fixed: u64, fresh: u64) -> Vec<u64> {
     }
     let is_optimised = is_on("MESH_CAMPAIGN") || is_on("MESH_SIMULATION");
     let default_fixed = if is_optimised { rounds(fixed) } else { fixed.div_ceil(300) };
-    let default_fresh = if is_optimised && is_on("MESH_SOAK") { fresh } else { 0 };
+    let soak_fresh = if is_optimised { fresh } else { fresh.div_ceil(300) };
+    let default_fresh = if is_on("MESH_SOAK") { soak_fresh } else { 0 };
     let fixed = chosen_count.unwrap_or(default_fixed);
     let fresh = number(&format!("{name}_FRESH")).unwrap_or(default_fresh);
 

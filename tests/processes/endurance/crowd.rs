@@ -1,4 +1,4 @@
-//! A large mesh: 20 peers, or as many as `MESH_LARGE` says.
+//! A large mesh: 10 peers, or as many as `MESH_LARGE` says.
 
 use std::env;
 use std::time::{Duration, Instant};
