@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mesh_tests::places::until_voters;
+use mesh_tests::places::{eventually, until_voters};
 use mesh_tests::{Bell, Cluster, Launch, PATIENCE, Process};
 use rexpect::session::spawn_command;
 use rustix::process::Signal;
@@ -60,6 +60,11 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     until_voters(&mesh, 3);
     alice.write(b"@takeover\nbefore\n");
     alice.complaint("nothing to take over", |line| line.contains("nothing to take over"));
+    // Bob hears a line before it is confirmed. If the voters died then, two lines would wait instead of one.
+    eventually("Alice knows that the first line is confirmed", || {
+        alice.write(b"@history 1\n");
+        alice.stdout().iter().any(|line| line.starts_with('#') && line.ends_with("[Alice] before"))
+    });
     mesh.peer("Bob").hears("before");
     for name in ["Bob", "Carol"] {
         mesh.peer(name).stop();
