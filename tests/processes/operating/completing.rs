@@ -12,10 +12,11 @@ fn home_for(shell: &str) -> Option<TempDir> {
         testkit::skip(format!("{shell} is missing (apt-get install {shell})"));
         return None;
     }
-    let home = tempfile::tempdir().unwrap();
-    let script = program::clean(program::node()).args(["completions", shell]).output().unwrap().stdout;
-    fs::write(home.path().join(".script"), script).unwrap();
-    fs::write(home.path().join("report.txt"), "").unwrap();
+    let home = tempfile::tempdir().expect("a folder can be made");
+    let script =
+        program::clean(program::node()).args(["completions", shell]).output().expect("the program runs").stdout;
+    fs::write(home.path().join(".script"), script).expect("a file can be written");
+    fs::write(home.path().join("report.txt"), "").expect("a file can be written");
     Some(home)
 }
 
