@@ -102,5 +102,5 @@ pub use crate::uploads::FileLimits;
 pub mod alerting {
     pub use crate::id::AlertId;
     pub use crate::label::strip as strip_label;
-    pub use crate::syntax::{Calls, Description, Identity, Report, Reported, layout};
+    pub use crate::syntax::{Calls, Description, Identity, Report, Reported, layout, spell_out_ok};
 }

@@ -14,6 +14,10 @@ const MARKS: [(&str, AlertState); 6] = [
     ("✅ up", AlertState::Resolved),
 ];
 
+/// Marks of a script's log that say nothing against its success. `WARN` is missing on purpose, because an alert stays open
+/// when in doubt.
+const HARMLESS_MARKS: [&str; 7] = ["TRACE", "DEBUG", "INFO", "NOTICE", "DONE", "PASS", "SUCCESS"];
+
 /// Whether an alert needs somebody.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -37,6 +41,8 @@ pub(super) struct Line<'a> {
     pub(super) text: String,
     /// True if it has no state, but a mark in upper case such as `[FAILED]`.
     pub(super) has_unknown_mark: bool,
+    /// True if one of those marks is not known to be harmless.
+    has_worrying_mark: bool,
     pub(super) is_code: bool,
 }
 
@@ -55,6 +61,22 @@ impl AlertState {
     pub fn of_line(line: &str) -> Option<Self> {
         Line::read(line.trim()).state
     }
+}
+
+/// Returns a text with `[RESOLVED]` in place of its first `[OK]`, if only harmless marks keep that from resolving.
+///
+/// Released members doubt an `[OK]` beside any unknown mark, even `[INFO]`, and stored messages must go on reading as they
+/// did. So the parser stays as it is, and the hook calls this before it posts the text.
+pub fn spell_out_ok(body: &str) -> Option<String> {
+    const OK: &str = "[ok]";
+    let lines = lines(body);
+    let is_doubted = lines.iter().any(|line| line.has_unknown_mark);
+    let may_have_failed = lines.iter().any(|line| line.has_worrying_mark || (line.is_code && line.is_firing()));
+    if lines[0].mark != "ok" || !is_doubted || may_have_failed {
+        return None;
+    }
+    let at = body.to_ascii_lowercase().find(OK)?;
+    Some(format!("{}{}{}", &body[..at], AlertState::Resolved.mark(), &body[at + OK.len()..]))
 }
 
 /// Returns the lines that say something, and at least one.
@@ -83,6 +105,7 @@ impl<'a> Line<'a> {
         let line = without_bold(raw.trim_start_matches(FENCE));
         let mut rest = line.as_str();
         let mut has_unknown_mark = false;
+        let mut has_worrying_mark = false;
         while let Some((mark, after)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             let word = mark.split_once(':').map_or(mark, |(word, _count)| word);
             if let Some((_, state)) = MARKS.iter().find(|(known, _)| known.eq_ignore_ascii_case(word)) {
@@ -92,10 +115,14 @@ impl<'a> Line<'a> {
                 let text = format!("{before}{}", after.trim_start());
                 return Self { raw, state: Some(*state), mark: mark.to_lowercase(), monitor, text, ..Self::default() };
             }
-            has_unknown_mark |= is_upper_case_word(word.trim());
+            if is_upper_case_word(word.trim()) {
+                has_unknown_mark = true;
+                // A level may share its brackets with a time, as in `[INFO 09:15]`.
+                has_worrying_mark |= !HARMLESS_MARKS.contains(&word.trim_matches(|c: char| !c.is_alphabetic()));
+            }
             rest = after.trim_start();
         }
-        Self { raw, text: line, has_unknown_mark, ..Self::default() }
+        Self { raw, text: line, has_unknown_mark, has_worrying_mark, ..Self::default() }
     }
 
     pub(super) fn is_firing(&self) -> bool {

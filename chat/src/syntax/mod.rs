@@ -21,7 +21,7 @@ use group::Message;
 
 pub use self::headline::Headline;
 pub use self::identity::Identity;
-pub use self::mark::AlertState;
+pub use self::mark::{AlertState, spell_out_ok};
 pub use self::reaction::{Reaction, ReactionError};
 pub use self::report::{Calls, Description, Report, Reported};
 use crate::annotation::Annotation;

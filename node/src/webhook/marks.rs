@@ -2,7 +2,7 @@
 //!
 //! A text that is read correctly stays as it is. Otherwise the true mark goes first, and stray ones are quoted.
 
-use chat::alerting::{Report, layout};
+use chat::alerting::{Report, layout, spell_out_ok};
 use folkmoot::AlertState;
 use folkmoot::text::quote;
 
@@ -43,7 +43,14 @@ impl Hints {
 
     /// Corrects a text, and returns its series.
     pub(super) fn apply(&self, known: Known, series: String, draft: &mut Draft) -> String {
-        let given = match self.state.trim() {
+        let state = self.state.trim();
+        let may_resolve =
+            matches!(known, Known::Nothing) && (state.is_empty() || state.eq_ignore_ascii_case("resolved"));
+        if may_resolve && let Some(resolution) = spell_out_ok(draft.as_str()) {
+            *draft = Draft::default();
+            draft.line(&resolution);
+        }
+        let given = match state {
             "" if self.key.is_empty() || !series.is_empty() => None,
             "" => state_of(draft, "").or(Some(AlertState::Firing)),
             state if state.eq_ignore_ascii_case("resolved") => Some(AlertState::Resolved),

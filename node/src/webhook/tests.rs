@@ -16,6 +16,28 @@ fn alert(status: &str, host: &str) -> Value {
 }
 
 #[test]
+fn an_ok_is_spelled_out_only_where_harmless_marks_would_keep_it_from_resolving() {
+    let rendered = |text: &str| render(&Hints::default(), text.as_bytes(), false).unwrap().text;
+    for (text, wanted) in [
+        ("[OK] A\n[INFO] b\n[OK] step", "[RESOLVED] A\n[INFO] b\n[OK] step"),
+        ("[prod] [ok] A\n[2026-01-01] [DEBUG] b", "[prod] [RESOLVED] A\n[2026-01-01] [DEBUG] b"),
+        ("```\n[OK] A\n[INFO] b\n```", "```\n[RESOLVED] A\n[INFO] b\n```"),
+    ] {
+        assert_eq!(rendered(text), wanted);
+    }
+    for unchanged in [
+        "[OK] A\nb",
+        "[OK] A\n[INFO] b\n[FAILED] c",
+        "[OK] A\n[INFO] [ERROR] b",
+        "[OK] A\n[WARN] b",
+        "[OK] A\n[INFO] b\n```\n[FIRING] A\n```",
+        "backup failed\n[OK] mount\n[INFO] b",
+    ] {
+        assert_eq!(rendered(unchanged), unchanged);
+    }
+}
+
+#[test]
 fn each_alert_of_a_group_has_its_own_status_and_links() {
     let group =
         json!({ "status": "firing", "alerts": [alert("resolved", "db1"), alert("firing", "db2")], "groupKey": "k" });
