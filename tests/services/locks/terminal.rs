@@ -75,6 +75,27 @@ fn a_pager_behind_the_command_gets_the_terminal_too() {
 }
 
 #[test]
+fn locks_that_one_script_runs_side_by_side_share_the_terminal() {
+    let mut shell = Shell::start();
+    // Each command goes on only once all have used the terminal, so none can wait for another's end.
+    let convert =
+        r#"stty -echo; touch "$1.up"; until test -e a.up -a -e b.up -a -e c.up; do sleep 0.05; done; stty echo"#;
+    fs::write(shell.trio.path("convert"), convert).unwrap();
+    // The shell would give background commands an empty stdin. The third starts while another has the terminal.
+    let script = "exec 3<&0; rm -f ?.up; $F lock a -- sh convert a <&3 & a=$!; $F lock b -- sh convert b <&3 & b=$!; \
+                  until test -e a.up; do sleep 0.05; done; $F lock c -- sh convert c && wait $a && wait $b";
+    fs::write(shell.trio.path("script"), script).unwrap();
+    for line in ["sh script", "$F lock outer -- sh script"] {
+        shell.enter(&format!("{line} && sh ask"));
+        let shown = shell.expect("Deploy?");
+        assert!(!shown.contains("background"), "{shown}");
+        shell.enter("n");
+        shell.expect("got <n>");
+        shell.expect("code 0>");
+    }
+}
+
+#[test]
 fn in_the_background_the_command_gets_an_empty_input_as_released_and_the_person_is_told() {
     let mut shell = Shell::start();
     for line in ["$LOCK -- sh ask & wait $!", "sh -c 'timeout 60 $LOCK -- sh ask; exit $?'"] {

@@ -204,6 +204,22 @@ pub(super) fn is_running(group: Pid) -> bool {
     !members.is_empty() && !members.iter().any(|process| is_suspended(process.id))
 }
 
+/// Returns true if a process group belongs to the command of another `folkmoot lock` in this process's own group.
+pub(super) fn is_siblings_command(group: Pid) -> bool {
+    let all: Vec<_> = all_ids().into_iter().filter_map(read).collect();
+    let own_group = own_group();
+    let is_sibling = |id: Pid| {
+        id != process::getpid() && all.iter().any(|process| process.id == id && Some(process.group) == own_group)
+    };
+    for supervisor in all.iter().filter(|process| process.is_supervisor && is_sibling(process.parent)) {
+        // The search begins at the lock, because its canary stays in the group after the command has ended.
+        if descendants_among(supervisor.parent, all.iter().copied()).any(|process| process.group == group) {
+            return true;
+        }
+    }
+    false
+}
+
 fn is_suspended(id: Pid) -> bool {
     let stat = fs::read(format!("/proc/{}/stat", id.as_raw_nonzero())).unwrap_or_default();
     String::from_utf8_lossy(&stat).rsplit_once(") ").is_some_and(|(_, rest)| rest.starts_with(['T', 't']))

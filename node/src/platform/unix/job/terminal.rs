@@ -2,26 +2,36 @@
 //!
 //! Only one process group can use the terminal at a time, and this process may share its group with a calling script or
 //! a pipeline. So the terminal goes to whichever of the two groups last tried to use it.
+//!
+//! A script may also run several locks side by side. These *siblings* share its process group, and their commands take
+//! the terminal from each other in the same way.
 
 use std::fs::File;
 use std::io::{self, IsTerminal as _};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{env, mem};
+use std::{env, mem, thread};
 
 use nix::sys::signal::{SIGTTIN, SIGTTOU, SigSet};
 use nix::unistd;
-use rustix::process::{Pid, Signal, getpgrp, getpid, kill_current_process_group, kill_process_group};
+use rustix::io::Errno;
+use rustix::process::{
+    Pid, Signal, getpgrp, getpid, kill_current_process_group, kill_process_group, test_kill_process_group,
+};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr, tcsetpgrp};
 use transport::clock::uptime;
 use transport::runtime::spawn_thread;
 
 use super::canary::Canary;
-use super::family::{Family, is_running, own_group};
+use super::family::{Family, is_running, is_siblings_command, own_group};
 use crate::platform::orders::TerminalEvent;
 
 /// The usual time between two searches for a process that waits for the terminal.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often a lock tries to get the terminal while its siblings pass it around, and the pause between two attempts.
+const MAX_ATTEMPTS: usize = 100;
+const ATTEMPT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The controlling terminal of this process.
 pub(crate) struct Terminal {
@@ -58,7 +68,8 @@ impl Terminal {
 
     /// Returns true if stdin is a terminal that this process can neither use nor borrow, because it is in the background.
     pub(crate) fn withholds_stdin() -> bool {
-        !is_nested() && tcgetpgrp(io::stdin()).is_ok_and(|foreground| Some(foreground) != own_group())
+        let is_foreign = |foreground| Some(foreground) != own_group() && !is_siblings_command(foreground);
+        !is_nested() && tcgetpgrp(io::stdin()).is_ok_and(is_foreign)
     }
 
     /// Takes the id of the command's first process.
@@ -114,12 +125,33 @@ impl Terminal {
 
     /// Returns false if the command waits for the terminal in vain.
     fn handle_request(&mut self, command: Pid) -> bool {
-        if self.lend(command) {
+        if self.lend_among_siblings(command) {
             return true;
         }
         // One suspension can be reported twice. By the second time, a nested lock may have passed the terminal on.
         let is_outdated = self.settings.is_some() && is_running(command);
-        is_outdated || borrow_from_outer_lock() && self.lend(command)
+        is_outdated || borrow_from_outer_lock() && self.lend_among_siblings(command)
+    }
+
+    /// Like [`lend`](Self::lend), but first takes the terminal from a sibling's command if need be.
+    fn lend_among_siblings(&mut self, command: Pid) -> bool {
+        for _ in 0..MAX_ATTEMPTS {
+            if self.lend(command) {
+                return true;
+            }
+            let Ok(foreground) = tcgetpgrp(&self.device) else { return false };
+            if is_siblings_command(foreground) {
+                pass(&self.device, foreground, getpgrp());
+                continue;
+            }
+            // A sibling's command may have ended just now, and its lock is then about to take the terminal back.
+            let has_ended = !is_alive(foreground);
+            if foreground != getpgrp() && !has_ended {
+                return false;
+            }
+            thread::sleep(ATTEMPT_INTERVAL);
+        }
+        false
     }
 
     /// Returns true if the command has the terminal afterwards.
@@ -213,6 +245,11 @@ fn borrow_from_outer_lock() -> bool {
         let _ = background_signals().thread_block();
     }
     is_nested
+}
+
+/// Returns true unless all processes of a group have ended.
+fn is_alive(group: Pid) -> bool {
+    test_kill_process_group(group) != Err(Errno::SRCH)
 }
 
 fn is_nested() -> bool {
