@@ -15,6 +15,9 @@ pub enum Query {
     /// The last messages before an index.
     Before(Index, usize),
     /// The last messages that have all these words, before an index if there is one.
+    ///
+    /// If unconfirmed results would fill the page, it has all of them and the latest confirmed one, so that an index
+    /// leads to the rest.
     Search(String, usize, Option<Index>),
     /// The same for a query, which may also have `"phrases"`, `prefix*` and `from:NAME`.
     Matching(String, usize, Option<Index>),
@@ -82,6 +85,15 @@ impl Posts {
         Self { posts, more, truncated: false }
     }
 
+    /// Keeps the last messages, for a reader who will not ask for another page.
+    #[doc(hidden)]
+    pub fn last(mut self, most: usize) -> Self {
+        let surplus = self.posts.len().saturating_sub(most);
+        self.truncated |= surplus > 0;
+        self.posts.drain(..surplus);
+        self
+    }
+
     /// Returns true if the query may have further results, whether or not an index leads to them.
     pub fn is_partial(&self) -> bool {
         self.more || self.truncated
@@ -89,7 +101,9 @@ impl Posts {
 }
 
 impl Query {
-    pub(crate) fn most(&self) -> usize {
+    /// Returns how many messages it asks for.
+    #[doc(hidden)]
+    pub fn most(&self) -> usize {
         match self {
             Self::Last(most)
             | Self::From(_, most)

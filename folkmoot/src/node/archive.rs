@@ -82,18 +82,52 @@ impl Archive<'_> {
 
     pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
+        let mut page = self.fill_page(room.clone(), query.clone()).await?;
         let is_search = matches!(query.base(), Query::Search(..) | Query::Matching(..));
-        let mut page = self.fill_page(room, query).await?;
+        // After a search, `more` invites the caller to continue before the first result's index, so it needs one.
+        if is_search && page.more && self.begins_unconfirmed(&page).await? {
+            page.more = false;
+            page.truncated = true;
+            let pages_by_id = matches!(query, Query::Beyond(..));
+            if !pages_by_id && let Some(longer) = self.reach_confirmed(room, &query).await? {
+                page = longer;
+            }
+        }
         for post in &mut page.posts {
             self.add_original(post).await?;
         }
-        let first = page.posts.first().filter(|post| post.line.index.is_none()).map(|post| post.line.message.id);
-        if let Some(first) = first.filter(|_| is_search && page.more) {
-            // After a search, `more` invites the caller to continue by index. Stranded messages are not in memory.
-            page.truncated = self.0.call(move |cx| cx.member.group().find(first).is_some()).await?;
-            page.more = !page.truncated;
-        }
         Ok(page)
+    }
+
+    /// Returns true if the first message of a page waits to be confirmed.
+    async fn begins_unconfirmed(self, page: &Posts) -> Result<bool, HistoryError> {
+        let Some(first) = page.posts.first().filter(|post| post.line.index.is_none()) else { return Ok(false) };
+        let id = first.line.message.id;
+        // A stranded message has no index either, but it is not in memory.
+        Ok(self.0.call(move |cx| cx.member.group().find(id).is_some()).await?)
+    }
+
+    /// Repeats a search with ever longer pages, and returns its results from the latest confirmed one on, if there is any.
+    ///
+    /// Such a page is longer than the caller asked for. But it is the only one from which both ways of paging find
+    /// everything: by index, which skips unconfirmed messages, and by the id of the first result.
+    async fn reach_confirmed(self, room: Option<TextFilter>, query: &Query) -> Result<Option<Posts>, HistoryError> {
+        let mut most = query.most();
+        while let Some(longer) = most.max(1).checked_mul(4) {
+            most = longer;
+            let mut page = self.fill_page(room.clone(), query.ending_at(None, most)).await?;
+            if let Some(latest_confirmed) = page.posts.iter().rposition(|post| post.line.index.is_some()) {
+                // The messages may have been confirmed meanwhile, and then the page has its usual length.
+                let start = latest_confirmed.min(page.posts.len().saturating_sub(query.most()));
+                page.more |= start > 0;
+                page.posts.drain(..start);
+                return Ok(Some(page));
+            }
+            if !page.more {
+                break;
+            }
+        }
+        Ok(None)
     }
 
     /// Reads on past hidden messages until a page is full.

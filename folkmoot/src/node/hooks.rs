@@ -5,7 +5,8 @@ use std::time::Duration;
 use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
 use member::Member;
-use member::board::{OpenAlert, View};
+use member::board::{Choice, OpenAlert, View};
+use overlay::PeerId;
 use transport::runtime;
 
 use super::Node;
@@ -107,10 +108,27 @@ impl Hooks<'_> {
         self,
         ask: impl FnOnce(View<'_>) -> T + Send + 'static,
     ) -> Result<T, HistoryError> {
+        self.await_alerts().await?;
+        Ok(self.0.call(|cx| ask(cx.member.open_alerts(cx.now))).await?)
+    }
+
+    /// Returns what somebody means by a plain `ack`, among the rooms that `is_wanted` picks.
+    #[doc(hidden)]
+    pub async fn alert_to_take(
+        self,
+        taker: PeerId,
+        is_wanted: impl Fn(Option<&RoomName>) -> bool + Send + 'static,
+    ) -> Result<Choice, HistoryError> {
+        self.await_alerts().await?;
+        Ok(self.0.call(move |cx| cx.member.alert_to_take(taker, is_wanted, cx.now)).await?)
+    }
+
+    /// Waits until the member has read its history for alerts.
+    async fn await_alerts(self) -> Result<(), HistoryError> {
         let known = self.0.ask(|cx, reply| cx.outputs.replies.await_state(Member::knows_alerts, reply));
         let late = || HistoryError::Short("this member is still reading its history for alerts: try again".into());
         runtime::timeout(ALERTS_TIMEOUT, known).await.ok_or_else(late)??;
-        Ok(self.0.call(|cx| ask(cx.member.open_alerts(cx.now))).await?)
+        Ok(())
     }
 
     /// Returns the open alerts of the hooks with a name, as far as the member has read its history.

@@ -53,6 +53,7 @@ use crate::events::Events;
 use crate::messaging::cast::Casts;
 use crate::messaging::commands::{Msg, Submit, UserCommand, take_together};
 use crate::messaging::inbox::PrivateLines;
+use crate::messaging::query::Query;
 use crate::messaging::user::{User, Users};
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
@@ -284,7 +285,9 @@ impl Node {
     ///
     /// A search has no word, the disk cannot return the lines, or the member has left.
     pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
-        self.archive().posts(query.into()).await.map(Page::from)
+        let query = Query::from(query);
+        let most = query.most();
+        Ok(self.archive().posts(query).await?.last(most).into())
     }
 
     /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.

@@ -3,6 +3,7 @@
 //! Nothing here is replicated. Each member folds the hooks' messages and the replies to them into its own table, so members
 //! with the same history agree. The table is stored with the position that it covers, and thus outlives `--keep`.
 
+mod choice;
 mod fold;
 mod follower;
 mod row;
@@ -21,6 +22,7 @@ use history::{MessageId, Session};
 use overlay::decode;
 use tracing::{info, warn};
 
+pub use self::choice::Choice;
 use self::fold::Input;
 pub use self::fold::{closing_text, taking_text};
 pub use self::follower::StoredLog;

@@ -156,6 +156,14 @@ impl Row {
         &self.posts[self.posts.iter().rposition(|post| !post.fires()).map_or(0, |end| end + 1)..]
     }
 
+    /// Returns when its last outage ended. A script may repeat a resolution after every good run, so this is the time of
+    /// the first. If the last firing was retracted instead, it is the time of that firing.
+    pub(super) fn ended_at(&self) -> Option<Timestamp> {
+        let last_firing = self.posts.iter().rposition(Post::fires)?;
+        let end = self.posts.get(last_firing + 1).unwrap_or(&self.posts[last_firing]);
+        Some(end.stamp.sent_at)
+    }
+
     pub(crate) fn position_of(&self, message: MessageId) -> Option<usize> {
         self.posts.iter().position(|post| post.stamp.id == message)
     }

@@ -1,9 +1,11 @@
+use chat::mention::Audience;
 use chat::{Alert, HookId, Person};
 use group::Timestamp;
 use history::{MessageId, Session};
 use overlay::PeerId;
 use uuid::Uuid;
 
+use super::choice::Chooser;
 use super::*;
 
 const BOTH: &str = "**2 firing, 0 resolved**\n**[FIRING] A** (x=1)\n@ana\n**[FIRING] B** (x=1)\n@ben";
@@ -129,6 +131,93 @@ fn a_full_table_keeps_its_open_alerts_and_frees_the_ended_ones() {
     assert_eq!(log.open()[..2], ["A", "host1"]);
 }
 
+#[test]
+fn a_plain_ack_takes_each_of_ones_own_alerts_and_then_no_other() {
+    let mut log = Log::new();
+    let alerts = ["[FIRING] Old", "[FIRING] A\n@ana", "[FIRING] B\n@all", "Note\n@ana", "[FIRING] C\n@ben"];
+    for (minute, text) in (1..).zip(alerts) {
+        log.post(minute, "", text);
+    }
+    assert_eq!([(); 5].map(|()| log.ack(10, "ana", &[])), ["B", "A", "Note", "Note", "Note"]);
+    assert_eq!(log.open(), ["A ana", "B ana", "C", "Note ana", "Old"]);
+}
+
+#[test]
+fn a_retry_or_a_second_host_takes_no_older_alert() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Database");
+    log.post(2, "", "[FIRING] Certificate");
+    log.post(3, "", "Maintenance tonight\n@all");
+    assert_eq!(["ana", "ana", "ben"].map(|name| log.ack(4, name, &[])), ["Certificate"; 3]);
+}
+
+#[test]
+fn a_late_ack_takes_nothing_for_an_hour_however_often_the_resolution_is_repeated() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Web\n@ben");
+    log.post(2, "", "[FIRING] Database\n@cy");
+    log.post(10, "", "[RESOLVED] Web");
+    log.post(60, "", "[RESOLVED] Web");
+    assert_eq!(log.ack(69, "ben", &[]), "nothing, because Web has ended");
+    assert_eq!(log.ack(70, "ben", &[]), "Database");
+}
+
+#[test]
+fn an_ended_alert_does_not_keep_anybody_from_their_open_one() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Disk\n@ben");
+    log.post(2, "", "[FIRING] Web\n@ben");
+    log.post(3, "", "[RESOLVED] Web");
+    assert_eq!([(); 2].map(|()| log.ack(4, "ben", &[])), ["Disk"; 2]);
+}
+
+#[test]
+fn a_newer_alert_for_anybody_goes_before_ones_own_taken_alert_but_only_once() {
+    for newest in ["[FIRING] Newest", "Newest\n@all"] {
+        let mut log = Log::new();
+        log.post(1, "", "[FIRING] Own\n@ana");
+        log.ack(2, "cy", &[]);
+        log.post(3, "", "[FIRING] Unseen");
+        log.post(4, "", newest);
+        log.post(5, "", "[FIRING] Colleague\n@ben");
+        assert_eq!([(); 2].map(|()| log.ack(6, "ana", &[])), ["Newest", "Own"]);
+    }
+}
+
+#[test]
+fn an_alert_of_the_same_message_is_newer_only_if_it_began_later() {
+    let mut log = Log::new();
+    let group = |count, third| {
+        format!("**{count} firing, 0 resolved**\n**[FIRING] A** (x=1)\n@ana\n**[FIRING] B** (x=1)\nlook{third}")
+    };
+    let first = log.post(1, "group", &group(2, ""));
+    log.reply(2, "ana", first, "[+] ack");
+    assert!(!log.ack(3, "ana", &[]).starts_with("only"));
+    assert_eq!(log.open(), ["A (x=1) ana", "B (x=1)"]);
+    log.post(4, "group", &group(3, "\n**[FIRING] C** (x=1)"));
+    assert_eq!(log.ack(5, "ana", &[]), "only C (x=1)");
+}
+
+#[test]
+fn the_fallback_takes_the_alert_that_has_paged_them() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Raid\n@all");
+    log.ack(2, "cy", &[]);
+    log.post(3, "", "[FIRING] Paged\n@ben");
+    log.post(4, "", "[FIRING] Fresh\n@cy");
+    assert_eq!([(); 2].map(|()| log.ack(5, "ana", &["Paged"])), ["Paged"; 2]);
+}
+
+#[test]
+fn the_fallback_takes_neither_a_newer_alert_of_the_same_message_nor_any_after_a_recovery() {
+    let mut log = Log::new();
+    log.post(1, "group", ONLY_B);
+    log.post(2, "group", BOTH);
+    assert_eq!(log.ack(3, "dee", &["B (x=1)"]), "only B (x=1)");
+    log.post(4, "group", "**[FIRING] A** (x=1)\n@ana");
+    assert_eq!(log.ack(5, "dee", &["B (x=1)"]), "nothing, because B (x=1) has ended");
+}
+
 struct Log {
     table: Table,
     chat: Chat,
@@ -159,6 +248,22 @@ impl Log {
         let mut annotation = Annotation::default();
         annotation.reply_to = Some(target);
         self.append(minute, Person([name.as_bytes()[0]; 6]), name, text, &annotation);
+    }
+
+    /// Gives a plain `ack`, and says what it has taken. `paged` has the headlines of the alerts that have paged its author.
+    fn ack(&mut self, minute: u64, name: &str, paged: &[&str]) -> String {
+        let names = Audience::default().with_reserved([name.parse().unwrap()].into());
+        let chooser =
+            Chooser { table: &self.table, chat: &self.chat, names, now: Timestamp::from_millis(minute * 60_000) };
+        match chooser.choose(|_| true, |row| paged.contains(&row.description.headline.as_str())) {
+            Choice::Message(id) => {
+                self.reply(minute, name, id, "[+] ack");
+                self.table.iter().find(|row| row.latest().stamp.id == id).unwrap().description.headline.clone()
+            }
+            Choice::Alerts(alerts) => alerts.iter().fold("only".into(), |text, alert| text + " " + &alert.headline),
+            Choice::Ended(headline) => format!("nothing, because {headline} has ended"),
+            Choice::Nothing => "nothing".into(),
+        }
     }
 
     /// Each message comes from another member.

@@ -10,6 +10,7 @@ use group::{Group, Message, Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
+use super::choice::Chooser;
 use super::fold::{covered, names_of};
 use super::row::{FRESH_FOR, Row};
 use super::table::Table;
@@ -51,11 +52,28 @@ pub struct OpenAlert {
     pub taken_by: Vec<Name>,
 }
 
+impl OpenAlert {
+    pub(super) fn of(row: &Row, audience: &Audience, chat: &Chat) -> Self {
+        let first = row.firings().first().filter(|_| row.has_state).unwrap_or(row.latest());
+        Self {
+            id: row.identity.id,
+            hook: row.hook.clone(),
+            room: row.room.clone(),
+            headline: row.description.headline.clone(),
+            detail: row.description.detail.clone(),
+            message: row.latest().stamp.id,
+            since: first.stamp.sent_at.min(first.episode),
+            calls: row.description.calls.names(audience),
+            taken_by: row.takers(chat).map(|taker| taker.name.clone()).collect(),
+        }
+    }
+}
+
 impl<'a> View<'a> {
     /// Returns the untaken alerts and then the taken ones, each the newest first.
     pub fn list(self) -> Vec<OpenAlert> {
         let everybody = self.everybody();
-        let mut alerts: Vec<_> = self.listed().map(|row| self.describe(row, &everybody)).collect();
+        let mut alerts: Vec<_> = self.listed().map(|row| OpenAlert::of(row, &everybody, self.chat)).collect();
         alerts.sort_by_key(|alert| (!alert.taken_by.is_empty(), Reverse((alert.since, alert.message))));
         alerts
     }
@@ -65,7 +83,7 @@ impl<'a> View<'a> {
         let names = self.names_of(taker);
         let rows = covered(self.table, message, &names).into_iter().filter_map(|key| self.table.get(key));
         let mut alerts: Vec<_> =
-            rows.filter(|row| row.is_open(self.chat)).map(|row| self.describe(row, &names)).collect();
+            rows.filter(|row| row.is_open(self.chat)).map(|row| OpenAlert::of(row, &names, self.chat)).collect();
         alerts.sort_by_key(|alert| Reverse(alert.since));
         alerts
     }
@@ -82,27 +100,13 @@ impl<'a> View<'a> {
         let rows = meant.into_iter().filter_map(|alert| self.table.find(&alert.identities[0]));
         rows.filter(|row| row.is_listed(self.chat, self.now) && !row.is_taken(self.chat))
             .filter(|row| row.firings().iter().all(|post| post.stamp.id != message.id))
-            .map(|row| self.describe(row, &names))
+            .map(|row| OpenAlert::of(row, &names, self.chat))
             .collect()
     }
 
-    /// Returns the message that somebody means by a plain `ack`, among the rooms that `is_wanted` picks.
-    pub fn to_take(self, taker: PeerId, is_wanted: impl Fn(Option<&RoomName>) -> bool) -> Option<MessageId> {
-        let names = self.names_of(taker);
-        let identities = self.chat.guests().identities(Person::of(taker));
-        let mut open: Vec<_> =
-            self.table.iter().filter(|row| row.is_open(self.chat) && is_wanted(row.room.as_ref())).collect();
-        open.sort_by_cached_key(|row| {
-            let is_listed = row.is_listed(self.chat, self.now);
-            // Without a state, a call to everyone is usually an announcement.
-            let calls = row.description.calls.among(&names).iter().any(|call| row.has_state || call.name.is_some());
-            let is_theirs = row.takers(self.chat).any(|taker| identities.contains(&taker.person));
-            let time = (row.latest().stamp.sent_at, row.latest().stamp.id);
-            let urgency = (is_listed && calls && !is_theirs).then_some((row.has_state, time));
-            Reverse((urgency, is_listed && !row.is_taken(self.chat), row.has_state, time))
-        });
-        let can_take = |row: &&Row| covered(self.table, row.latest().stamp.id, &names).contains(&row.key());
-        open.into_iter().find(can_take).map(|row| row.latest().stamp.id)
+    /// Returns what decides the meaning of somebody's plain `ack`.
+    pub(crate) fn chooser(self, taker: PeerId) -> Chooser<'a> {
+        Chooser { table: self.table, chat: self.chat, names: self.names_of(taker), now: self.now }
     }
 
     /// Returns the newest untaken alerts of a message that has several.
@@ -122,7 +126,7 @@ impl<'a> View<'a> {
         let calling = self.listed().filter(|row| !row.description.calls.is_empty() && !row.is_taken(self.chat));
         let everybody = self.everybody();
         let lost = calling.filter(|row| self.reach_nobody(&row.description.calls, &everybody));
-        lost.map(|row| self.describe(row, &everybody)).collect()
+        lost.map(|row| OpenAlert::of(row, &everybody, self.chat)).collect()
     }
 
     /// Returns true if an alert has found no room in the list within the last day.
@@ -157,20 +161,5 @@ impl<'a> View<'a> {
 
     fn names_of(self, taker: PeerId) -> Audience {
         names_of(Person::of(taker), self.group.user_name(taker).unwrap_or(self.group.name()), self.chat)
-    }
-
-    fn describe(self, row: &Row, audience: &Audience) -> OpenAlert {
-        let first = row.firings().first().filter(|_| row.has_state).unwrap_or(row.latest());
-        OpenAlert {
-            id: row.identity.id,
-            hook: row.hook.clone(),
-            room: row.room.clone(),
-            headline: row.description.headline.clone(),
-            detail: row.description.detail.clone(),
-            message: row.latest().stamp.id,
-            since: first.stamp.sent_at.min(first.episode),
-            calls: row.description.calls.names(audience),
-            taken_by: row.takers(self.chat).map(|taker| taker.name.clone()).collect(),
-        }
     }
 }

@@ -1,13 +1,13 @@
 //! The inputs and questions about alerts.
 
-use chat::{AlertError, HookId};
+use chat::{AlertError, HookId, Person, RoomName};
 use group::{Event, Message, Name, Now};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Member;
 use crate::alerts::posting;
-use crate::board::{StoredLog, View};
+use crate::board::{Choice, Row, StoredLog, View};
 use crate::output::Output;
 
 impl Member {
@@ -42,6 +42,20 @@ impl Member {
     #[doc(hidden)]
     pub fn open_alerts(&self, now: Now) -> View<'_> {
         View { table: &self.board.table, chat: self.chat(), group: &self.group, now: now.wall }
+    }
+
+    /// Returns what somebody means by a plain `ack`, among the rooms that `is_wanted` picks.
+    #[doc(hidden)]
+    pub fn alert_to_take(&self, taker: PeerId, is_wanted: impl Fn(Option<&RoomName>) -> bool, now: Now) -> Choice {
+        let guests = self.chat().guests();
+        let mut identities = guests.identities(Person::of(taker));
+        // Pages go to accounts, but their owner may answer from a member of the same name.
+        let name = self.group.user_name(taker).unwrap_or(self.group.name());
+        if let Some(account) = guests.account_named(name.as_str()) {
+            identities.extend(guests.identities(account.person()));
+        }
+        let has_paged_taker = |row: &Row| identities.iter().any(|person| self.people.has_paged(*person, row));
+        self.open_alerts(now).chooser(taker).choose(is_wanted, has_paged_taker)
     }
 
     /// Returns false while the member is still reading its history for alerts.

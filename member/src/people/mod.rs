@@ -22,6 +22,7 @@ use self::devices::Devices;
 pub(crate) use self::devices::keepers;
 use self::paging::Paging;
 use crate::board::Missed;
+use crate::board::Row;
 use crate::call::{Call, CallId};
 use crate::output::{Outbox, Output};
 use crate::personal::{Entry, EntryState, Report};
@@ -184,6 +185,11 @@ impl People {
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.devices.poll_timeout().earliest(self.deposits.poll_timeout()).earliest(self.paging.poll_timeout())
+    }
+
+    /// Returns true if any member is known to have paged an account about the latest outage of an alert.
+    pub(crate) fn has_paged(&self, person: Person, alert: &Row) -> bool {
+        self.paging.has_paged(person, alert)
     }
 
     pub(crate) fn fallback(&self) -> Option<&Name> {

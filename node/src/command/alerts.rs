@@ -1,7 +1,7 @@
 //! The command `alerts`.
 
 use folkmoot::text::quote;
-use folkmoot::{Node, Person, PostError, Reaction, RoomName, Speaker, User};
+use folkmoot::{MessageId, Node, Person, PostError, Reaction, RoomName, Speaker, User};
 use member::board::{OpenAlert, closing_text, taking_text};
 
 use super::error::CommandError;
@@ -12,10 +12,16 @@ use super::text::alerts::AlertReply;
 const MIN_DIGITS: usize = 4;
 
 pub(super) async fn list(node: &Node, room: Option<&str>) -> Outcome {
+    let (alerts, complete) = in_room(node, room).await?;
+    Ok(Reply::Alerts(AlertReply::Listed { alerts, complete }))
+}
+
+/// Returns the open alerts of one room or of all, and false if the member may have missed some news of them.
+pub(super) async fn in_room(node: &Node, room: Option<&str>) -> Result<(Vec<OpenAlert>, bool), CommandError> {
     let is_wanted = room_filter(node, room).await?;
     let (mut alerts, complete) = all(node).await?;
     alerts.retain(|alert| is_wanted(alert.room.as_ref()));
-    Ok(Reply::Alerts(AlertReply::Listed { alerts, complete }))
+    Ok((alerts, complete))
 }
 
 pub(super) async fn close(node: &Node, user: Option<&User>, given: &str) -> Outcome {
@@ -34,15 +40,14 @@ pub(super) async fn take(node: &Node, user: Option<&User>, given: &str) -> Outco
 }
 
 /// Takes this alert and no other. A reaction is enough if it would cover just that.
-pub(super) async fn take_one(node: &Node, speaker: Speaker<'_>, alert: &OpenAlert) -> Result<(), CommandError> {
+pub(super) async fn take_one(node: &Node, speaker: Speaker<'_>, alert: &OpenAlert) -> Result<MessageId, CommandError> {
     let message = alert.message;
     let taker = speaker.id();
     let text = match node.hooks().alerts(move |alerts| alerts.taken_with(message, taker)).await?.as_slice() {
         [only] if only.id == alert.id => Reaction::new(Reaction::ACK, true).map_err(PostError::from)?.text(),
         _ => taking_text(alert.id, &alert.headline),
     };
-    speaker.answer_alert(alert, &text).await?;
-    Ok(())
+    Ok(speaker.answer_alert(alert, &text).await?)
 }
 
 fn speaker<'a>(node: &'a Node, user: Option<&'a User>) -> Speaker<'a> {

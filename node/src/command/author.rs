@@ -1,17 +1,15 @@
 //! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
 
-use folkmoot::{
-    Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, PostError, Query, Reaction, Speaker, User, text,
-};
-use member::board::OpenAlert;
+use folkmoot::{Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Speaker, User};
 
-use super::alerts::{room_filter, take_one};
+use super::ack::Taker;
 use super::arguments::Target;
 use super::error::CommandError;
 use super::handles;
 use super::messages::posts;
 use super::paging::MAX_LINES;
 use super::reply::{Outcome, Reply};
+use super::text::alerts::AlertReply;
 use super::text::rooms::RoomReply;
 
 /// What a retraction cannot do.
@@ -86,67 +84,21 @@ impl<'a> Author<'a> {
     }
 
     pub(super) async fn ack(self, target: Option<Target>, key: Option<MessageKey>) -> Outcome {
-        let speaker = self.speaker.with_key(key);
-        let id = self.resolve_alert(target).await?;
-        let post = speaker.find_subject(id).await;
-        let target = post.as_ref().map_or(id, |post| post.line.message.id);
-        let taker = speaker.id();
-        // A member that is still reading its history can acknowledge a message all the same.
-        let covered = self.node.hooks().alerts(move |alerts| alerts.taken_with(target, taker)).await;
-        let is_known = covered.is_ok();
-        let mut taken = covered.unwrap_or_default();
-        let (forgotten, refired) = match &post {
-            Ok(post) if is_known => self.missed_alerts(post.clone()).await?,
-            _ => Default::default(),
+        let taker = Taker { node: self.node, speaker: self.speaker, room: self.room };
+        let acked = match target {
+            Some(target) => taker.take_message(self.resolve(target).await?, key).await?,
+            None => taker.take_latest(key).await?,
         };
-        let own_headline = post.map(|post| {
-            let parts = post.parts();
-            parts.alert.map_or_else(|| text::quote(parts.body).into(), |alert| alert.text)
-        });
-        let ack = Reaction::new(Reaction::ACK, true).map_err(PostError::from)?;
-        let message = match taken.first() {
-            Some(first) => speaker.replying_to(target).answer_alert(first, &ack.text()).await?,
-            None => speaker.react(target, Reaction::ACK).await?,
-        };
-        for alert in forgotten {
-            take_one(self.node, self.speaker, &alert).await?;
-            taken.push(alert);
-        }
-        let own_headline = own_headline.unwrap_or_default();
-        let headline = match taken.as_slice() {
-            [] => own_headline.clone(),
-            [only] => only.headline.clone(),
-            [first, others @ ..] => format!("{}, and {} more", first.headline, others.len()),
-        };
-        let is_whole = headline == own_headline && refired.is_empty();
-        let [taken, refired] = [taken, refired].map(|alerts| alerts.iter().map(|alert| alert.id.to_string()).collect());
-        Ok(Reply::Room(RoomReply::Acked { message, target, headline, taken, refired, is_whole }))
+        Ok(Reply::Alerts(AlertReply::Acked(acked)))
     }
 
-    /// Returns the alerts of an old message that a reaction to it would miss: those whose outage has gone on since, and
-    /// those that have fired again.
-    async fn missed_alerts(self, post: Post) -> Result<(Vec<OpenAlert>, Vec<OpenAlert>), CommandError> {
-        let taker = self.speaker.id();
-        let sent_at = post.line.message.sent_at;
-        let missed = self.node.hooks().alerts(move |all| all.missed_with(&post.line.message, &post.annotation, taker));
-        Ok(missed.await?.into_iter().partition(|alert| alert.since <= sent_at))
-    }
-
-    /// Returns a public message, or without a target the alert to take.
+    /// Returns a public message, or without a target that of the alert to take.
     pub(crate) async fn find(self, target: Option<Target>) -> Result<Post, CommandError> {
-        let id = self.resolve_alert(target).await?;
+        let id = match target {
+            Some(target) => self.resolve(target).await?,
+            None => Taker { node: self.node, speaker: self.speaker, room: self.room }.latest_message().await?,
+        };
         Ok(self.speaker.find_subject(id).await?)
-    }
-
-    async fn resolve_alert(self, target: Option<Target>) -> Result<MessageId, CommandError> {
-        if let Some(target) = target {
-            return self.resolve(target).await;
-        }
-        let is_wanted = room_filter(self.node, self.room).await?;
-        let taker = self.speaker.id();
-        let found = self.node.hooks().alerts(move |alerts| alerts.to_take(taker, is_wanted)).await?;
-        let place = if self.room.is_some() { " in this room" } else { "" };
-        found.ok_or_else(|| CommandError::NoMessage(format!("there is no open alert{place}")))
     }
 
     async fn resolve(self, target: Target) -> Result<MessageId, CommandError> {

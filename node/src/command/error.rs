@@ -48,6 +48,9 @@ pub(crate) enum CommandError {
     NoMessage(String),
     #[error("{0}: `alerts` lists them")]
     NoAlert(String),
+    /// A plain `ack` has taken nothing.
+    #[error("{0}")]
+    NothingToTake(String),
     #[error("{0}")]
     PagingFailed(String),
     /// A handle names no message, or several. The text says what to type instead.

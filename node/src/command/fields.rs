@@ -280,6 +280,6 @@ pub(super) fn of_history<S: Serializer>(
     page(posts, *first, entry).serialize(serializer)
 }
 
-pub(super) fn of_posts<S: Serializer>(posts: &Posts, serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn of_found<S: Serializer>(posts: &Posts, _wanted: &usize, serializer: S) -> Result<S::Ok, S::Error> {
     page(posts, None, entry).serialize(serializer)
 }

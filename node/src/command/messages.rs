@@ -91,6 +91,11 @@ pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since
     Ok(Reply::History { posts: paging::keep_first(posts(node, room, query).await?), first })
 }
 
+pub(super) async fn search(node: &Node, room: Option<&str>, query: Query) -> Outcome {
+    let found = posts(node, room, query.clone()).await?;
+    Ok(Reply::Found(paging::keep_last_hits(found, &query), query.most()))
+}
+
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {
     let post = node.archive().find(id).await?.ok_or(PostError::Unknown(id))?;
     Ok(Reply::History { posts: Posts::new(vec![post], false), first: None })

@@ -2,6 +2,7 @@
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
+mod ack;
 mod aftermath;
 mod alerts;
 mod arguments;
@@ -294,7 +295,7 @@ impl Command {
             Self::Discard(file) => files::discard(node, &file).await?,
             Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,
-            Self::Search(query) => Reply::Found(paging::keep_last_hits(messages::posts(node, room, query).await?)),
+            Self::Search(query) => messages::search(node, room, query).await?,
             Self::Topic(text) => rooms::topic(node, room, text, None).await?,
             Self::Room(command) => command.run(node, None).await?,
             Self::Hook(command) => command.run(node).await?,

@@ -1,6 +1,6 @@
 //! Pages of the history, cut to a size that fits the output (pure).
 
-use folkmoot::{Post, Posts};
+use folkmoot::{Post, Posts, Query};
 
 /// The usual number of lines on a page.
 pub(crate) const USUAL_LINES: usize = 20;
@@ -35,12 +35,30 @@ pub(crate) fn keep_last(mut page: Posts) -> Posts {
 }
 
 /// Does the same for a search, which has `more` only if an index leads to the rest.
-pub(crate) fn keep_last_hits(page: Posts) -> Posts {
-    let found = page.posts.len();
-    let mut page = keep_last(page);
-    if page.posts.len() < found {
-        page.more = page.posts.iter().any(|post| post.line.index.is_some());
-        page.truncated = !page.more;
+pub(crate) fn keep_last_hits(mut page: Posts, query: &Query) -> Posts {
+    let cut = page.posts.len() - fitting(page.posts.iter().rev());
+    if cut == 0 {
+        return page;
+    }
+    if page.posts[cut..].iter().any(|post| post.line.index.is_some()) {
+        return keep_last(page);
+    }
+
+    // Unconfirmed results fill the page.
+    page.truncated = true;
+    let pages_by_id = matches!(query, Query::Beyond(..));
+    match page.posts.iter().rposition(|post| post.line.index.is_some()) {
+        // The latest confirmed result stays in front of them, or a reader who pages by index would never get further.
+        Some(latest) if !pages_by_id => {
+            let confirmed = page.posts.remove(latest);
+            let kept = fitting([&confirmed].into_iter().chain(page.posts.iter().rev()));
+            page.posts.splice(..page.posts.len() + 1 - kept, [confirmed]);
+            page.more |= latest > 0;
+        }
+        _ => {
+            page.posts.drain(..cut);
+            page.more = false;
+        }
     }
     page
 }
@@ -51,7 +69,7 @@ fn fitting<'a>(lines: impl Iterator<Item = &'a Post>) -> usize {
         *bytes += post.line.message.text.len();
         Some(*bytes)
     });
-    bytes.take_while(|bytes| *bytes <= MAX_PAGE_BYTES).count()
+    bytes.take_while(|bytes| *bytes <= MAX_PAGE_BYTES).take(MAX_LINES).count()
 }
 
 #[cfg(test)]

@@ -134,7 +134,9 @@ pub(crate) enum Reply {
         /// The first index that this member has, if that is later than the one asked for.
         first: Option<Index>,
     },
-    Found(#[serde(serialize_with = "fields::of_posts")] Posts),
+    /// The results of a search, and how many of them a person is shown. A program may get more, so that it can page.
+    #[serde(serialize_with = "fields::of_found")]
+    Found(Posts, usize),
     Calculated {
         #[serde(serialize_with = "fields::number")]
         value: f64,
@@ -279,7 +281,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Runs { runs, current, missed }) => runs::list(runs, missed, *current),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
-        Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.is_partial())),
+        Ok(Reply::Found(page, wanted)) => {
+            let page = page.clone().last(*wanted);
+            return Some(history::found(history::rows(&page), page.is_partial()));
+        }
         Ok(Reply::Waiting { messages, removed }) => notices::waiting(messages, removed),
         Ok(Reply::Retracted { unreached, notice, .. }) => {
             format!("retracted, but {notice}{}", notices::unreached(unreached))

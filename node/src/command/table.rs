@@ -60,6 +60,8 @@ pub(crate) enum Report {
     History { folds_alerts: bool },
     /// Prints the messages that were found.
     Matches,
+    /// Prints it. Only a terminal is also told which alerts are still untaken.
+    Taken,
     /// Prints the events that follow it.
     Events,
     /// Prints it, and says on stderr what to check after a takeover.
@@ -135,7 +137,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
             key: key(given)?,
         })
     })
-    .in_shell(&[], "Take an alert, by default the latest that calls you or is untaken"),
+    .in_shell(&[], "Take an alert, by default the latest that calls you")
+    .reports(Report::Taken),
     define(
         "alerts",
         "[take ID]",

@@ -9,9 +9,9 @@ use futures::channel::oneshot;
 
 use super::printer::Printer;
 use super::undelivered::Undelivered;
+use crate::command::text::alerts::AlertReply;
 use crate::command::text::format::Ids;
 use crate::command::text::message::{Row, View};
-use crate::command::text::rooms::RoomReply;
 use crate::command::text::shown::Shown;
 use crate::command::text::{files, history, notices};
 use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, reply};
@@ -84,17 +84,18 @@ impl Answers {
                 vec![Shown::Complaint(notices::SENDER_GONE.into())]
             }
             Ok(Reply::History { posts, .. }) => self.page(posts, View::BRIEF, history::last).await,
-            Ok(Reply::Found(posts)) if posts.posts.is_empty() => {
+            Ok(Reply::Found(posts, _)) if posts.posts.is_empty() => {
                 vec![Shown::Answer("no message has all these words".into())]
             }
             // The words may stand anywhere in an alert.
-            Ok(Reply::Found(posts)) => {
-                self.page(posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
+            Ok(Reply::Found(posts, wanted)) => {
+                let posts = posts.clone().last(*wanted);
+                self.page(&posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
             }
             Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
             // The reaction's own line says the same, unless the message has other alerts too.
-            Ok(Reply::Room(RoomReply::Acked { is_whole: true, .. })) => Vec::new(),
+            Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
             _ => reply::shown(outcome, &self.node, Ids::Short, now()).into_iter().collect(),
         }
     }

@@ -45,7 +45,7 @@ impl Answer {
 
     /// Refuses a command in the place of a member that is too old for it.
     pub(super) fn unknown_command(why: &str) -> Self {
-        let wishes = Wishes { reference: None, shown: false };
+        let wishes = Wishes::default();
         Self::of(failure(&wishes, &BadCommand::Unknown(why.into()).into()))
     }
 

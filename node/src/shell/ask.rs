@@ -10,6 +10,7 @@ use super::member::Member;
 use super::{fetch, file_ids, pages, people, piped, rooms, send, versions};
 use crate::command::doctor::Verdicts;
 use crate::command::paging::USUAL_LINES;
+use crate::command::text::alerts::STILL_UNTAKEN;
 use crate::command::text::history;
 use crate::command::wire::{Closed, Leadership, Sent, SentState, Text};
 use crate::command::{Handling, Report, Wait};
@@ -103,10 +104,14 @@ fn whole_answer(member: &mut Member, command: &Value, handling: Handling) -> Res
         Wait::AtLength => member.ask_at_length(command, |_| {})?,
     };
     if matches!(handling.report, Report::History { .. }) && answer.check().is_ok() {
-        let wanted = command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX));
-        answer.line = pages::complete(member, &answer.line, wanted, command["room"].as_str())?;
+        answer.line = pages::complete(member, &answer.line, lines_wanted(command), command["room"].as_str())?;
     }
     Ok(answer)
+}
+
+/// Returns how many messages a `history` or a `search` asks for.
+fn lines_wanted(command: &Value) -> usize {
+    command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX))
 }
 
 /// Prints an answer's text for people, if it has one. Returns the exit code.
@@ -123,12 +128,18 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
         return Err(AskError::Refused { code: "bad_command".into(), message }.into());
     }
     if let Some(shown) = shown {
+        let wanted = lines_wanted(command);
         let text = match report {
-            Report::History { folds_alerts } => pages::shown(&answer.line, history::last, folds_alerts)?,
+            Report::History { folds_alerts } => pages::shown(&answer.line, wanted, history::last, folds_alerts)?,
             Report::Matches if io::stdout().is_terminal() => {
-                pages::shown(&answer.line, history::found_on_terminal, false)?
+                pages::shown(&answer.line, wanted, history::found_on_terminal, false)?
             }
-            Report::Matches => pages::shown(&answer.line, history::found, false)?,
+            Report::Matches => pages::shown(&answer.line, wanted, history::found, false)?,
+            // A script that looks for a headline in the output must find only the one that it has taken.
+            Report::Taken if !io::stdout().is_terminal() => match shown.split_once(STILL_UNTAKEN) {
+                Some((taken, _untaken)) => taken.into(),
+                None => shown,
+            },
             _ => shown,
         };
         print(&text)?;

@@ -44,7 +44,7 @@ pub(super) fn complete(member: &mut Member, given: &str, json: bool) -> Result<S
             }
         }
     };
-    let wishes = Wishes { reference: None, shown: false };
+    let wishes = Wishes::default();
     Answer::of(failure(&wishes, &refusal)).require(json).map(|()| start)
 }
 

@@ -52,9 +52,17 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
 }
 
 /// Formats a reply for a person. A pipe gets every text as it is.
-pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown, folds_alerts: bool) -> Result<String, Failure> {
+pub(super) fn shown(
+    reply: &str,
+    wanted: usize,
+    format: fn(Vec<Row>, bool) -> Shown,
+    folds_alerts: bool,
+) -> Result<String, Failure> {
     let Page { mut entries, more, truncated, .. } = parse::<Page<Row>>(reply)?;
-    let more = more || truncated;
+    // A search may return more than was asked for, so that a program can page.
+    let surplus = entries.len().saturating_sub(wanted);
+    entries.drain(..surplus);
+    let more = more || truncated || surplus > 0;
     if !io::stdout().is_terminal() {
         return Ok(format(entries, more).to_string());
     }

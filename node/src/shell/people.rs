@@ -24,7 +24,7 @@ pub(super) fn check_list(fields: &Value, json: bool) -> Result<(), Failure> {
         return Ok(());
     }
     let refusal = CommandError::Invalid("`person list` takes no name".into());
-    Answer::of(failure(&Wishes { reference: None, shown: false }, &refusal)).require(json)
+    Answer::of(failure(&Wishes::default(), &refusal)).require(json)
 }
 
 /// Returns the action, if a member before 0.1.4 would take it for `list`.

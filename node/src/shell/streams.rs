@@ -86,7 +86,7 @@ pub(super) fn refusal(failed: FileError) -> Answer {
 }
 
 pub(super) fn wishes() -> Wishes {
-    Wishes { reference: serde_json::value::to_raw_value(REFERENCE).ok(), shown: false }
+    Wishes { reference: serde_json::value::to_raw_value(REFERENCE).ok(), ..Wishes::default() }
 }
 
 /// Returns a path in the form that means the same to another process.

@@ -81,6 +81,20 @@ fn an_edit_is_a_missed_call_only_if_the_call_is_new() {
 }
 
 #[test]
+fn a_plain_ack_names_the_alerts_that_are_still_untaken() {
+    let mesh = with_page();
+    let alice = mesh.peer("Alice");
+    let hook = Hook::create(alice, "am");
+    let mut bob = open(&mesh.through_first("Bob"));
+    for name in ["Database", "Certificate"] {
+        hook.post(alice, &format!("[FIRING] {name}"));
+        expect(&mut bob, &[name]);
+    }
+    bob.send_line("/ack").unwrap();
+    expect(&mut bob, &["you have taken: Certificate", "still untaken: ", " Database"]);
+}
+
+#[test]
 fn an_alert_folds_to_its_state_and_headline_until_it_is_shown() {
     let mesh = with_page();
     let alice = mesh.peer("Alice");

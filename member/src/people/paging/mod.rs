@@ -34,7 +34,7 @@ use self::lookups::{Lookups, Thread};
 use self::pager::{Pager, Role};
 use self::seen::Seen;
 use super::context::Context;
-use crate::board::Missed;
+use crate::board::{Missed, Row};
 use crate::call::{Call, CallId};
 use crate::chat_layer::Reading;
 use crate::envelope::{self, TAG_PAGING};
@@ -240,6 +240,12 @@ impl Paging {
     /// Returns true if the member has either command.
     pub(super) fn is_active(&self) -> bool {
         self.all().any(|pager| pager.since.is_some())
+    }
+
+    /// Returns true if an account has been paged about the latest outage of an alert. Pagers tell every member that.
+    pub(super) fn has_paged(&self, person: Person, alert: &Row) -> bool {
+        let Some(firing) = alert.posts.iter().rfind(|post| post.fires()) else { return false };
+        self.accounts.has_sent(CallId::receipt(alert.identity.id, firing.episode, person))
     }
 
     pub(super) fn fallback(&self) -> Option<&Name> {

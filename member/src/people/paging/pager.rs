@@ -179,6 +179,11 @@ impl Pager {
         self.tick_at
     }
 
+    /// Returns true if the page with this receipt has gone out. A phone may ring before the command has ended.
+    pub(super) fn has_sent(&self, receipt: CallId) -> bool {
+        self.calls.is_closed(receipt) || self.turns.is_sending(receipt)
+    }
+
     pub(super) fn report_loss(&self, outbox: &mut Outbox) {
         if self.since.is_some() {
             outbox.push_back(if self.calls.is_owners { Output::OwnCall(OwnCall::Missed) } else { Output::CallsMissed });

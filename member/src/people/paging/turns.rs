@@ -186,6 +186,11 @@ impl Turns {
         self.queues.entry(QueueId { person, is_alert: true }).or_default().bundled_at = Some(now);
     }
 
+    /// Returns true if a run is under way whose success would close this call or receipt.
+    pub(super) fn is_sending(&self, id: CallId) -> bool {
+        self.running.values().any(|run| run.closes.contains(&id))
+    }
+
     pub(super) fn running(&self) -> BTreeSet<CallId> {
         self.running.values().flat_map(|run| &run.closes).copied().filter(|id| !id.is_receipt()).collect()
     }

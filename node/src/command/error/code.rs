@@ -57,7 +57,7 @@ impl CommandError {
             Self::PagingFailed(_) => "paging_failed",
             Self::NoCopy(_) | Self::NoFile(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
-            Self::NoMessage(_) | Self::Handle(_) => "unknown_message",
+            Self::NoMessage(_) | Self::NothingToTake(_) | Self::Handle(_) => "unknown_message",
             Self::Post(error) => post_code(error),
             Self::Keep(error) => keep_code(error),
             Self::Full(_) => "quota",

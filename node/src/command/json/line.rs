@@ -20,6 +20,8 @@ pub(crate) struct Wishes {
     pub(crate) reference: Option<Box<RawValue>>,
     /// True if the program shows the answer to a person, and wants the text of the console as well.
     pub(crate) shown: bool,
+    /// True if the entries of a history should say whether they mention this member.
+    pub(crate) mention: bool,
 }
 
 /// Returns one line of output: an event of the given kind with the current time and the fields of `body`.

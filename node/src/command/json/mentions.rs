@@ -7,7 +7,7 @@ use folkmoot::mention::{Audience, Mention, may_mention};
 use folkmoot::{Index, Name, Node, PeerId, Posts};
 use serde::Serialize;
 
-use super::line::{Wishes, outcome, success};
+use super::line::{Wishes, failure, outcome, success};
 use crate::command::fields;
 use crate::command::reply::{Outcome, Reply};
 
@@ -50,7 +50,7 @@ pub(crate) async fn outcome_with_mentions(wishes: &Wishes, done: &Outcome, node:
     };
     match done {
         Ok(Reply::History { posts, first }) => page(posts, *first).await,
-        Ok(Reply::Found(posts)) => page(posts, None).await,
+        Ok(Reply::Found(posts, _)) => page(posts, None).await,
         // No event shows a private message to its author.
         Ok(reply @ (Reply::Sent { text, .. } | Reply::RecordFull { text, .. })) => {
             let mentions = Some(if may_mention(text) { find(&audience(node).await, text, None) } else { Vec::new() });
@@ -58,6 +58,27 @@ pub(crate) async fn outcome_with_mentions(wishes: &Wishes, done: &Outcome, node:
         }
         _ => outcome(wishes, done, node),
     }
+}
+
+/// Like [`outcome`], but each entry of a history says whether it mentions this member, as its event would have.
+pub(super) async fn outcome_with_own_mentions(wishes: &Wishes, done: &Outcome, node: &Node) -> String {
+    #[derive(Serialize)]
+    struct Entry<F> {
+        #[serde(flatten)]
+        fields: F,
+        /// It is there even if it is false, because only its absence tells a program that the member is too old for it.
+        mention: bool,
+    }
+    let Ok(Reply::History { posts, first }) = done else { return outcome(wishes, done, node) };
+    let me = match node.callee().await {
+        Ok(me) => me,
+        Err(ended) => return failure(wishes, &ended.into()),
+    };
+    let page = fields::page(posts, *first, |post| Entry {
+        fields: fields::entry(post),
+        mention: me.is_mentioned(&post.line.message),
+    });
+    success(wishes, page, done, node)
 }
 
 /// Adds the mentions of a text to the fields of its event.

@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 
 use super::event;
 use super::line::{self, Wishes};
+use super::mentions::outcome_with_own_mentions;
 use crate::command::{self, Arguments, BadCommand, Command, Motion, Reply, Target};
 use crate::stdio::stdin::{Input, MAX_LINE_BYTES};
 
@@ -41,7 +42,8 @@ impl Request {
             }
         };
         let reference = fields.0.remove("ref");
-        let wishes = Wishes { reference, shown: fields.get("shown") == Ok(true) };
+        let wishes =
+            Wishes { reference, shown: fields.get("shown") == Ok(true), mention: fields.get("mention") == Ok(true) };
         let command = fields.get::<String>("do").map_err(BadCommand::Invalid).and_then(|name| {
             let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
             if has_recipient && ["say", "reply", "propose", "type", "edit", "react", "unreact", "ack"].contains(&&*name)
@@ -80,6 +82,9 @@ impl Request {
         if let Ok(Reply::Leaving) = outcome {
             node.leave().await;
             return event::bye("left");
+        }
+        if self.wishes.mention {
+            return outcome_with_own_mentions(&self.wishes, &outcome, node).await;
         }
         line::outcome(&self.wishes, &outcome, node)
     }

@@ -1,7 +1,7 @@
 //! The replies about alerts and pages, for programs and for people.
 
-use folkmoot::text::escape;
-use folkmoot::{Name, RoomName, Timestamp};
+use folkmoot::text::{self, escape};
+use folkmoot::{MessageId, Name, RoomName, Timestamp};
 use member::board::OpenAlert;
 use serde::{Serialize, Serializer};
 use serde_json::json;
@@ -10,6 +10,12 @@ use super::format::{between, span, table};
 
 /// The digits of an id that people see.
 const SHOWN_DIGITS: usize = 8;
+
+/// The most alerts that one sentence names. It counts any others.
+const MAX_NAMED: usize = 5;
+
+/// Begins the last line of the answer to a plain `ack`, if that has left alerts untaken.
+pub(crate) const STILL_UNTAKEN: &str = "\nstill untaken: ";
 
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
@@ -30,6 +36,29 @@ pub(crate) enum AlertReply {
     Paged {
         paged: Name,
     },
+    Acked(Acked),
+}
+
+/// The reply to `ack`.
+#[derive(Debug, Serialize)]
+pub(crate) struct Acked {
+    /// The acknowledgement itself.
+    #[serde(serialize_with = "text::display")]
+    pub(crate) message: MessageId,
+    /// The message that it answers.
+    #[serde(serialize_with = "text::display")]
+    pub(crate) target: MessageId,
+    pub(crate) headline: String,
+    /// The ids of the alerts that were taken.
+    pub(crate) taken: Vec<String>,
+    /// The ids of those that stay open, because the message is about an earlier outage.
+    pub(crate) refired: Vec<String>,
+    /// After a plain `ack`, the alerts that nobody has taken yet.
+    #[serde(skip)]
+    pub(crate) untaken: Vec<OpenAlert>,
+    /// True if the reaction's own line says all of this, so that a terminal need not.
+    #[serde(skip)]
+    pub(crate) is_whole: bool,
 }
 
 impl AlertReply {
@@ -42,8 +71,44 @@ impl AlertReply {
             Self::Closed { headline, .. } => format!("you have closed: {}", escape(headline)),
             Self::Taken { headline, .. } => format!("you have taken: {}", escape(headline)),
             Self::Paged { paged } => format!("a test page was sent: ask {paged} whether it has arrived"),
+            Self::Acked(acked) => acked.text(),
         }
     }
+}
+
+impl Acked {
+    fn text(&self) -> String {
+        let mut text = if self.taken.is_empty() && !self.refired.is_empty() {
+            "you have taken nothing".into()
+        } else {
+            format!("you have taken: {}", escape(&self.headline))
+        };
+        for id in &self.refired {
+            text += &format!("\nan alert has fired again since that message: `alerts take {id}` takes it");
+        }
+        if !self.untaken.is_empty() {
+            text += STILL_UNTAKEN;
+            text += &ids_and_headlines(&self.untaken);
+        }
+        text
+    }
+}
+
+/// Names some alerts within a sentence, as in `7f3a92d0 DiskFull; c41e07b9 The backup failed`.
+pub(crate) fn ids_and_headlines(alerts: &[OpenAlert]) -> String {
+    let mut parts = Vec::new();
+    for alert in alerts.iter().take(MAX_NAMED) {
+        let state = if alert.taken_by.is_empty() { "" } else { " (taken)" };
+        parts.push(format!("{} {}{state}", short_id(alert), escape(&alert.headline)));
+    }
+    if alerts.len() > MAX_NAMED {
+        parts.push(format!("and {} more, which `alerts` lists", alerts.len() - MAX_NAMED));
+    }
+    parts.join("; ")
+}
+
+fn short_id(alert: &OpenAlert) -> String {
+    alert.id.to_string()[..SHOWN_DIGITS].into()
 }
 
 pub(super) fn list(alerts: &[OpenAlert], now: Timestamp) -> String {
@@ -57,7 +122,7 @@ fn row(alert: &OpenAlert, all: &[OpenAlert], now: Timestamp) -> [String; 6] {
     let is_ambiguous =
         !alert.detail.is_empty() && all.iter().filter(|other| other.headline == alert.headline).nth(1).is_some();
     let cells = [
-        alert.id.to_string()[..SHOWN_DIGITS].into(),
+        short_id(alert),
         span(between(alert.since, now)),
         format!("#{}", room_of(alert)),
         names(alert.calls.iter().map(String::as_str).collect()),

@@ -1,4 +1,4 @@
-//! The replies about rooms, acknowledgements and edits, for programs and for people.
+//! The replies about rooms and edits, for programs and for people.
 
 use folkmoot::text::{self, escape};
 use folkmoot::{MessageId, Name, Room};
@@ -27,20 +27,6 @@ pub(crate) enum RoomReply {
         name: String,
         room: String,
         unreached: Vec<Name>,
-    },
-    Acked {
-        #[serde(serialize_with = "text::display")]
-        message: MessageId,
-        #[serde(serialize_with = "text::display")]
-        target: MessageId,
-        headline: String,
-        /// The ids of the alerts that were taken.
-        taken: Vec<String>,
-        /// The ids of those that stay open, because the message is about an earlier outage.
-        refired: Vec<String>,
-        /// True if the reaction's own line says all of this.
-        #[serde(skip)]
-        is_whole: bool,
     },
     Edited {
         #[serde(serialize_with = "text::display")]
@@ -74,14 +60,6 @@ impl RoomReply {
             Self::HookMoved { name, room, unreached } => {
                 let room = escape(room.trim_start_matches('#'));
                 format!("the hook {} posts to #{room}{}", escape(name), notices::unreached(unreached))
-            }
-            Self::Acked { headline, refired, .. } if refired.is_empty() => {
-                format!("you have taken: {}", escape(headline))
-            }
-            Self::Acked { headline, taken, refired, .. } => {
-                let taken = if taken.is_empty() { " nothing".into() } else { format!(": {}", escape(headline)) };
-                let advise = |id| format!("\nan alert has fired again since that message: `alerts take {id}` takes it");
-                format!("you have taken{taken}{}", refired.iter().map(advise).collect::<String>())
             }
             Self::Edited { unreached, .. } => {
                 format!("edited; disks, log files and terminals keep the earlier text{}", notices::unreached(unreached))

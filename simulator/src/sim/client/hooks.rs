@@ -50,7 +50,8 @@ impl Client<'_, '_> {
         let mut annotation = Annotation::default();
         annotation.reply_to = Some(message);
         if self.driver.mutations.has(&Mutation::MisdirectedAck) {
-            annotation.reply_to = self.driver.call_member(|it, now| it.open_alerts(now).to_take(author, |_| true));
+            let listed = self.driver.call_member(|it, now| it.open_alerts(now).list());
+            annotation.reply_to = listed.first().map(|alert| alert.message);
         }
         let text = String::from("[+] ack");
         let id = self.driver.call_member(|it, now| it.say(author, text.clone(), Some(&annotation), now)).ok()?;

@@ -9,6 +9,7 @@ mod lasting;
 mod open_alerts;
 mod orphaned_alerts;
 mod pages;
+mod plain_ack;
 mod refusals;
 mod shell;
 

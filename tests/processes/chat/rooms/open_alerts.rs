@@ -113,19 +113,6 @@ fn a_member_that_missed_deleted_messages_says_that_its_list_may_be_wrong() {
 }
 
 #[test]
-fn a_plain_ack_takes_ones_own_alerts_before_a_colleagues() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
-    let [disk, mail, power] =
-        ["[FIRING] Disk\n@alice", "[FIRING] Mail\n@alice", "[FIRING] Power\n@ana"].map(|text| post(alice, &hook, text));
-    let notice = post(alice, &hook, "Done\n@alice");
-    for target in [mail, disk, notice, power] {
-        assert_eq!(done(alice, json!({"do": "ack"}))["target"], target);
-    }
-    until_listed(alice, &["taken Done", "taken Power", "taken Mail", "taken Disk"]);
-}
-
-#[test]
 fn members_and_accounts_close_an_alert_but_guests_do_not() {
     let (crew, hook) = alone(&[]);
     let alice = crew.mesh.peer("alice");
@@ -207,6 +194,22 @@ fn a_key_identifies_an_alert_whatever_its_text() {
     ] {
         assert_eq!(post_with(alice, &hook, query, text), "ok");
         assert_eq!(alerts(alice).len(), open, "{query}: {text}");
+    }
+}
+
+#[test]
+fn an_ok_resolves_beside_harmless_marks_but_not_beside_a_failure() {
+    let (crew, hook) = alone(&[]);
+    let alice = crew.mesh.peer("alice");
+    for query in ["", "key=db1"] {
+        for (mark, log, open) in [
+            ("[FIRING]", "[INFO] copied 1.5 GB\n[DEBUG 09:15] done", 1),
+            ("[OK]", "[INFO] copied 2.5 GB\n[FAILED] upload", 1),
+            ("[OK]", "[INFO] copied 3.5 GB\n[DEBUG 09:15] done", 0),
+        ] {
+            assert_eq!(post_with(alice, &hook, query, &format!("{mark} Backup\n{log}")), "ok");
+            assert_eq!(alerts(alice).len(), open, "{query}: {mark} {log}");
+        }
     }
 }
 
@@ -359,7 +362,7 @@ pub(super) fn post(peer: &Peer, hook: &Hook, text: &str) -> String {
 }
 
 /// Posts the names and summaries of all firing alerts of one group, and returns the id of the message.
-fn post_group(peer: &Peer, hook: &Hook, firing: &[(&str, &str)]) -> String {
+pub(super) fn post_group(peer: &Peer, hook: &Hook, firing: &[(&str, &str)]) -> String {
     let alerts: Vec<_> = firing
         .iter()
         .map(|(name, summary)| json!({"labels": {"alertname": name}, "annotations": {"summary": summary}}))

@@ -1,10 +1,10 @@
 //! Searching, paging and exporting unconfirmed messages.
 
 use mesh_tests::Peer;
-use mesh_tests::places::{eventually, history};
+use mesh_tests::places::{eventually, history, place_of};
 use serde_json::{Value, json};
 
-use super::{CONFIRMED, minority, must, texts, until_no_quorum};
+use super::{CONFIRMED, Crew, minority, must, texts, until_no_quorum};
 
 const DOORS: [&str; 4] = [CONFIRMED, "Door code 4711", "[#db] the back door", "the door is green"];
 
@@ -72,6 +72,41 @@ fn read_back(peer: &Peer, mut command: Value) -> Vec<String> {
             assert_eq!(page["more"], page["entries"][0]["index"].is_u64(), "{page}");
         }
         command["before_id"] = page["entries"][0]["id"].clone();
+    }
+}
+
+#[test]
+fn a_search_that_pages_by_index_finds_every_confirmed_match_behind_many_unconfirmed_ones() {
+    let crew = Crew::of(&["ana", "ben", "cy"]);
+    let ana = crew.mesh.peer("ana");
+    let confirmed: Vec<_> = (0..25).map(|number| format!("expense old {number}")).collect();
+    let ids: Vec<_> = confirmed.iter().map(|text| ana.say(text)).collect();
+    place_of(ana, &ids[24]);
+    crew.mesh.peer("ben").kill();
+    crew.mesh.peer("cy").kill();
+    until_no_quorum(ana);
+
+    // The short messages exceed the lines of a page, and the long ones its bytes.
+    for (count, padding) in [(90, 0), (20, 60_000)] {
+        for number in 0..count {
+            ana.say(&format!("expense new {number} {}", "x".repeat(padding)));
+        }
+        let mut command = json!({"do": "search", "query": "expense"});
+        let mut found = Vec::new();
+        loop {
+            let page = must(ana, command.clone());
+            found.splice(..0, texts(&page));
+            if page["more"] == false {
+                break;
+            }
+            command["before"] = json!(page["entries"][0]["index"].as_u64().unwrap());
+        }
+        found.retain(|text| text.contains("old"));
+        assert_eq!(found, confirmed);
+        if padding == 0 {
+            // A person still gets one page, below the line which says that there are more.
+            assert_eq!(crew.output("ana", &["search", "expense"]).lines().count(), 21);
+        }
     }
 }
 

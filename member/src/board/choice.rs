@@ -1,0 +1,192 @@
+//! Decides which alert somebody means by a plain `ack`.
+//!
+//! Taking an alert ends its pages, so a wrong guess silences an outage that nobody has seen. Suppose that an alert wakes
+//! Ben, and recovers while he opens his laptop. His `ack` must then take nothing, rather than the alert that is paging Cy.
+//!
+//! The four rules in [`Chooser::choose`] are tried in order. They also make `ack` safe to repeat: a second one, or one from
+//! a second host, takes an older alert only if that calls its author.
+
+use std::time::Duration;
+
+use chat::mention::Audience;
+use chat::{Chat, RoomName};
+use group::Timestamp;
+use history::MessageId;
+
+use super::fold::covered;
+use super::row::Row;
+use super::table::Table;
+use super::view::OpenAlert;
+
+/// How long after the end of their own alert somebody's `ack` is still understood as the answer to it.
+const LATE_ANSWER: Duration = Duration::from_secs(3600);
+
+/// What a plain `ack` should do.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Choice {
+    /// Acknowledge this message.
+    Message(MessageId),
+    /// Take these alerts one by one, because acknowledging their message would take others.
+    Alerts(Vec<OpenAlert>),
+    /// Take nothing, because the person's own alert has just ended. This is its headline.
+    Ended(String),
+    /// Take nothing, because no alert is open.
+    Nothing,
+}
+
+/// The alerts, and the names by which they may call the *taker*, who is the author of the `ack`.
+pub(crate) struct Chooser<'a> {
+    pub(super) table: &'a Table,
+    pub(super) chat: &'a Chat,
+    pub(super) names: Audience,
+    pub(super) now: Timestamp,
+}
+
+/// Whom an alert is for, as the taker sees it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Addressee {
+    /// It calls them by name, or it fires and calls everybody.
+    Taker,
+    /// It does not call them, but has paged them as the fallback.
+    TakerAsFallback,
+    /// It calls nobody, or it is an announcement to everybody.
+    Anybody,
+    /// It calls only other people.
+    Others,
+}
+
+/// An alert, with what the rules ask about it.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    row: &'a Row,
+    addressee: Addressee,
+    is_open: bool,
+    /// True if it is on the list of open alerts, and is meant for the taker.
+    is_for_taker: bool,
+    is_taken: bool,
+}
+
+impl Chooser<'_> {
+    /// Returns what a plain `ack` should take in the rooms that `is_wanted` picks. `has_paged_taker` says whether the
+    /// latest outage of an alert has paged the taker.
+    pub(crate) fn choose(
+        &self,
+        is_wanted: impl Fn(Option<&RoomName>) -> bool,
+        has_paged_taker: impl Fn(&Row) -> bool,
+    ) -> Choice {
+        let mut candidates = Vec::new();
+        for row in self.table.iter().filter(|row| is_wanted(row.room.as_ref())) {
+            let addressee = addressee_of(row, &self.names, has_paged_taker(row));
+            candidates.push(Candidate {
+                row,
+                addressee,
+                is_open: row.is_open(self.chat),
+                is_for_taker: addressee.is_taker() && row.is_listed(self.chat, self.now),
+                is_taken: row.is_taken(self.chat),
+            });
+        }
+
+        let chosen = if let Some(untaken) = own_untaken(&candidates) {
+            untaken
+        } else if let Some(ended) = own_just_ended(&candidates, self.now) {
+            return Choice::Ended(ended.row.description.headline.clone());
+        } else if let Some(taken_or_newer) = own_taken_or_newer(&candidates) {
+            taken_or_newer
+        } else if let Some(latest) = latest_open(&candidates) {
+            latest
+        } else {
+            return Choice::Nothing;
+        };
+        self.way_to_take(chosen, &candidates)
+    }
+
+    /// A message can have several alerts. Acknowledging it takes those that call the taker, or all if none does.
+    fn way_to_take(&self, chosen: Candidate<'_>, candidates: &[Candidate<'_>]) -> Choice {
+        let message = chosen.row.latest().stamp.id;
+        let covered = covered(self.table, message, &self.names);
+        if chosen.addressee != Addressee::TakerAsFallback {
+            if covered.contains(&chosen.row.key()) {
+                return Choice::Message(message);
+            }
+            return Choice::Alerts(vec![OpenAlert::of(chosen.row, &self.names, self.chat)]);
+        }
+
+        // The fallback means the alerts that have paged them. A newer one in the same message must go on paging.
+        let mut paged = Vec::new();
+        for candidate in candidates {
+            let is_in_message = candidate.is_open && candidate.row.latest().stamp.id == message;
+            if is_in_message && candidate.addressee == Addressee::TakerAsFallback {
+                paged.push(candidate.row);
+            }
+        }
+        if paged.iter().map(|row| row.key()).eq(covered) {
+            Choice::Message(message)
+        } else {
+            Choice::Alerts(paged.into_iter().map(|row| OpenAlert::of(row, &self.names, self.chat)).collect())
+        }
+    }
+}
+
+/// Rule 1: the latest untaken alert that is for the taker. A firing one goes before one without a state.
+fn own_untaken<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let untaken = candidates.iter().filter(|alert| alert.is_for_taker && !alert.is_taken);
+    untaken.max_by_key(|alert| (alert.row.has_state, alert.time())).copied()
+}
+
+/// Rule 2: the taker's latest alert, if it has ended within the last hour and they have no open one.
+fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Candidate<'a>> {
+    if candidates.iter().any(|alert| alert.is_for_taker) {
+        return None;
+    }
+    let ended = candidates.iter().filter(|alert| alert.addressee.is_taker() && !alert.is_open);
+    let latest = ended.max_by_key(|alert| alert.row.ended_at())?;
+    let is_recent = now.saturating_since(latest.row.ended_at()?) < LATE_ANSWER;
+    is_recent.then_some(*latest)
+}
+
+/// Rule 3: the taker's latest alert, which somebody has by now, or else a newer untaken one that anybody may take.
+fn own_taken_or_newer<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let own = candidates.iter().filter(|alert| alert.is_for_taker).max_by_key(|alert| alert.time())?;
+    let for_anybody = candidates.iter().filter(|alert| alert.is_open && alert.addressee == Addressee::Anybody);
+    // Only the newest counts. Otherwise each repeat of the `ack` would work its way back to an older one.
+    match for_anybody.max_by_key(|alert| alert.time()) {
+        Some(newest) if !newest.is_taken && newest.time() > own.time() => Some(*newest),
+        _ => Some(*own),
+    }
+}
+
+/// Rule 4: the latest open alert, even if somebody has it. A firing one goes before one without a state.
+fn latest_open<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let open = candidates.iter().filter(|alert| alert.is_open);
+    open.max_by_key(|alert| (alert.row.has_state, alert.time())).copied()
+}
+
+fn addressee_of(row: &Row, names: &Audience, has_paged_taker: bool) -> Addressee {
+    let mentions = row.description.calls.among(names);
+    let calls_by_name = mentions.iter().any(|mention| mention.name.is_some());
+    let calls_everybody = mentions.iter().any(|mention| mention.name.is_none());
+    if calls_by_name || (calls_everybody && row.has_state) {
+        Addressee::Taker
+    } else if calls_everybody || row.description.calls.is_empty() {
+        // Without a state, a call to everybody is usually an announcement.
+        Addressee::Anybody
+    } else if has_paged_taker {
+        Addressee::TakerAsFallback
+    } else {
+        Addressee::Others
+    }
+}
+
+impl Addressee {
+    fn is_taker(self) -> bool {
+        matches!(self, Self::Taker | Self::TakerAsFallback)
+    }
+}
+
+impl Candidate<'_> {
+    /// Returns what makes one alert later than another: its latest message, and within one message when it began.
+    fn time(&self) -> (Timestamp, MessageId, Timestamp) {
+        let post = self.row.latest();
+        (post.stamp.sent_at, post.stamp.id, post.episode)
+    }
+}
