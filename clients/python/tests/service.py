@@ -17,7 +17,7 @@ class Service:
         self.options = [f"--name={name}", f"--port={self.port}", f"--data-dir={home / name}"]
         self.process = None
 
-    async def start(self):
+    async def start(self, has_quorum=True):
         """Returns once the member is in its group."""
         command = [folkmoot.program(), "--headless", "--locks", f"--control={self.control}", *self.options]
         with self.log.open("a") as log:
@@ -25,7 +25,7 @@ class Service:
         while self.process.poll() is None:
             try:
                 async with folkmoot.attach(self.control) as node:
-                    await node.locks()
+                    await (node.locks() if has_quorum else node.leader())
                     return
             except folkmoot.FolkmootError:
                 await asyncio.sleep(0.05)

@@ -41,7 +41,8 @@ class Listeners:
         return not self._is_retired and (self._has_ended or any(task.done() for task in self._interrupted))
 
     def begin(self) -> None:
-        """Notes that the current task listens."""
+        """Notes that the current task listens. It takes the place of those that a failed command has ended."""
+        self._interrupted = {task for task in self._interrupted if not task.done()}
         if task := current_task():
             self._tasks.add(task)
 

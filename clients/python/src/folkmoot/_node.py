@@ -3,17 +3,19 @@
 import asyncio
 import os
 from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from functools import partial
 
 from ._commands import Commands
-from ._errors import Ended
+from ._errors import Ended, FolkmootError
+from ._follower import Follower
 from ._guard import acquire_lease
 from ._lease import Leases
 from ._lines import Connection, Event, connect, read
 from ._listeners import Listeners
 from ._locks import LockRequest
+from ._position import Position
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
 MAX_WAITING_EVENTS = 10_000
@@ -48,8 +50,10 @@ class Node:
         self._waiting: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
         self._dropped = 0
         self._news = asyncio.Event()
-        self._reading = asyncio.create_task(self._read(events))
-        self._reading.add_done_callback(lambda _: self._news.set())
+        self._position = Position(status.get("confirmed", 0))
+        self._follower = Follower(control, self._position, self._deliver, self._introduce)
+        self._is_closed = False
+        self._reading = self._start_reading(self._follower.follow(events) if may_restart else self._read(events))
 
     async def ask(self, command: str, /, **fields: object) -> Event:
         """Carries out any command of the JSON interface, and returns the reply."""
@@ -75,9 +79,10 @@ class Node:
         return str((await self.ask("unreact", message=message, **{"with": emoji}))["message"])
 
     async def ack(self, message: str | None = None, *, room: str | None = None) -> Event:
-        """Takes an alert, by default the latest that calls you or is untaken.
+        """Takes an alert, by default the latest that calls you, and otherwise the latest of all.
 
-        The reply has the alert's `headline`, and its id as `target`.
+        The reply has the alert's `headline`, and its id as `target`. If your own alert has just ended, this takes
+        nothing, and raises a `CommandError` with the code `unknown_message`.
         """
         return await self.ask("ack", room=room, **({} if message is None else {"message": message}))
 
@@ -115,19 +120,24 @@ class Node:
         return leader if leader["id"] else None
 
     async def events(self) -> AsyncGenerator[Event, None]:
-        """Yields what has happened since `start` or `attach`, until the member ends. Each event is yielded once.
+        """Yields what has happened since `start` or `attach`. Each event is yielded once.
 
-        Once a restart of the member has ended the iteration, commands raise `Ended`: see `attach`.
+        Under `start`, the iteration ends with the member. Under `attach`, it waits up to 15 s for a member that
+        restarts, and goes on with the public messages that it has missed. If it cannot, it ends, and commands raise
+        `Ended`: see `attach`.
         """
         if not self._has_outlived_member():
             self._listeners.replace_outer()
         self._listeners.begin()
-        while self._waiting or not self._reading.done():
+        while self._waiting or not self._reading.done() or self._may_resume():
             if self._dropped:
                 dropped, self._dropped = self._dropped, 0
                 yield {"event": "error", "code": "lagged", "message": f"{dropped} events were not taken in time"}
             elif self._waiting:
                 yield self._waiting.popleft()
+            elif self._reading.done():
+                # This waits for a listener, so that a node without one does not take the member's private messages.
+                self._reading = self._start_reading(self._follower.resume())
             else:
                 self._news.clear()
                 await self._news.wait()
@@ -186,25 +196,49 @@ class Node:
     def _has_outlived_member(self) -> bool:
         return self._may_restart and self._first_connection.has_ended()
 
+    def _may_resume(self) -> bool:
+        is_usable = not self._is_closed and not self._first_connection.is_inherited
+        return self._may_restart and is_usable and self._follower.may_resume
+
+    def _start_reading(self, reading: Coroutine[None, None, None]) -> asyncio.Task[None]:
+        task = asyncio.create_task(reading)
+        task.add_done_callback(lambda _: self._news.set())
+        return task
+
     async def _read(self, reader: asyncio.StreamReader) -> None:
         while event := await read(reader):
-            self._dropped += len(self._waiting) == MAX_WAITING_EVENTS
-            self._waiting.append(event)
-            self._news.set()
+            self._deliver(event)
+
+    def _deliver(self, event: Event) -> None:
+        self._dropped += len(self._waiting) == MAX_WAITING_EVENTS
+        self._waiting.append(event)
+        self._news.set()
+
+    def _introduce(self, status: Event) -> None:
+        """Takes the status of a member that has restarted. Without a data directory, it has a new id."""
+        self.id = status["id"]
+        self.name = status["name"]
+        self.address = status["address"]
 
 
 @asynccontextmanager
 async def serve(control: str, events: asyncio.StreamReader, *, may_restart: bool) -> AsyncIterator[Node]:
     """Yields the member behind a control socket, whose events come from a reader."""
     async with connect(control) as commands:
-        node = Node(control, commands, events, await commands.ask("status"), may_restart=may_restart)
+        status = await commands.ask("status")
+        node = Node(control, commands, events, status, may_restart=may_restart)
         try:
+            if may_restart and status.get("unconfirmed"):
+                # A program that cannot read the history may still give commands.
+                with suppress(FolkmootError):
+                    await node._position.skip_unconfirmed(commands)
             yield node
         finally:
             if not commands.is_inherited:
                 try:
                     await node._leases.close()
                 finally:
+                    node._is_closed = True
                     node._listeners.retire()
                     node._commands.close()
                     node._reading.cancel()
@@ -215,10 +249,11 @@ async def serve(control: str, events: asyncio.StreamReader, *, may_restart: bool
 async def attach(control: str | os.PathLike[str]) -> AsyncIterator[Node]:
     """Uses a member that already runs, through its control socket. It stays in its group afterwards.
 
-    Commands, locks and once-runs carry on after a restart of the member, whereas `events` and `leading` end with it.
+    Commands, events, locks and once-runs carry on after a restart of the member, whereas `leading` ends with it.
 
-    Once a restart has ended a listener, commands raise `Ended`, so that the program does not stay deaf. Locks and
-    `finish` still work, and so does the rest once the program attaches and listens again within this block.
+    If `events` ends because the member stays away or has lost the missed messages, commands raise `Ended`, so that the
+    program does not stay deaf. Locks and `finish` still work, and so does the rest once the program attaches and
+    listens again within this block.
     """
     async with connect(os.fspath(control)) as following:
         await following.ask("events")

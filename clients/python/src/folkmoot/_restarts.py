@@ -41,17 +41,26 @@ async def retry(attempt: Callable[[], Awaitable[Outcome | None]]) -> Outcome:
     raise Ended("this task belongs to the parent process")
 
 
+async def retry_while_away(control: str, attempt: Callable[[], Awaitable[Outcome | None]]) -> Outcome:
+    """Repeats an attempt until the member is back and it succeeds. Raises `Ended` if the member stays away."""
+
+    async def after_pause() -> Outcome | None:
+        # A member that is leaving may still answer, so this pause keeps the caller from spinning.
+        await asyncio.sleep(RETRY_SECONDS)
+        return await attempt()
+
+    try:
+        async with asyncio.timeout(RESTART_SECONDS):
+            return await retry(after_pause)
+    except TimeoutError:
+        raise Ended(f"no member has answered at {control} for {RESTART_SECONDS} s") from None
+
+
 async def until_back(control: str) -> None:
     """Waits until the member answers again, and raises `Ended` if it stays away."""
 
     async def probe() -> bool:
-        # A member that is leaving may still answer, so this pause keeps the caller from spinning.
-        await asyncio.sleep(RETRY_SECONDS)
         async with connect(control) as connection:
             return bool(await connection.ask("status"))
 
-    try:
-        async with asyncio.timeout(RESTART_SECONDS):
-            await retry(probe)
-    except TimeoutError:
-        raise Ended(f"no member has answered at {control} for {RESTART_SECONDS} s") from None
+    await retry_while_away(control, probe)
