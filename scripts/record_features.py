@@ -12,9 +12,11 @@ The first folder holds the release's `node` and `kv`. The second gets the named 
     state-N/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
     keyspace/   keys, sessions, locks and runs, half of them only in a snapshot
     saved/      two members of `folkmoot open`, with a closed guest URL, a lapsed account and a renewed one
+    on-call/    from 0.1.4 on: open and taken alerts, missed runs, and private messages that nobody has read
+    restored/   from 0.1.4 on: a sole voter that was restored from a backup, and the directory of the `old` one
 
-Each has the release's own account in expected.json, and all but the last have a backup. Private messages and once-keys
-expire, so the member that stores them runs in the year 2100, which needs Debian's `faketime`.
+Each has the release's own account in expected.json, and most have a backup. Private messages and once-keys expire, so
+the member that stores them runs in the year 2100, which needs Debian's `faketime`.
 """
 
 import json
@@ -33,6 +35,7 @@ from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
 import record_keyspace
+import record_on_call
 import record_people
 import record_rooms
 import record_runs
@@ -85,6 +88,20 @@ class Group:
         with self.member("alice", "--data-dir=alice", "--web=0", *self.options, *options, in_future=in_future) as alice:
             until(lambda: alice.ask("leader")["lease"])
             yield alice
+
+    @contextmanager
+    def headless_alice(self) -> Iterator[None]:
+        """Runs alice in the future, without the JSON reader that would count as reading her private messages."""
+        command = [self.node, "--headless", "--name=alice", f"--port={PORTS['alice']}", "--control=alice.sock"]
+        alice = Process(self.site, [*FUTURE, *command, "--data-dir=alice", "--web=0", *self.options])
+        try:
+            yield
+        finally:
+            # `faketime` passes no signal on.
+            with socket.socket(socket.AF_UNIX) as connection:
+                connection.connect("alice.sock")
+                connection.sendall(b'{"do":"leave"}\n')
+                alice.finish()
 
     def shell(self, command: str, *arguments: str, code: int = 0) -> None:
         outcome = subprocess.run([self.node, command, "--control=alice.sock", *arguments], check=False)
@@ -232,6 +249,38 @@ def record_saved(site: Site, programs: Path) -> Json:
     return {**expected, "ids": ids, "web_port": SAVED_WEB_PORT}
 
 
+def record_crew_on_call(site: Site, programs: Path) -> Json:
+    group = Group(site, programs, LATEST_LEVEL)
+    with group.alice() as alice:
+        expected = {"hook_token": record_on_call.raise_alerts(alice), "alerts": alice.ask("alerts")["alerts"]}
+    with group.alice(in_future=True) as alice:
+        expected["missed"] = record_on_call.miss_runs(alice)
+        expected["account_token"] = Visitor(alice.ask("person", add="ana")["url"]).token
+        expected["history"] = confirmed_history(alice)
+        group.back_up()
+    bobs_options = [f"--leader=127.0.0.1:{PORTS['alice']}", "--data-dir=bob", "--web=0", *group.options]
+    with group.headless_alice(), group.member("bob", *bobs_options, in_future=True) as bob:
+        record_on_call.write_privately(bob)
+    return expected
+
+
+def record_restored(site: Site, programs: Path) -> Json:
+    group = Group(site, programs, LATEST_LEVEL)
+    with group.alice() as alice:
+        expected = {"hook_token": record_on_call.raise_alerts(alice)}
+        group.shell("backup", "backup.db")
+        alice.ask("say", text="only the old group has this")
+        confirmed_history(alice)
+    Path("alice").rename("old")
+    subprocess.run([group.node, "restore", "backup.db", "--data-dir=alice"], check=True, stdout=subprocess.DEVNULL)
+    with group.member("alice", "--data-dir=alice", "--web=0", *group.options) as alice:
+        takeover = [group.node, "takeover", "--control=alice.sock", "alice"]
+        until(lambda: subprocess.run(takeover, check=False, capture_output=True).returncode == 0)
+        until(lambda: alice.ask("leader")["lease"])
+        alice.ask("say", text="only the restored group has this")
+        return {**expected, "history": confirmed_history(alice), "alerts": alice.ask("alerts")["alerts"]}
+
+
 def record_state(site: Site, programs: Path, level: int) -> Json:
     group = Group(site, programs, level)
     values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
@@ -296,6 +345,8 @@ def main(programs: Path, folder: Path, names: list[str]) -> None:
         "chat": partial(record_chat, level=None),
         "keyspace": record_keyspace_snapshot,
         "saved": record_saved,
+        "on-call": record_crew_on_call,
+        "restored": record_restored,
     }
     for level in [*PREDECESSORS, LATEST_LEVEL]:
         recordings[f"voters-{level}"] = partial(record_chat, level=level)

@@ -40,6 +40,7 @@ fn either_version_restores_a_backup_of_the_other() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_released_member_cannot_show_that_its_backup_is_current() {
     let solo = Solo::found(&V0_1_3.node());
     place_of(solo.alice(), &solo.alice().say("precious"));
@@ -52,6 +53,7 @@ fn a_released_member_cannot_show_that_its_backup_is_current() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
     let released = V0_1_3.node();
     let trio = Trio::found([&*released; 3]);

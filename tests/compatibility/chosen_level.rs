@@ -10,6 +10,7 @@ use crate::pair::Pair;
 use crate::release::{V0_1_2, V0_1_3};
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_shell_refuses_to_send_a_level_that_the_release_would_ignore() {
     let pair = Pair::at_level(1, [&V0_1_3.node(), program::node()]);
     let refused = pair.run("alice", "upgrade --to 2");
@@ -21,11 +22,13 @@ fn the_shell_refuses_to_send_a_level_that_the_release_would_ignore() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_current_leader_raises_the_group_to_exactly_level_2() {
     raise_to_level_2([program::node(), &V0_1_3.node()], "alice");
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_current_follower_of_the_release_raises_the_group_to_exactly_level_2() {
     raise_to_level_2([&V0_1_3.node(), program::node()], "bob");
 }

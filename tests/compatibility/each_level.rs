@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
-use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3};
+use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3, V0_1_4};
 use crate::trio::{NAMES, Trio, start, stop};
 
 #[test]
@@ -46,6 +46,12 @@ fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_lo
 
 #[test]
 fn a_group_at_level_3_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
+    roll_with_locks(V0_1_4);
+}
+
+#[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
+fn a_group_that_0_1_3_has_founded_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
     roll_with_locks(V0_1_3);
 }
 

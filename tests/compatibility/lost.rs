@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::release::V0_1_3;
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn under_an_older_leader_it_names_the_command_to_type_there() {
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("ben.sock");

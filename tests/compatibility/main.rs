@@ -6,6 +6,7 @@
 
 mod access;
 mod account_commands;
+mod alert_commands;
 mod backups;
 mod chatting;
 mod chosen_level;

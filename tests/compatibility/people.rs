@@ -151,6 +151,7 @@ fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_shell_refuses_to_send_a_renewal_that_the_release_would_take_for_a_list() {
     let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use mesh_tests::{PATIENCE, Process, ports, program};
 
-use crate::release::{Release, V0_1_1, V0_1_3};
+use crate::release::{Release, V0_1_1, V0_1_3, V0_1_4};
 
 /// Runs the modules that its arguments name, without the test that compares the wheel's version with its program's.
 ///
@@ -29,6 +29,11 @@ fn the_released_client_passes_its_tests_with_the_current_program() {
 #[test]
 fn the_released_client_passes_its_tests_of_restarts_and_rooms_with_the_current_program() {
     run_tests(V0_1_3, &["test_restarts", "test_rooms"]);
+}
+
+#[test]
+fn the_released_client_passes_its_tests_of_listeners_with_the_current_program() {
+    run_tests(V0_1_4, &["test_listeners"]);
 }
 
 fn run_tests(first: Release, modules: &[&str]) {

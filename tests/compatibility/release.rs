@@ -14,9 +14,10 @@ pub(crate) const V0_1_0: Release = Release { commit: "ccda346", level: 0 };
 pub(crate) const V0_1_1: Release = Release { commit: "73ed25f", level: 1 };
 pub(crate) const V0_1_2: Release = Release { commit: "cfab34b", level: 2 };
 pub(crate) const V0_1_3: Release = Release { commit: "b3d5b3bc", level: 3 };
+pub(crate) const V0_1_4: Release = Release { commit: "d83d7e42", level: 3 };
 
 /// The oldest comes first.
-const RELEASES: [Release; 4] = [V0_1_0, V0_1_1, V0_1_2, V0_1_3];
+const RELEASES: [Release; 5] = [V0_1_0, V0_1_1, V0_1_2, V0_1_3, V0_1_4];
 
 impl Release {
     /// Returns this release and all later ones, so that a test names only the first that has its feature.

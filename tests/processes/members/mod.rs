@@ -11,6 +11,7 @@ mod meeting;
 mod recovering;
 mod released_features;
 mod released_keyspace;
+mod released_on_call;
 mod released_people;
 mod released_recording;
 mod released_rooms;

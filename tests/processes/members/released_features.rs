@@ -83,31 +83,27 @@ fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
 
 #[test]
 fn a_chat_of_0_1_3_and_its_backup_open_whole() {
-    check_recording_of_0_1_3("b3d5b3bc/chat", None);
+    check_recording_with_rooms("b3d5b3bc/chat", None);
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_1_and_their_backup_open_whole() {
-    check_recording_of_0_1_3("b3d5b3bc/voters-1", Some(1));
+    check_recording_with_rooms("b3d5b3bc/voters-1", Some(1));
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_2_and_their_backup_open_whole() {
-    check_recording_of_0_1_3("b3d5b3bc/voters-2", Some(2));
+    check_recording_with_rooms("b3d5b3bc/voters-2", Some(2));
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_3_and_their_backup_open_whole() {
-    check_recording_of_0_1_3("b3d5b3bc/voters-3", Some(3));
+    check_recording_with_rooms("b3d5b3bc/voters-3", Some(3));
 }
 
 #[test]
 fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
-    for start in [Recorded::open, Recorded::restore, Recorded::restore_by_command] {
-        let recorded = start("b3d5b3bc/keyspace", Some(3));
-        check_runs(&recorded);
-        check_keyspace(&recorded);
-    }
+    check_keyspace_recording("b3d5b3bc/keyspace");
 }
 
 #[test]
@@ -115,8 +111,44 @@ fn state_snapshots_of_0_1_3_and_their_backups_open_whole_at_every_level() {
     side_by_side([1, 2, 3], |level| check_state_recording("b3d5b3bc", level));
 }
 
+#[test]
+fn a_chat_of_0_1_4_and_its_backup_open_whole() {
+    check_recording_with_rooms("d83d7e42/chat", None);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn fixed_voters_of_0_1_4_at_the_lower_levels_and_their_backups_open_whole() {
+    side_by_side([1, 2], |level| check_recording_with_rooms(&format!("d83d7e42/voters-{level}"), Some(level)));
+}
+
+#[test]
+fn fixed_voters_of_0_1_4_at_level_3_and_their_backup_open_whole() {
+    check_recording_with_rooms("d83d7e42/voters-3", Some(3));
+}
+
+#[test]
+fn a_keyspace_snapshot_of_0_1_4_and_its_backup_open_whole() {
+    check_keyspace_recording("d83d7e42/keyspace");
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn state_snapshots_of_0_1_4_and_their_backups_open_whole_at_every_level() {
+    side_by_side([1, 2, 3], |level| check_state_recording("d83d7e42", level));
+}
+
+/// Checks a keyspace at level 3, half of whose keys and runs are only in a snapshot.
+fn check_keyspace_recording(name: &str) {
+    for start in [Recorded::open, Recorded::restore, Recorded::restore_by_command] {
+        let recorded = start(name, Some(3));
+        check_runs(&recorded);
+        check_keyspace(&recorded);
+    }
+}
+
 /// Checks a data directory that also has accounts, rooms and runs, and a backup that has the shared files.
-fn check_recording_of_0_1_3(name: &str, level: Option<u64>) {
+fn check_recording_with_rooms(name: &str, level: Option<u64>) {
     let check_common = |recorded: &Recorded| {
         check_hooks_and_topic(recorded);
         check_rooms(recorded);

@@ -2,8 +2,8 @@
 
 #![cfg(test)]
 
-use mesh_tests::PATIENCE;
 use mesh_tests::places::eventually_within;
+use mesh_tests::{PATIENCE, side_by_side};
 use serde_json::{Value, json};
 
 use super::released_recording::Recorded;
@@ -11,8 +11,12 @@ use super::released_stores::assert_has;
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
-fn the_calls_that_0_1_3_left_open_are_paged() {
-    let mut recorded = Recorded::copy("b3d5b3bc/chat");
+fn the_calls_that_a_release_left_open_are_paged() {
+    side_by_side(["b3d5b3bc/chat", "d83d7e42/chat"], check_open_calls);
+}
+
+fn check_open_calls(name: &str) {
+    let mut recorded = Recorded::copy(name);
     let pager = format!("touch '{}'/paged-$FOLKMOOT_PERSON", recorded.home.path().display());
     recorded.mesh.start(recorded.launch_alice("alice").with("--notify-person", pager)).ready();
     eventually_within(3 * PATIENCE, "ana and cy are paged", || {

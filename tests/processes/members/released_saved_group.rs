@@ -17,7 +17,16 @@ const OFFLINE: [&str; 2] = ["--bind=127.0.0.1", "--discover=false"];
 
 #[test]
 fn a_saved_group_of_0_1_3_resumes_whole() {
-    let mut recorded = Recorded::copy("b3d5b3bc/saved");
+    check_saved_group("b3d5b3bc/saved");
+}
+
+#[test]
+fn a_saved_group_of_0_1_4_resumes_whole() {
+    check_saved_group("d83d7e42/saved");
+}
+
+fn check_saved_group(name: &str) {
+    let mut recorded = Recorded::copy(name);
     let web_port = replace_web_port(&recorded);
     check_saved_name(&recorded);
     recorded.mesh.start(install(&recorded, "alice")).ready();

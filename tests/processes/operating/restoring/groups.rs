@@ -10,10 +10,14 @@ use super::{Site, complains, released};
 
 #[test]
 fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
-    let releases: [(&str, &[&str]); 3] = [
+    let releases: [(&str, &[&str]); 4] = [
         ("73ed25f", &["chat"]),
         ("cfab34b", &["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"]),
         ("b3d5b3bc", &["chat", "keyspace", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"]),
+        (
+            "d83d7e42",
+            &["chat", "keyspace", "on-call", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"],
+        ),
     ];
     let recordings =
         releases.into_iter().flat_map(|(release, names)| names.iter().map(move |name| format!("{release}/{name}")));

@@ -1,0 +1,44 @@
+"""Gives a member what releases from 0.1.4 on keep for a crew on call, for record_features.py."""
+
+import json
+from typing import Any
+from urllib.request import ProxyHandler, build_opener
+
+from launcher import Member, until
+from record_control import connect
+
+Json = Any
+
+
+def raise_alerts(member: Member) -> str:
+    """Leaves the alerts Disk and Mail open, Backup taken, and Power resolved. Returns their hook's token."""
+    hook = member.ask("hook", new="monitor")
+
+    def post(body: str, query: str = "") -> None:
+        build_opener(ProxyHandler({})).open(hook["url"] + query, body.encode()).close()
+
+    post("Backup\n@ana, it has failed", "?key=backup&state=firing")
+    member.ask("ack")
+    post("[FIRING] Power")
+    post("[RESOLVED] Power")
+    group = [{"labels": {"alertname": name}, "annotations": {"summary": "@ana look"}} for name in ["Disk", "Mail"]]
+    post(json.dumps({"version": "4", "status": "firing", "groupKey": "prod", "alerts": group}))
+    until(lambda: len(member.ask("alerts")["alerts"]) == 3 and member.ask("status")["unconfirmed"] == 0)
+    return str(hook["token"])
+
+
+def miss_runs(member: Member) -> Json:
+    """Records two missed runs, whose keys stay free. Returns the member's own list of them."""
+    with connect(member) as ask:
+        for key in ["backup-1", "report-1"]:
+            ask("once", key=key)
+            ask("finish", withdraw=True, failed=f"{key} could not start")
+    until(lambda: len(member.ask("runs")["missed"]) == 2)
+    return member.ask("runs")["missed"]
+
+
+def write_privately(sender: Member) -> None:
+    """Has a member with a page write to the account ana and to the member alice, neither of whom reads it."""
+    until(lambda: any(person["name"] == "ana" for person in sender.ask("person")["people"]))
+    sender.ask("msg", to="ana", text="kept for ana", keep=True)
+    until(lambda: sender.ask("msg", to="alice", text="unread by alice", key="f" * 32)["delivered"])
