@@ -144,6 +144,8 @@ fn the_program_runs_under_the_released_units_and_settings() {
             ("FOLKMOOT_JOB", JOB.to_owned()),
             ("FOLKMOOT_NOTIFY", "true".to_owned()),
             ("FOLKMOOT_NOTIFY_PERSON", "true".to_owned()),
+            ("FOLKMOOT_NOTIFY_REPEAT", "5min".to_owned()),
+            ("FOLKMOOT_NOTIFY_FALLBACK", "ana".to_owned()),
         ]);
         command.envs(variables_in(&release.path(SETTINGS)).iter().map(|variable| (variable, &values[&**variable])));
         let systemd = UnixDatagram::bind(inside("notify")).unwrap();
