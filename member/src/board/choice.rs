@@ -12,11 +12,12 @@ use chat::mention::Audience;
 use chat::{Chat, RoomName};
 use group::Timestamp;
 use history::MessageId;
+use overlay::PeerId;
 
 use super::fold::covered;
 use super::row::Row;
 use super::table::Table;
-use super::view::OpenAlert;
+use super::view::{OpenAlert, View};
 
 /// How long after the end of their own alert somebody's `ack` is still understood as the answer to it.
 const LATE_ANSWER: Duration = Duration::from_secs(3600);
@@ -36,10 +37,10 @@ pub enum Choice {
 
 /// The alerts, and the names by which they may call the *taker*, who is the author of the `ack`.
 pub(crate) struct Chooser<'a> {
-    pub(super) table: &'a Table,
-    pub(super) chat: &'a Chat,
-    pub(super) names: Audience,
-    pub(super) now: Timestamp,
+    table: &'a Table,
+    chat: &'a Chat,
+    names: Audience,
+    now: Timestamp,
 }
 
 /// Whom an alert is for, as the taker sees it.
@@ -64,6 +65,13 @@ struct Candidate<'a> {
     /// True if it is on the list of open alerts, and is meant for the taker.
     is_for_taker: bool,
     is_taken: bool,
+}
+
+impl<'a> View<'a> {
+    /// Returns what decides the meaning of somebody's plain `ack`.
+    pub(crate) fn chooser(self, taker: PeerId) -> Chooser<'a> {
+        Chooser { table: self.table, chat: self.chat, names: self.names_of(taker), now: self.now }
+    }
 }
 
 impl Chooser<'_> {

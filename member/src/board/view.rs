@@ -10,7 +10,6 @@ use group::{Group, Message, Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
-use super::choice::Chooser;
 use super::fold::{covered, names_of};
 use super::row::{FRESH_FOR, Row};
 use super::table::Table;
@@ -104,11 +103,6 @@ impl<'a> View<'a> {
             .collect()
     }
 
-    /// Returns what decides the meaning of somebody's plain `ack`.
-    pub(crate) fn chooser(self, taker: PeerId) -> Chooser<'a> {
-        Chooser { table: self.table, chat: self.chat, names: self.names_of(taker), now: self.now }
-    }
-
     /// Returns the newest untaken alerts of a message that has several.
     pub fn untaken_in(self, message: &Message, annotation: &Annotation) -> Vec<AlertId> {
         let may_have_several = Person::of(message.from_id) == Person::HOOK && message.text.contains('\n');
@@ -159,7 +153,7 @@ impl<'a> View<'a> {
         self.table.iter().filter(move |row| row.is_listed(self.chat, self.now))
     }
 
-    fn names_of(self, taker: PeerId) -> Audience {
+    pub(super) fn names_of(self, taker: PeerId) -> Audience {
         names_of(Person::of(taker), self.group.user_name(taker).unwrap_or(self.group.name()), self.chat)
     }
 }
