@@ -292,7 +292,7 @@ impl Group {
     pub fn say(&mut self, user: PeerId, text: String, now: Now) -> Result<MessageId, SayError> {
         let name = self.user_name(user).cloned().ok_or(Ended)?;
         let author = self.engine.cx.timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
-        Ok(self.at(now).cx.timeline.say(author, &Body::Line(Line { name, sent_at: now.wall, text }), now.instant)?)
+        Ok(self.at(now).cx.timeline.say(author, &Body::Line(Line { name, sent_at: now.wall, text }), now)?)
     }
 
     /// Like [`say`](Self::say), but first sends an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
@@ -329,7 +329,7 @@ impl Group {
         let timeline = &mut self.at(now).cx.timeline;
         let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
         let body = Body::Line(Line { name, sent_at: now.wall, text });
-        Ok(timeline.say_annotated(author, extension::annotation_body(tag, content), &body, now.instant)?)
+        Ok(timeline.say_annotated(author, extension::annotation_body(tag, content), &body, now)?)
     }
 
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it
@@ -343,7 +343,7 @@ impl Group {
     /// The backlog of unconfirmed messages is full.
     pub fn append(&mut self, kind: u16, bytes: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         let author = self.engine.cx.timeline.run();
-        self.at(now).cx.timeline.say(author, &Body::Entry { kind, bytes }, now.instant)
+        self.at(now).cx.timeline.say(author, &Body::Entry { kind, bytes }, now)
     }
 
     /// Sends a text to one member in the name of a user, as [`say`](Self::say) does. The outcome follows as

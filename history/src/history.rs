@@ -13,6 +13,7 @@ use crate::event::HistoryEvent;
 use crate::flow::{Feed, Flow, FlowMessage};
 use crate::log::{Beat, Durable, Log, LogConfig, LogMessage, Loss, Peer, Write};
 use crate::placeholder::WriteFilter;
+use crate::pool::lamport_at;
 use crate::pool::{Baseline, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To, Transmit};
 use crate::pulls;
 use crate::queue::Queue;
@@ -152,13 +153,28 @@ impl<P: Peer> History<P> {
     ///
     /// Lines said one after the other travel together: the next poll sends and proposes all of them.
     pub fn say(&mut self, author: Option<Author>, body: Bytes, now: Instant) -> Result<MessageId, SayError> {
+        self.say_at(author, body, 0, now)
+    }
+
+    /// Does the same for an author with a wall clock. Lines that do not know of each other are then ordered by their times.
+    #[doc(hidden)]
+    pub fn say_at(
+        &mut self,
+        author: Option<Author>,
+        body: Bytes,
+        unix_millis: u64,
+        now: Instant,
+    ) -> Result<MessageId, SayError> {
         let (lines, bytes) = self.room();
         if body.len() <= MAX_BODY_BYTES && (lines == 0 || bytes == 0) {
             return Err(SayError::BacklogFull(body));
         }
         if !self.saying.as_mut().is_some_and(|saying| saying.say(author, &body)) {
             self.end_batch(now);
-            self.saying = Some(self.pool.begin(author, body)?);
+            // The log would take a line at or below its floor for one that it has applied and forgotten. A clock that was
+            // ahead can have raised that floor beyond the present.
+            let earliest = lamport_at(unix_millis).max(self.log.applied().floor().saturating_add(1));
+            self.saying = Some(self.pool.begin(author, body, earliest)?);
         }
         self.said = Some(now);
         Ok(self.saying.as_ref().expect("a batch has just taken the line").last_id())

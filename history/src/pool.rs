@@ -5,10 +5,11 @@
 //! `streams` all sessions. `frontier` knows the lines that a new line follows, and `causal` the lines that wait for one
 //! they follow. `fetches` notes the peers asked for missing lines, and `missing` the lines that no peer has. `gaps`
 //! notes the lines missing below the kept ones. `exchange` makes pools equal, `delivery` shows and drops lines, and
-//! `confirm` removes confirmed lines. `capacity` applies the limits.
+//! `confirm` removes confirmed lines. `capacity` applies the limits, and `clock` ties Lamport times to the wall clock.
 
 mod capacity;
 mod causal;
+mod clock;
 mod confirm;
 mod delivery;
 mod exchange;
@@ -42,6 +43,7 @@ use crate::batch::GrowingBatch;
 use crate::{Author, Batch, MessageId, Session};
 
 use crate::Say;
+pub(crate) use clock::lamport_at;
 pub(crate) use gaps::Lost;
 pub use limits::{Limits, MAX_BODY_BYTES, MAX_HEADS};
 pub use message::{Baseline, Message, Range, Want};
@@ -141,19 +143,22 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         if body.len() <= MAX_BODY_BYTES && (lines == 0 || bytes == 0) {
             return Err(SayError::BacklogFull(body));
         }
-        let lines = self.begin(author, body)?.finish();
+        let lines = self.begin(author, body, 0)?.finish();
         let id = lines.last_id();
         self.say_all(lines, now);
         Ok(id)
     }
 
     /// Begins a batch of own lines, if there is room for one. [`say_all`](Self::say_all) says them.
-    pub(crate) fn begin(&self, author: Option<Author>, body: Bytes) -> Result<GrowingBatch, SayError> {
+    ///
+    /// Their Lamport times begin at `earliest`, or later if that is needed to follow all that this pool has heard of.
+    pub(crate) fn begin(&self, author: Option<Author>, body: Bytes, earliest: u64) -> Result<GrowingBatch, SayError> {
         if body.len() > MAX_BODY_BYTES {
             return Err(SayError::TooLong(body));
         }
         let id = MessageId { session: self.session, number: self.streams.next(self.session) };
-        let (lamport, heads) = (self.lamport.saturating_add(1), self.frontier.heads(self.session));
+        let lamport = earliest.max(self.lamport.saturating_add(1));
+        let heads = self.frontier.heads(self.session);
         Ok(GrowingBatch::new(Say { id, lamport, after: self.after, heads, body, author }))
     }
 

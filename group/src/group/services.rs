@@ -281,7 +281,7 @@ impl Group {
 
     pub(super) fn put(&mut self, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         let timeline = &mut self.at(now).cx.timeline;
-        timeline.say_encoded(timeline.run(), body, now.instant)
+        timeline.say_encoded(timeline.run(), body, now)
     }
 
     // Replicated state.

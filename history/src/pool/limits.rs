@@ -37,7 +37,8 @@ pub(super) const MAX_PULL_ANSWER_BYTES: usize = 256 * 1024;
 
 /// The greatest plausible lead of a Lamport time over all times seen so far. The pool ignores a message beyond it.
 ///
-/// A group that says a thousand lines a second needs 35 years for it, so an honest clock never comes near overflowing.
+/// A wall clock [accounts for half of it](super::clock) at most. A group that says a thousand lines a second needs 17 years
+/// for the rest, so an honest time never comes near it.
 pub(super) const LAMPORT_JUMP: u64 = 1 << 40;
 
 /// The messages by which each session may exceed its limit while there is no quorum. An author can then write 10,000,

@@ -3,6 +3,7 @@
 mod aside;
 mod beginning;
 mod check;
+mod clocks;
 mod faults;
 mod lost;
 mod mutations;

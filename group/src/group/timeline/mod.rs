@@ -42,6 +42,7 @@ use crate::envelope::{CHAINED_NAMES, COMPACT_LEARN, Envelope, FLOW, PLACEHOLDERS
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
+use crate::group::now::Now;
 use crate::message::Message;
 use crate::timestamp::Timestamp;
 
@@ -210,7 +211,7 @@ impl Timeline {
     }
 
     /// Puts an entry into the pool, from where it gets to everybody and into the log.
-    pub(super) fn say(&mut self, author: Author, body: &Body, now: Instant) -> Result<MessageId, BacklogFull> {
+    pub(super) fn say(&mut self, author: Author, body: &Body, now: Now) -> Result<MessageId, BacklogFull> {
         let body = overlay::encode(body).expect("a body of checked length is far shorter than a message may be");
         self.say_encoded(author, body.into(), now)
     }
@@ -221,7 +222,7 @@ impl Timeline {
         author: Author,
         annotation: Bytes,
         body: &Body,
-        now: Instant,
+        now: Now,
     ) -> Result<MessageId, BacklogFull> {
         let (lines, bytes) = self.history.room();
         if lines < 2 || bytes <= annotation.len() + ENTRY_OVERHEAD {
@@ -235,8 +236,8 @@ impl Timeline {
         self.delivery.replay_annotations(&self.history, outbox);
     }
 
-    pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Instant) -> Result<MessageId, BacklogFull> {
-        self.history.say(Some(author), body, now).map_err(|error| match error {
+    pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
+        self.history.say_at(Some(author), body, now.wall.as_millis(), now.instant).map_err(|error| match error {
             SayError::BacklogFull(_) => BacklogFull,
             error => unreachable!("a body of checked length fits the pool: {error}"),
         })

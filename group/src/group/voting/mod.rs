@@ -121,7 +121,7 @@ impl Voting {
             return cx.outbox.push(Output::Proposed(request, Err(ProposeError::TooMany)));
         }
         let (run, name) = (cx.timeline.run(), members.name().clone());
-        match cx.timeline.say(run, &Body::Open { name, sent_at: cx.now.wall, text }, cx.now.instant) {
+        match cx.timeline.say(run, &Body::Open { name, sent_at: cx.now.wall, text }, cx.now) {
             Ok(id) => self.await_confirmation(id, request, None, cx.now.instant),
             Err(full) => cx.outbox.push(Output::Proposed(request, Err(full.into()))),
         }
@@ -146,7 +146,7 @@ impl Voting {
             Ok(Some(state)) => return cx.outbox.push(Output::Voted(request, Ok(state))),
             Err(error) => return cx.outbox.push(Output::Voted(request, Err(error))),
         }
-        match cx.timeline.say(run, &Body::Vote { proposal, name, consent }, cx.now.instant) {
+        match cx.timeline.say(run, &Body::Vote { proposal, name, consent }, cx.now) {
             Ok(id) => self.await_confirmation(id, request, Some(proposal), cx.now.instant),
             Err(full) => cx.outbox.push(Output::Voted(request, Err(full.into()))),
         }

@@ -1,7 +1,10 @@
 //! A random month of three to six laptops, with closed lids, meetings in pairs, a loss, a newcomer and a removal.
+//!
+//! In every third month, some of the clocks are wrong by years. That may spoil the order of the messages, and nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use group::HistoryQuery;
 use history::MessageId;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
@@ -15,6 +18,11 @@ use crate::services::play_all;
 
 /// The working days of a month. Each has one meeting, and the nights take no time.
 const DAYS: u32 = 20;
+
+const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
+
+/// The errors of a clock in a month with wrong ones. The last is beyond the greatest time that a clock can give a message.
+const CLOCK_ERRORS: [i64; 5] = [0, 0, -10 * YEAR_MS, 3 * YEAR_MS, 300 * YEAR_MS];
 
 #[test]
 fn whoever_meets_has_the_same_messages_all_month() {
@@ -31,6 +39,7 @@ fn play(seed: u64) -> u32 {
     let patience = month.dice.random_range(1..6);
     let mut without_quorum = 0;
     for day in 0..DAYS {
+        month.day = day;
         month.gather();
         if day == newcomer_day {
             month.welcome();
@@ -68,6 +77,13 @@ struct Month {
     seen: BTreeMap<HostId, BTreeSet<MessageId>>,
     /// The messages whose authors knew of the removal.
     secrets: BTreeSet<MessageId>,
+    day: u32,
+    /// The day of each message. It is empty if any clock is wrong.
+    days: BTreeMap<MessageId, u32>,
+    /// The error of each laptop's clock in milliseconds, in a month with wrong clocks.
+    clock_errors: BTreeMap<HostId, i64>,
+    /// The messages that waited for a quorum at each laptop at the end of its last meeting.
+    waiting: BTreeMap<HostId, BTreeSet<MessageId>>,
 }
 
 impl Month {
@@ -75,6 +91,10 @@ impl Month {
         let mut dice = SmallRng::seed_from_u64(seed);
         let (mut world, crew) = crew(seed, dice.random_range(3..=6));
         world.fail_quietly();
+        let mut clock_errors = BTreeMap::new();
+        if seed.is_multiple_of(3) {
+            clock_errors.extend(crew.iter().map(|host| (*host, pick(&CLOCK_ERRORS, &mut dice))));
+        }
         let mut month = Self {
             world,
             dice,
@@ -85,6 +105,10 @@ impl Month {
             has_given_up: false,
             seen: BTreeMap::new(),
             secrets: BTreeSet::new(),
+            day: 0,
+            days: BTreeMap::new(),
+            clock_errors,
+            waiting: BTreeMap::new(),
         };
         month.part();
         month
@@ -105,6 +129,9 @@ impl Month {
         for host in arrivals {
             self.world.resume(host);
             self.world.open(host);
+            if let Some(error) = self.clock_errors.get(&host) {
+                self.world.set_clock(host, *error);
+            }
             let longest = pick(&[300, 300, 4_000], &mut self.dice);
             self.wait(longest);
             self.write(host);
@@ -170,9 +197,39 @@ impl Month {
                 self.world.fail(&format!("a confirmed message has moved at {host}, although nobody took over"));
             }
         }
+        self.check_order();
         // A latecomer gets a vote after some seconds.
         let longest = pick(&[500, 500, 6_000], &mut self.dice);
         self.wait(longest);
+    }
+
+    /// Checks that the messages of different meetings are not interleaved: neither those that still wait, nor those that
+    /// waited at the leader before it confirmed them.
+    fn check_order(&mut self) {
+        let leader = self.world.leader_of(self.present[0]).filter(|leader| self.present.contains(leader));
+        if let Some(leader) = leader {
+            let held = self.waiting.get(&leader).cloned().unwrap_or_default();
+            let confirmed = self.messages_at(leader, true).into_iter().filter(|id| held.contains(id));
+            let mut days: Vec<_> = confirmed.filter_map(|id| self.days.get(&id)).collect();
+            days.dedup();
+            if days.len() > BTreeSet::from_iter(&days).len() {
+                self.world.fail(&format!("{leader} has confirmed the meetings of these days in turn: {days:?}"));
+            }
+        }
+        for host in self.present.clone() {
+            let waiting = self.messages_at(host, false);
+            let days: Vec<_> = waiting.iter().filter_map(|id| self.days.get(id)).collect();
+            if !days.is_sorted() {
+                self.world.fail(&format!("the messages that wait at {host} are of these days: {days:?}"));
+            }
+            self.waiting.insert(host, waiting.into_iter().collect());
+        }
+    }
+
+    /// Returns a laptop's confirmed or unconfirmed messages, in its order.
+    fn messages_at(&self, host: HostId, is_confirmed: bool) -> Vec<MessageId> {
+        let page = self.world.group(host).expect("it runs").lines(&HistoryQuery::Last(10_000)).unwrap_or_default();
+        page.lines.iter().filter(|line| line.index.is_some() == is_confirmed).map(|line| line.message.id).collect()
     }
 
     /// Ends a meeting. People quit, close their lids, or run out of battery.
@@ -198,6 +255,7 @@ impl Month {
 
     /// Brings everybody who is left together, after which every message must get its number.
     fn reunite(&mut self) {
+        self.day = DAYS;
         self.present = self.crew.clone();
         self.open_present();
         if let Some(removed) = self.removed {
@@ -216,6 +274,9 @@ impl Month {
         let message = self.world.say(host, 10)?;
         if is_informed {
             self.secrets.insert(message);
+        }
+        if self.clock_errors.is_empty() {
+            self.days.insert(message, self.day);
         }
         Some(message)
     }

@@ -1,0 +1,23 @@
+//! Ties Lamport times to the wall clock, so that concurrent lines are ordered by when they were written.
+//!
+//! Suppose that two pairs talk without a quorum, on different days. With plain counters their lines would have the same
+//! Lamport times, and the log would interleave the two conversations. So a line's time is at least its author's wall
+//! clock. It is still above every time that the author has heard of, so an answer never precedes its question, however
+//! wrong a clock is. This is a hybrid logical clock (Kulkarni and others, *Logical Physical Clocks*, 2014).
+
+use super::limits::LAMPORT_JUMP;
+
+/// The milliseconds in one tick of the wall clock.
+///
+/// Released pools start at 0, and ignore a line that is more than [`LAMPORT_JUMP`] ahead. Unix time in milliseconds is
+/// beyond that already.
+const TICK_MILLIS: u64 = 10;
+
+/// The greatest time that a wall clock can give, which a right one reaches in the year 2144. A wrong one must not carry
+/// a group's times beyond what a fresh pool believes.
+const MAX_TICKS: u64 = LAMPORT_JUMP / 2;
+
+/// Returns the earliest Lamport time for a line that is written at this Unix time.
+pub(crate) fn lamport_at(unix_millis: u64) -> u64 {
+    (unix_millis / TICK_MILLIS).min(MAX_TICKS)
+}
