@@ -324,6 +324,9 @@ pub(crate) enum AskError {
     /// A saved group whose member is not running.
     #[error("the group {0} is not open: run `folkmoot open {0}` first")]
     NotOpen(String),
+    /// Several such groups.
+    #[error("none of your groups is open ({0}): run `folkmoot open NAME` first")]
+    NoneOpen(String),
     /// A system without a directory for sockets.
     #[error("{}", crate::platform::socket::NO_DIRECTORY)]
     NoDirectory,
@@ -361,7 +364,8 @@ impl AskError {
     pub(crate) fn is_absence(&self) -> bool {
         match self {
             Self::Refused { code, .. } => matches!(code.as_str(), "waiting" | "left" | "busy"),
-            Self::Unserved { .. } | Self::NoService | Self::Nobody | Self::NotOpen(_) | Self::Silent(_) => true,
+            Self::Unserved { .. } | Self::NoService | Self::Nobody | Self::Silent(_) => true,
+            Self::NotOpen(_) | Self::NoneOpen(_) => true,
             // A service opens its socket to other users only once it has started.
             Self::OfOtherUser { .. } | Self::OfService(_) => true,
             _ => false,
@@ -377,7 +381,8 @@ impl AskError {
             Self::Several(_) => 2,
             Self::CutOff => 4,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
-            Self::Unanswered(_) | Self::OfService(_) | Self::NoService | Self::OnlyDev { .. } | Self::NotOpen(_) => 4,
+            Self::Unanswered(_) | Self::OfService(_) | Self::NoService | Self::OnlyDev { .. } => 4,
+            Self::NotOpen(_) | Self::NoneOpen(_) => 4,
         }
     }
 }

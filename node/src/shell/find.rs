@@ -107,12 +107,20 @@ pub(super) fn point_to_dev(mut error: AskError) -> AskError {
 /// Says how to get a member where none answers.
 fn explain(error: AskError, target: &Target) -> AskError {
     let saved = saved::all();
-    let mut closed = saved.iter().filter(|group| socket::connect(&group.join(directories::SOCKET)).is_err());
-    let is_meant = |group: &&PathBuf| target.group.as_ref().map_or(saved.len() == 1, |name| group.ends_with(name));
-    match (error, closed.find(is_meant).and_then(|group| group.file_name())) {
-        (AskError::Nobody, Some(group)) => AskError::NotOpen(group.to_string_lossy().into()),
-        (AskError::Nobody, None) if place::directory().is_none() && saved.is_empty() => AskError::NoDirectory,
-        (error, _) => error,
+    let mut closed = Vec::new();
+    for directory in &saved {
+        let is_meant = target.group.as_ref().is_none_or(|name| directory.ends_with(name));
+        if is_meant && socket::connect(&directory.join(directories::SOCKET)).is_err() {
+            closed.extend(directory.file_name().map(|name| name.to_string_lossy().into_owned()));
+        }
+    }
+    // If another group is open, the person has asked for a member that it lacks, rather than for a closed group.
+    let is_closed = !closed.is_empty() && (target.group.is_some() || closed.len() == saved.len());
+    match error {
+        AskError::Nobody | AskError::NoService if is_closed && closed.len() == 1 => AskError::NotOpen(closed.remove(0)),
+        AskError::Nobody | AskError::NoService if is_closed => AskError::NoneOpen(closed.join(", ")),
+        AskError::Nobody if place::directory().is_none() && saved.is_empty() => AskError::NoDirectory,
+        error => error,
     }
 }
 

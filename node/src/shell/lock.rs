@@ -96,10 +96,13 @@ pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
 
 /// Connects to the member. With `--wait`, it may be restarting.
 fn connect(locked: &Locked, give_up_at: Option<Instant>) -> Result<Member, AskError> {
-    use AskError::{NoService, Nobody, Refused, Silent, Unserved};
+    use AskError::{NoService, Nobody, NoneOpen, NotOpen, Refused, Silent, Unserved};
     loop {
         let found = find(&locked.target).and_then(Member::for_transfer);
-        let may_pass = matches!(found, Err(Unserved { .. } | NoService | Nobody | Silent(_) | Refused { .. }));
+        let may_pass = matches!(
+            found,
+            Err(Unserved { .. } | NoService | Nobody | NotOpen(_) | NoneOpen(_) | Silent(_) | Refused { .. })
+        );
         if !may_pass || give_up_at.is_none_or(|at| at < Instant::now() + RETRY) {
             return found;
         }

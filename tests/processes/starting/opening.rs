@@ -217,3 +217,14 @@ fn an_interrupted_join_is_never_taken_for_a_new_group() {
     assert_says(&launch.switch("--new").run(), 2, "already exists");
     assert_says(&invited.run(), 0, "nobody else is here yet");
 }
+
+#[test]
+fn a_command_for_a_closed_group_says_how_to_open_it() {
+    let ana = User::new();
+    assert_says(&ana.run(&format!("open crew --new --name ana {OFFLINE}")), 0, "crew");
+    assert_says(&ana.run("history"), 4, "run `folkmoot open crew` first");
+
+    assert_says(&ana.run(&format!("open family --new --name ana {OFFLINE}")), 0, "family");
+    assert_says(&ana.run("history"), 4, "none of your groups is open (crew, family)");
+    assert_says(&ana.run("history --group family"), 4, "run `folkmoot open family` first");
+}
