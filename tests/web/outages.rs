@@ -6,6 +6,7 @@ use mesh_tests::{Cluster, PATIENCE};
 use serde_json::json;
 
 use crate::browsing::{PHONE, exit, join};
+use crate::crew::Crew;
 use crate::mesh;
 use crate::working::{GIF, click, drop_file};
 
@@ -138,4 +139,14 @@ fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
     browser.until_anywhere("!window.direct && document.querySelector('#people li')");
     browser.shows("This may not have been sent:\n/nick dorothy");
     browser.until("/@msg alice one.*@msg alice two/.test(document.querySelector('#unsent').textContent)");
+}
+
+#[test]
+fn a_guest_is_warned_when_fixed_voters_have_no_quorum() {
+    let mut crew = Crew::with(&["alice"], |launch, _| launch.with("--voters", 1));
+    let spare = crew.launch("bob").with("--voters", 1);
+    crew.mesh.start(spare).ready();
+    let Some(browser) = join(crew.peer("bob"), "dora", PHONE) else { return };
+    crew.peer("alice").kill();
+    browser.shows("No quorum: messages are shown but not confirmed");
 }

@@ -78,13 +78,16 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
         until_vote_ends(node, removed).await?;
     }
     let (hooks, mut notice) = ways_back(node).await?;
-    notice += &files_taken(last_copies);
-    notice += &unaware_voters(node, &name).await?;
+    let mut warnings = Vec::from_iter(files_taken(last_copies));
+    warnings.extend(unaware_voters(node, &name).await?);
+    warnings.iter().for_each(|warning| notice += &format!("; {warning}"));
     if let Some(AwaitedVoter { name, .. }) = awaited_voter(node, |voter| voter.id == removed).await? {
         notice += &format!("; the group still waits for its vote: `remove {name} --lost` gives that up");
     }
-    notice += &addition(remaining_namesakes(node, name.as_str(), |other| other != removed).await?);
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+    let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
+    notice += &addition(namesakes.clone());
+    warnings.extend(namesakes);
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings })
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
@@ -96,32 +99,32 @@ async fn until_vote_ends(node: &Node, removed: PeerId) -> Result<(), Ended> {
     Ok(())
 }
 
-/// Returns the addition to the notice about a member that had the last copy of this many files.
-fn files_taken(count: usize) -> String {
+/// Returns the warning about a member that had the last copy of this many files.
+fn files_taken(count: usize) -> Option<String> {
     let files = match count {
-        0 => return String::new(),
+        0 => return None,
         1 => "1 shared file".to_owned(),
         _ => format!("{count} shared files"),
     };
-    format!(
-        "; it had the only copy in reach of {files}: to recover from that, allow it, start it with its data directory, \
+    Some(format!(
+        "it had the only copy in reach of {files}: to recover from that, allow it, start it with its data directory, \
          and wait until `folkmoot doctor --cluster` reports nothing about files"
-    )
+    ))
 }
 
-/// Returns the addition to the notice if the absent voters could go on with the removed member.
-async fn unaware_voters(node: &Node, removed: &Name) -> Result<String, Ended> {
+/// Returns a warning if the absent voters could go on with the removed member.
+async fn unaware_voters(node: &Node, removed: &Name) -> Result<Option<String>, Ended> {
     let status = node.status().await?;
     let absent: Vec<_> = status.missing.into_iter().filter(|voter| voter.key() != removed.key()).collect();
     // Laptops are rarely all open, and pass a removal on as they meet.
     if status.quorum || absent.is_empty() || node.is_among_laptops().await? {
-        return Ok(String::new());
+        return Ok(None);
     }
-    Ok(format!(
-        "; there is no quorum, and the absent voters ({}) do not know of this yet: keep this member running until they \
+    Ok(Some(format!(
+        "there is no quorum, and the absent voters ({}) do not know of this yet: keep this member running until they \
          are back",
         list(&absent)
-    ))
+    )))
 }
 
 /// Finds one of the voters that `--lost` could give up.

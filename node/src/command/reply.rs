@@ -165,6 +165,9 @@ pub(crate) enum Reply {
         hooks: Vec<Name>,
         #[serde(skip)]
         name: String,
+        /// The parts of the notice that are about rare dangers. A terminal prints each by itself.
+        #[serde(skip)]
+        warnings: Vec<String>,
     },
     Allowed {
         #[serde(skip)]

@@ -55,8 +55,13 @@ fn each_reply_has_its_fields() {
     has(Reply::Decided { state: ProposalState::Rejected, number: 3 }, json!({ "state": "rejected" }));
     has(Reply::Proposals { proposals: Vec::new() }, json!({ "proposals": [] }));
     has(Reply::Leaders { leaders: Vec::new() }, json!({ "leaders": [] }));
-    let removed =
-        Reply::Removed { id: id(), notice: "change the secret".into(), hooks: Vec::new(), name: "bob".into() };
+    let removed = Reply::Removed {
+        id: id(),
+        notice: "change the secret".into(),
+        hooks: Vec::new(),
+        name: "bob".into(),
+        warnings: Vec::new(),
+    };
     has(removed, json!({ "id": ID, "notice": "change the secret", "hooks": [] }));
     has(Reply::Allowed { peer: id() }, json!({}));
     has(Reply::TakenOver { lost: vec!["bob".into()] }, json!({}));

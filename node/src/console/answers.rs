@@ -8,6 +8,7 @@ use folkmoot::{KeepError, MessageId, Name, Node, Posts, runtime};
 use futures::channel::oneshot;
 
 use super::printer::Printer;
+use super::removal;
 use super::undelivered::Undelivered;
 use crate::command::text::alerts::AlertReply;
 use crate::command::text::format::Ids;
@@ -15,7 +16,7 @@ use crate::command::text::message::{Row, View};
 use crate::command::text::shown::Shown;
 use crate::command::text::{files, history, notices};
 use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, reply};
-use crate::display::clock::now;
+use crate::display::clock::{Clock, now};
 use crate::process::exit::ExitReason;
 use crate::session::tasks::{Answer, Tasks};
 
@@ -30,6 +31,7 @@ pub(super) struct Answers {
     pub(super) node: Node,
     pub(super) printer: Printer,
     pub(super) undelivered: Undelivered,
+    pub(super) met: removal::Met,
 }
 
 /// What the console does after a line.
@@ -78,7 +80,7 @@ impl Answers {
         Next::Prompt
     }
 
-    async fn lines(&self, outcome: &Outcome, is_answer: bool) -> Vec<Shown> {
+    pub(super) async fn lines(&self, outcome: &Outcome, is_answer: bool) -> Vec<Shown> {
         match outcome {
             Err(CommandError::Keep(KeepError::Unknown(_))) if is_answer => {
                 vec![Shown::Complaint(notices::SENDER_GONE.into())]
@@ -96,7 +98,22 @@ impl Answers {
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
             // The reaction's own line says the same, unless the message has other alerts too.
             Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
-            _ => reply::shown(outcome, &self.node, Ids::Short, now()).into_iter().collect(),
+            Ok(Reply::Removed { id, name, hooks, warnings, .. }) => {
+                removal::notices(name, self.met.lacks_secret(*id), hooks, warnings, &self.node).await
+            }
+            Ok(Reply::Topic { topic: Some(topic), unreached: None }) if !topic.text.is_empty() => {
+                let time = Clock::local().date_and_time(topic.at);
+                vec![Shown::Answer(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
+            }
+            _ => {
+                let mut shown = reply::shown(outcome, &self.node, Ids::Short, now());
+                if let Some(Shown::Answer(text)) = &mut shown
+                    && outcome.as_ref().is_ok_and(has_times)
+                {
+                    *text = Clock::local().convert_all(text);
+                }
+                Vec::from_iter(shown)
+            }
         }
     }
 
@@ -111,9 +128,23 @@ impl Answers {
             targets.extend(self.node.archive().find(id).await.ok().flatten().as_ref().map(Row::from));
         }
         let mut rows = history::rows(page);
+        history::use_clock(&mut rows, &Clock::local());
         let hint = history::condense(&mut rows, &targets, view).then_some(history::UNFOLD);
         [format(rows, page.is_partial())].into_iter().chain(hint).collect()
     }
+}
+
+/// Returns true for a reply whose text names moments, and quotes nobody's message. A terminal gives those in local time.
+fn has_times(reply: &Reply) -> bool {
+    matches!(
+        reply,
+        Reply::Leader { .. }
+            | Reply::Leaders { .. }
+            | Reply::Waiting { .. }
+            | Reply::Status { .. }
+            | Reply::Hook(_)
+            | Reply::People(_)
+    )
 }
 
 /// Returns the answer to `/show`.
@@ -127,5 +158,5 @@ pub(super) async fn show(given: &str, last_folded: Option<MessageId>, node: &Nod
         given => given.parse()?,
     };
     let found = Author::new(node, None, None).find(Some(target)).await;
-    found.map(|post| history::whole(&post)).map_err(|error| escape(&error.to_string()).into())
+    found.map(|post| history::whole(&post, &Clock::local())).map_err(|error| escape(&error.to_string()).into())
 }

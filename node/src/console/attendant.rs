@@ -1,33 +1,44 @@
 //! What the console does only for a person at a terminal: it lists missed calls, and asks before a likely mistake.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use folkmoot::mention::Callee;
-use folkmoot::{Event, Name, Node, Update, text};
+use folkmoot::{Annotation, Event, Message, MessageId, Name, Node, Update, text};
 use futures::FutureExt as _;
 use futures::future::{self, Either, LocalBoxFuture};
 
+use super::answers::Answers;
 use super::habits;
-use super::missed::MissedCalls;
+use super::missed::{Call, MissedCalls};
+use super::printer::Printer;
 use super::privacy::{Doubt, Privacy};
 use super::reading::Reading;
+use super::removal::Met;
 use super::shorthand::{self, Expanded};
 use super::terminal::Terminal;
 use super::undelivered::Undelivered;
-use super::unread::{self, Unread};
+use super::unseen::digest::Entries;
+use super::unseen::{Need, Unseen};
 use crate::command::plain::known_names;
-use crate::command::text::shown::Shown;
+use crate::command::text::shown::{Said, Shown, Watched};
 use crate::command::typed::{self, Typed};
 use crate::command::{Command, Destination};
+use crate::session::Member;
 
 pub(super) struct Attendant {
     pub(super) terminal: Terminal,
     pub(super) missed: MissedCalls,
     pub(super) reading: Reading,
     pub(super) undelivered: Undelivered,
-    pub(super) unread: Unread,
-    node: Node,
-    privacy: Privacy,
+    pub(super) unseen: Unseen,
+    /// The earlier messages that have been printed, each with whether the reader has seen it.
+    pub(super) earlier: BTreeMap<MessageId, bool>,
+    /// The digest that is being prepared.
+    pub(super) digest: Option<LocalBoxFuture<'static, (Need, Entries)>>,
+    pub(super) node: Node,
+    pub(super) privacy: Privacy,
+    met: Met,
     /// The warning that the last input got.
     warned: Option<Warned>,
     /// The request for the names of those who are away, while it is open.
@@ -47,7 +58,9 @@ pub(super) struct Refusal {
 }
 
 impl Attendant {
-    pub(super) async fn new(node: Node, terminal: Terminal) -> Self {
+    pub(super) async fn new(member: &Member, terminal: Terminal) -> Self {
+        let node = member.node.clone();
+        let met = Met::new(member);
         let data_dir = node.details().await.ok().and_then(|details| details.disk).map(|disk| disk.path);
         let missed = MissedCalls::open(node.clone(), data_dir.as_deref(), Instant::now()).await;
         let reading = Reading::open(node.clone(), data_dir.as_deref()).await;
@@ -58,13 +71,27 @@ impl Attendant {
         let privacy = Privacy::new(node.admitted_with());
         terminal.keys.on_read(node.read_marker());
         let earlier = node.unseen_of_earlier_runs().await.unwrap_or_default();
-        let unread = Unread::new(earlier, terminal.keys.clone(), Instant::now());
-        Self { terminal, missed, reading, undelivered, unread, node, privacy, warned: None, away: None }
+        let mut unseen = Unseen::new(earlier, Instant::now());
+        unseen.add_calls(missed.unseen_of_earlier_runs(), 0, Instant::now());
+        Self {
+            terminal,
+            missed,
+            reading,
+            undelivered,
+            unseen,
+            earlier: BTreeMap::new(),
+            digest: None,
+            node,
+            privacy,
+            met,
+            warned: None,
+            away: None,
+        }
     }
 
     /// Follows an update, and returns a hint to show below it.
-    pub(super) fn handle(&mut self, update: &Update, callee: &Callee, now: Instant) -> Option<Shown> {
-        self.missed.handle(update, callee, now);
+    pub(super) fn handle(&mut self, update: &Update, now: Instant) -> Option<Shown> {
+        self.missed.handle(update, now);
         match update {
             Update::Kept(kept) => self.undelivered.handle_state(kept.id, kept.state),
             Update::Event(Event::Disk { trouble }) => self.undelivered.handle_disk(trouble.is_some()),
@@ -78,33 +105,60 @@ impl Attendant {
             _ => {}
         }
         let event = update.event()?;
+        self.met.handle(&event);
         self.terminal.present.follow(&event, self.node.id());
         self.privacy.handle(&event, self.terminal.began_answer(), now)
     }
 
-    /// Returns the list of unread private messages, if it is due. `/r` then answers the last of them.
-    pub(super) fn list_unread(&mut self, now: Instant) -> Vec<Shown> {
-        let Some(messages) = self.unread.take_due(now) else { return Vec::new() };
-        let mut lines = unread::list(&messages);
-        let mut hint = None;
-        for private in messages {
-            hint = self.privacy.handle(&Event::Private(private), self.terminal.began_answer(), now).or(hint);
+    /// Watches the line of a public message, if it calls the reader or corrects a call that they have not seen.
+    pub(super) fn watch(&mut self, said: &mut Said, message: &Message, annotation: &Annotation, callee: &Callee) {
+        // The bare name rings the bell too, but is no call.
+        let is_call = said.calls && (annotation.reply_to.is_some() || callee.is_mentioned(message));
+        let corrects_call = self.unseen.handle_edit(message.id, &annotation.replaces);
+        if is_call {
+            self.unseen.add_calls([Call::of(message, callee)], 0, Instant::now());
         }
-        lines.extend(hint);
-        lines
+        if is_call || corrects_call {
+            self.missed.note_shown(message.id);
+        }
+        // The search decides later whether an earlier message is a missed call. If the reader has seen it by then, or it
+        // is still on the screen, it need not be repeated.
+        if message.earlier {
+            self.earlier.insert(message.id, false);
+        }
+        if is_call || corrects_call || message.earlier {
+            said.watched = Some(Watched::Call(message.id));
+        }
     }
 
     /// Waits for a result of the work in the background, and returns its lines. Cancelling this loses nothing.
-    pub(super) async fn next(&mut self) -> Vec<Shown> {
+    pub(super) async fn next(&mut self, printer: &Printer) -> Vec<Shown> {
         let away = self.away.as_mut().map_or(Either::Right(future::pending()), Either::Left);
-        let names = futures::select_biased! {
+        let digest = self.digest.as_mut().map_or(Either::Right(future::pending()), Either::Left);
+        futures::select_biased! {
             lines = self.reading.next().fuse() => return lines,
-            lines = self.missed.next().fuse() => return lines,
-            names = away.fuse() => names,
-        };
-        self.away = None;
-        self.terminal.present.set_away(names);
+            found = self.missed.next().fuse() => {
+                self.note_seen();
+                let calls = found.calls.into_iter().filter(|call| self.earlier.get(&call.id) != Some(&true));
+                self.unseen.add_calls(calls, found.unlisted, Instant::now());
+                self.note_seen();
+                return Vec::from_iter(found.notice);
+            }
+            (need, entries) = digest.fuse() => {
+                self.digest = None;
+                self.print_digest(need, entries, printer);
+            }
+            names = away.fuse() => {
+                self.away = None;
+                self.terminal.present.set_away(names);
+            }
+        }
         Vec::new()
+    }
+
+    /// Returns what carries out a command, and prints its answer.
+    pub(super) fn answers(&self, printer: Printer) -> Answers {
+        Answers { node: self.node.clone(), printer, undelivered: self.undelivered.clone(), met: self.met.clone() }
     }
 
     /// Returns what a draft asks for.

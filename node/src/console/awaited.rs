@@ -66,20 +66,22 @@ fn notice(awaited: &Awaited) -> String {
     if awaited.voters.is_empty() {
         return "chat works; messages get their numbers later, and @doctor says why".into();
     }
-    let outlook = awaited.outlook();
-    let is_stuck = outlook.is_none();
-    let mut clauses = vec![
-        outlook.unwrap_or_else(|| format!("chat works; messages get no numbers without {}", list(&awaited.voters))),
-    ];
+    let outlook = awaited
+        .outlook()
+        .unwrap_or_else(|| format!("chat works; messages get no numbers without {}", list(&awaited.voters)));
     if let Some(who) = subject(awaited, |voter| voter.is_reachable && !voter.is_removed, ["is", "are"]) {
-        clauses.push(format!("{who} here but cannot vote, and @doctor says why"));
+        return format!("{outlook}; {who} here but cannot vote, and @doctor says why");
     }
+    // A takeover gives up every missing voter, and with them whatever only they have.
+    let is_anybody_just_away = awaited.voters.iter().any(|voter| !voter.is_removed && !voter.has_namesake);
+    let advice = if is_anybody_just_away { "" } else { ", and @takeover goes on from here" };
     if let Some(who) = subject(awaited, |voter| voter.has_namesake, ["has", "have"]) {
-        clauses.push(format!("{who} come back without their history, and @takeover goes on from here"));
-    } else if let Some(removed) = awaited.voters.iter().find(|voter| is_stuck && voter.is_removed) {
-        clauses.push(format!("{removed} is removed, and @takeover goes on from here"));
+        return format!("{outlook}; {who} come back without their history{advice}");
     }
-    clauses.join("; ")
+    match awaited.voters.iter().find(|voter| voter.is_removed) {
+        Some(removed) if awaited.outlook().is_none() => format!("{outlook}; {removed} is removed{advice}"),
+        _ => outlook,
+    }
 }
 
 /// Returns the names of some of the voters, followed by the form of a verb that fits their number.
@@ -87,4 +89,33 @@ fn subject(awaited: &Awaited, is_meant: fn(&AwaitedVoter) -> bool, [singular, pl
     let names: Vec<_> = awaited.voters.iter().filter(|voter| is_meant(voter)).map(|voter| &voter.name).collect();
     let verb = if names.len() == 1 { singular } else { plural };
     (!names.is_empty()).then(|| format!("{} {verb}", list(&names)))
+}
+
+#[cfg(test)]
+mod tests {
+    use folkmoot::PeerId;
+
+    use super::*;
+
+    fn voter(name: &str, is_removed: bool, has_namesake: bool) -> AwaitedVoter {
+        AwaitedVoter {
+            id: PeerId::random(),
+            name: name.parse().unwrap(),
+            is_reachable: false,
+            is_removed,
+            has_namesake,
+        }
+    }
+
+    #[test]
+    fn a_takeover_is_advised_only_if_no_awaited_voter_is_merely_away() {
+        for gone in [voter("ben", true, false), voter("ben", false, true)] {
+            let alone = Awaited { voters: vec![gone.clone()], needed: 1 };
+            assert!(notice(&alone).contains("@takeover"), "{}", notice(&alone));
+            for needed in [1, 2] {
+                let with_cy = Awaited { voters: vec![gone.clone(), voter("cy", false, false)], needed };
+                assert!(!notice(&with_cy).contains("@takeover"), "{}", notice(&with_cy));
+            }
+        }
+    }
 }

@@ -22,6 +22,7 @@ pub(super) enum Habit {
 pub(super) enum Local {
     Names,
     Clear,
+    Unread,
     /// The help for one command.
     Help(String),
 }
@@ -47,6 +48,7 @@ pub(super) fn parse(draft: &str, began_command: bool, me: &Name, names: &[Name])
         "join" if is_one_word => Habit::Run(Command::Room(RoomCommand::Show(rest.into()))),
         "me" if !rest.is_empty() => Habit::Run(Command::Say { text: action_prefix(me.as_str()) + rest }),
         "clear" if rest.is_empty() => Habit::Local(Local::Clear),
+        "unread" if rest.is_empty() => Habit::Local(Local::Unread),
         "help" if is_one_word => Habit::Local(Local::Help(rest.into())),
         // The help for `/room` covers `/room new` too.
         "help" if word.starts_with('/') && !is_block => {
@@ -55,7 +57,7 @@ pub(super) fn parse(draft: &str, began_command: bool, me: &Name, names: &[Name])
         }
         // The shared parser would demand a path, which a terminal does not need.
         "fetch" if rest.is_empty() => misused(&command)?,
-        "quit" | "who" | "names" | "join" | "me" | "clear" => misused(&command)?,
+        "quit" | "who" | "names" | "join" | "me" | "clear" | "unread" => misused(&command)?,
         _ => return None,
     })
 }

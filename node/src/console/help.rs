@@ -14,11 +14,12 @@ const TITLE_COLUMNS: usize = 9;
 const MAX_ARGUMENTS: usize = 13;
 
 /// The commands that only a terminal has, or that do more there.
-static OWN: [Form; 14] = [
+static OWN: [Form; 15] = [
     own("me", "TEXT", "tells everyone what you are doing, as in: * Bob waves"),
     own("r", "TEXT", "answers the last private message, and reaches its sender alone"),
     own("show", "[MESSAGE]", "shows a message in full, by default the latest folded alert"),
     own("history", "[#ROOM] [N]", "shows the last N messages (20) with their numbers and times"),
+    own("unread", "", "shows the private messages and calls that you have not seen"),
     own("join", "ROOM", "enters a room and shows its latest messages; /join main goes back"),
     own("room", "[NAME]", "lists the rooms with unread counts, or enters, creates or archives one"),
     own("fetch", "ID [PATH]", "saves a file, by default under its name in the current folder"),
@@ -38,7 +39,10 @@ const GROUPS: [(&str, &[&str]); 11] = [
         &["me waves", "msg bob are you free?", "r in five minutes", "waiting", "all lunch is here", "here any news?"],
     ),
     ("Respond", &["reply #12 I agree", "react #12 +1", "unreact #12 +1", "edit last see you at six", "retract #12"]),
-    ("Read", &["history 50", "history #db", "search \"disk full\" from:bob", "search #db backup*", "show #12"]),
+    (
+        "Read",
+        &["unread", "history 50", "history #db", "search \"disk full\" from:bob", "search #db backup*", "show #12"],
+    ),
     (
         "Rooms",
         &["join db", "room", "room new db Databases", "room archive db", "room reopen db", "topic Release on Friday"],
@@ -68,7 +72,7 @@ const GROUPS: [(&str, &[&str]); 11] = [
     ("Terminal", &["help reply", "clear", "quit", "exit"]),
 ];
 
-const INTRODUCTION: &str = "Type a message and press Enter. @NAME calls somebody.";
+const INTRODUCTION: &str = "Type a message and press Enter. Alt-Enter adds a line. @NAME calls somebody.";
 
 const NOTES: &str = "\
 MESSAGE is the number beside a message (#12), or its handle (%kqxvtr).

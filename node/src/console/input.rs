@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use folkmoot::{Name, RoomError, text};
 
-use super::answers::{self, Answers, Next};
+use super::answers::{self, Next};
 use super::attendant::Refusal;
 use super::habits::{self, Habit, Local};
 use super::question::{Question, means_guest};
@@ -92,9 +92,14 @@ impl Console {
         Some(habit)
     }
 
-    async fn serve(&self, request: Local) {
+    async fn serve(&mut self, request: Local) {
         match request {
             Local::Clear => self.printer.clear(),
+            Local::Unread => {
+                if let Some(attendant) = &mut self.attendant {
+                    attendant.show_unread(&self.printer).await;
+                }
+            }
             Local::Help(name) => self.printer.show(&help::explain(&name).map_or_else(Shown::Complaint, Shown::Answer)),
             Local::Names => {
                 let present = self.node.present().await.unwrap_or_default();
@@ -125,7 +130,9 @@ impl Console {
                 self.question = Some(Question::about_guest(&name, &self.printer));
             }
             Typed::Command(Command::Remove { name }) if self.awaited.is_some() => {
-                self.question = tasks.run_until(lost::remove_and_ask(name, &self.node, &self.printer)).await;
+                let Some(attendant) = &self.attendant else { return Next::Prompt };
+                self.question =
+                    tasks.run_until(lost::remove_and_ask(name, &attendant.answers(self.printer.clone()))).await;
             }
             Typed::Command(Command::RemoveLost { name }) if self.attendant.is_some() => {
                 self.question = lost::ask(&name, &self.node, &self.printer).await;
@@ -147,8 +154,7 @@ impl Console {
                 }
                 return Next::Prompt;
             }
-            let answers = Answers { node, printer, undelivered: attendant.undelivered.clone() };
-            return answers.carry_out(command, tasks).await;
+            return attendant.answers(printer).carry_out(command, tasks).await;
         }
         let answer = move |outcome: &Outcome| {
             reply::shown(outcome, &node, Ids::Whole, now()).iter().for_each(|shown| printer.show(shown));

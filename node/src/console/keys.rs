@@ -1,45 +1,48 @@
-//! Turns a key press into the receipt for the private messages on the screen.
+//! Turns a key press into the receipt for the private messages and calls that are on the screen at that moment.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use folkmoot::MessageId;
 
+use super::screen::Screen;
+use crate::command::text::shown::Watched;
 use crate::stdio::stdout::Output;
 
 /// How long input still counts as part of a report from the terminal. The editor takes the tail of a long one for keys.
 const REPORT_TIME: Duration = Duration::from_millis(100);
 
-/// The most messages that await a key. Further ones are shown again at the next start, if the member has kept them.
-const MAX_SHOWN: usize = 8192;
-
-/// The private messages that were printed since the last key. Clones share them with the editor's thread.
+/// What the person has seen. Clones share that with the editor's thread.
 #[derive(Clone)]
 pub(super) struct Keys {
     output: Output,
+    screen: Arc<Screen>,
     state: Arc<Mutex<State>>,
 }
 
 #[derive(Default)]
 struct State {
-    shown: Vec<MessageId>,
+    /// The watched lines that were on the screen at the last key. The next key need not report them again.
+    at_last_key: Vec<Watched>,
+    /// Those that the console has not heard of yet. It asks after every line that it prints, so there are few.
+    seen: BTreeSet<Watched>,
     mark_read: Option<Box<dyn Fn(MessageId) + Send>>,
     report_ends: Option<Instant>,
 }
 
 impl Keys {
-    pub(super) fn new(output: Output) -> Self {
-        Self { output, state: Arc::default() }
+    pub(super) fn new(output: Output, screen: Arc<Screen>) -> Self {
+        Self { output, screen, state: Arc::default() }
     }
 
     pub(super) fn on_read(&self, mark_read: Box<dyn Fn(MessageId) + Send>) {
         self.state().mark_read = Some(mark_read);
     }
 
-    pub(super) fn handle_shown(&self, messages: impl Iterator<Item = MessageId>) {
-        let mut state = self.state();
-        state.shown.extend(messages);
-        state.shown.truncate(MAX_SHOWN);
+    /// Returns what the person has seen since the last call.
+    pub(super) fn take_seen(&self) -> BTreeSet<Watched> {
+        std::mem::take(&mut self.state().seen)
     }
 
     /// Notes input that the terminal itself has sent, such as the position of its cursor or a change of focus.
@@ -56,11 +59,21 @@ impl Keys {
 
     /// Notes that the owner is certainly at the keys.
     pub(super) fn handle_presence(&self) {
-        let State { shown, mark_read, .. } = &mut *self.state();
-        // A terminal that is behind may not have shown them yet.
-        if let Some(mark_read) = mark_read.as_ref().filter(|_| self.output.waiting() == 0) {
-            shown.drain(..).for_each(mark_read);
+        // Nobody knows what a terminal shows that is behind.
+        if self.output.waiting() > 0 {
+            return;
         }
+        let visible = self.screen.visible(0);
+        let mut state = self.state();
+        for watched in &visible {
+            if let (Watched::Private(id), Some(mark_read)) = (watched, &state.mark_read)
+                && !state.at_last_key.contains(watched)
+            {
+                mark_read(*id);
+            }
+        }
+        state.seen.extend(&visible);
+        state.at_last_key = visible;
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

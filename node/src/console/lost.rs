@@ -2,6 +2,7 @@
 
 use folkmoot::{Node, PeerId};
 
+use super::answers::Answers;
 use super::printer::Printer;
 use super::question::Question;
 use super::takeover::VALID;
@@ -23,9 +24,10 @@ pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Q
 }
 
 /// Carries out a plain `@remove`, which must not wait for an answer, and then asks if the group still needs that vote.
-pub(super) async fn remove_and_ask(name: String, node: &Node, printer: &Printer) -> Option<Question> {
+pub(super) async fn remove_and_ask(name: String, answers: &Answers) -> Option<Question> {
+    let Answers { node, printer, .. } = answers;
     let outcome = Command::Remove { name }.run(node).await;
-    show(&outcome, node, printer);
+    answers.lines(&outcome, false).await.iter().for_each(|line| printer.show(line));
     match outcome {
         Ok(Reply::Removed { id, .. }) => Some(pose(id, &awaited_name(id, node).await?, printer)),
         Err(CommandError::OnlyAwaited(name)) => ask(name.as_str(), node, printer).await,

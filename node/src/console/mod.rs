@@ -29,9 +29,10 @@ mod prompt;
 mod question;
 mod quorum;
 mod reading;
-mod receipts;
 mod recent;
 mod record_file;
+mod reminding;
+mod removal;
 mod rooms;
 mod screen;
 pub(crate) mod secrets;
@@ -41,7 +42,8 @@ pub(crate) mod terminal;
 mod thread;
 mod transcript;
 mod undelivered;
-mod unread;
+mod unseen;
+mod viewport;
 mod vocabulary;
 
 use std::io::{self, IsTerminal as _};
@@ -51,7 +53,7 @@ use attendant::Attendant;
 use awaited::AwaitedNotices;
 use backlog::{Backlog, Burst};
 use conversation::Conversation;
-use folkmoot::{Event, Node, Update, Via};
+use folkmoot::{Annotation, Event, Node, Update, Via};
 use futures::channel::mpsc;
 use futures::future::{self, Either};
 use futures::{FutureExt as _, StreamExt as _};
@@ -62,18 +64,19 @@ use secrets::SecretGuard;
 use terminal::Terminal;
 use thread::Thread;
 use transcript::Transcript;
+use unseen::Subject;
 use vocabulary::Vocabulary;
 
 use crate::command::text::notices;
 use crate::command::text::paint::Paint;
-use crate::command::text::shown::{Reference, Said, Shown};
+use crate::command::text::shown::{Reference, Said, Shown, Watched};
 use crate::display::clock::{Clock, now};
 use crate::logs::diagnostics;
 use crate::options::Options;
 use crate::process::exit::{ExitReason, Failure};
 use crate::process::signals::Signals;
 use crate::session::tasks::Tasks;
-use crate::session::{self, FrontEnd, Member, Start};
+use crate::session::{self, FrontEnd, Member, Opened, Start};
 use crate::stdio::stdin::{self, Input, MAX_LINE_BYTES};
 use crate::stdio::stdout::Output;
 
@@ -96,6 +99,7 @@ async fn through_pipes(start: Start, options: &Options, mut signals: Signals) ->
     let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
     let mut console = Console::new(&member, Printer::piped(output.clone()), None);
     opening::greet(&member, &console.printer, false);
+    opening::instruction(&member).iter().for_each(|shown| console.printer.show(shown));
     session::run(member, input, signals, output, &mut console).await
 }
 
@@ -112,7 +116,15 @@ async fn on_terminal(
     let printer = Printer::on_terminal(output.clone(), paint);
     let admitted = opening::admit(start, options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
     let Some(member) = admitted else { return Ok(()) };
-    let attendant = Attendant::new(member.node.clone(), terminal).await;
+    let mut attendant = Attendant::new(&member, terminal).await;
+    let instruction = opening::instruction(&member);
+    // A new group has no messages that could bury its invitation. Otherwise that waits for the first digest.
+    if member.opened == Some(Opened::Created) {
+        printer.show_watched(&instruction, Watched::Instruction);
+    }
+    if !instruction.is_empty() {
+        attendant.unseen.add(Subject::Instruction(instruction), Instant::now());
+    }
     let mut console = Console::new(&member, printer, Some(attendant));
     console.awaited = AwaitedNotices::new(member.node.clone()).await;
     opening::greet(&member, &console.printer, true);
@@ -167,9 +179,9 @@ impl FrontEnd for Console {
         }
         let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
         let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
-        let unread = self.attendant.as_ref().and_then(|attendant| attendant.unread.poll_timeout());
+        let review = self.attendant.as_ref().and_then(|attendant| attendant.unseen.poll_timeout());
         let save = self.attendant.as_ref().and_then(|attendant| attendant.reading.poll_timeout());
-        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread, save]
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, review, save]
             .into_iter()
             .flatten()
             .min()
@@ -182,11 +194,12 @@ impl FrontEnd for Console {
         self.release_backlog();
         let mut shown = self.conversation.handle_timeout(now);
         shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
-        shown.extend(self.attendant.iter_mut().flat_map(|attendant| attendant.list_unread(now)));
         self.print(None, shown, now);
+        let holds_lines = self.numbering.as_ref().and_then(Numbering::poll_timeout).is_some();
         if let Some(attendant) = &mut self.attendant {
             attendant.reading.handle_timeout(now);
             attendant.missed.handle_timeout(self.conversation.callee(), now);
+            attendant.review_screen(holds_lines || self.printer.waiting() > 0, now);
         }
     }
 
@@ -197,7 +210,7 @@ impl FrontEnd for Console {
         let Some(attendant) = &mut self.attendant else { return future::pending().await };
         let awaited = self.awaited.as_mut().map_or(Either::Right(future::pending()), |it| Either::Left(it.next()));
         let shown = futures::select_biased! {
-            shown = attendant.next().fuse() => shown,
+            shown = attendant.next(&self.printer).fuse() => shown,
             shown = self.transcript.next().fuse() => shown,
             shown = awaited.fuse() => shown,
         };
@@ -220,6 +233,11 @@ impl FrontEnd for Console {
         {
             departure = self.complain(&warning);
         }
+        if let Some(attendant) = &mut self.attendant {
+            attendant.note_seen();
+            // The answer may be long.
+            attendant.unseen.handle_output(Instant::now());
+        }
         if departure.is_none() {
             self.prompt();
         }
@@ -229,6 +247,7 @@ impl FrontEnd for Console {
     async fn prepare_to_leave(&mut self) {
         self.release_backlog();
         if let Some(attendant) = &mut self.attendant {
+            attendant.note_seen();
             let undelivered = attendant.undelivered.refresh(&self.node);
             future::join3(undelivered, attendant.missed.finish(), attendant.reading.finish()).await;
         }
@@ -255,6 +274,7 @@ impl Console {
         if let Some(attendant) = &attendant {
             attendant.terminal.present.set_rooms(rooms.names());
         }
+        let last_visit = attendant.as_ref().and_then(|attendant| attendant.reading.last_visit());
         let conversation = Conversation::new(node.id(), member.callee.clone());
         let numbering = attendant.is_some().then(|| Numbering::new(node.id()));
         let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
@@ -266,7 +286,7 @@ impl Console {
             attendant,
             is_typed,
             secrets: SecretGuard::new(member.opened.map(|_| member.node.group().to_owned())),
-            backlog: Backlog::new(now()),
+            backlog: Backlog::new(now(), last_visit),
             conversation,
             thread,
             numbering,
@@ -279,11 +299,12 @@ impl Console {
 
     fn show_now(&mut self, update: Update) {
         let now = Instant::now();
-        if self.attendant.as_mut().is_some_and(|attendant| attendant.unread.holds_back(&update, now)) {
+        if let (Some(attendant), Update::Event(Event::Private(private))) = (&mut self.attendant, &update)
+            && attendant.unseen.handle_private(private, now)
+        {
             return;
         }
-        let callee = self.conversation.callee();
-        let hint = self.attendant.as_mut().and_then(|attendant| attendant.handle(&update, callee, now));
+        let hint = self.attendant.as_mut().and_then(|attendant| attendant.handle(&update, now));
         let mut shown = Vec::from_iter(self.transcript.handle_change(&update));
         if let Update::Room(room) = &update
             && let Some(attendant) = &self.attendant
@@ -309,6 +330,9 @@ impl Console {
             };
             shown.extend(self.transcript.handle_message(message, &annotation, said, self.conversation.callee()));
         }
+        if let Some(event) = &event {
+            self.watch(event, &annotation, &mut shown);
+        }
         if let Some(Event::Joined { name, via: Via::Gateway, known: false, .. }) = &event
             && let Some(announcement) = shown.last_mut().filter(|_| self.attendant.is_some())
         {
@@ -319,14 +343,29 @@ impl Console {
         self.print(event.as_ref(), shown, now);
     }
 
-    /// Shows the end of the backlog, if one is held back.
+    /// On a terminal, watches the line of an event that needs the reader.
+    fn watch(&mut self, event: &Event, annotation: &Annotation, lines: &mut [Shown]) {
+        let Some(attendant) = &mut self.attendant else { return };
+        for line in lines {
+            match (event, line) {
+                (Event::Private(private), Shown::Said(said)) => said.watched = Some(Watched::Private(private.id)),
+                (Event::Message(message), Shown::Said(said)) => {
+                    attendant.watch(said, message, annotation, self.conversation.callee());
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Shows what is new in the backlog, if one is held back.
     fn release_backlog(&mut self) {
         let Some(Burst { omitted, shown }) = self.backlog.release() else { return };
         if let Some(attendant) = &mut self.attendant {
-            attendant.reading.recount(&omitted);
+            attendant.reading.recount(omitted.iter().map(|(message, _)| message));
         }
-        for message in omitted {
+        for (message, annotation) in omitted {
             self.conversation.omit(message.id, Instant::now());
+            self.transcript.remember(&message, &annotation);
         }
         for update in shown {
             self.show_now(update);
@@ -346,9 +385,11 @@ impl Console {
             }
             self.printer.show(line);
         }
-        let holds_lines = self.numbering.as_ref().and_then(Numbering::poll_timeout).is_some();
-        if let Some(attendant) = self.attendant.as_mut().filter(|_| !holds_lines) {
-            attendant.unread.handle_printed();
+        if let Some(attendant) = &mut self.attendant
+            && !shown.is_empty()
+        {
+            attendant.note_seen();
+            attendant.unseen.handle_output(now);
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use folkmoot::internal::MessageHandle;
 use folkmoot::{Event, Index, Message, MessageId, PeerId};
 
-use crate::command::text::shown::{Reference, Shown};
+use crate::command::text::shown::{Reference, Said, Shown};
 
 /// The longest wait. A message that takes longer is shown with its handle.
 const MAX_WAIT: Duration = Duration::from_millis(300);
@@ -23,7 +23,7 @@ pub(super) struct Numbering {
     /// The lines in their order. One that waits has its message and its deadline, and holds up those behind it.
     held: VecDeque<(Shown, Option<(MessageId, Instant)>)>,
     /// The person's unconfirmed messages. The quorum may be gone already, although the member has not noticed yet.
-    own: VecDeque<(MessageId, Shown)>,
+    own: VecDeque<(MessageId, Said)>,
     lacks_quorum: bool,
 }
 
@@ -41,16 +41,14 @@ impl Numbering {
             Some(Event::Lagged { .. }) => self.own.clear(),
             _ => {}
         }
-        for mut shown in lines {
-            if let (Some(Event::Message(message)), Shown::Said(said)) = (event, &mut shown) {
-                said.reference = Some(Reference::Handle(MessageHandle::of(message.id)));
-                self.hold(message, shown, now);
-            } else {
-                self.held.push_back((shown, None));
+        for shown in lines {
+            match (event, shown) {
+                (Some(Event::Message(message)), Shown::Said(said)) => self.hold(message, said, now),
+                (_, shown) => self.held.push_back((shown, None)),
             }
         }
         if self.lacks_quorum {
-            self.held.extend(self.own.drain(..).map(|(_, shown)| (shown, None)));
+            self.held.extend(self.own.drain(..).map(|(_, said)| (Shown::Sent(said), None)));
         }
         let ready = self.held.iter().take_while(|(_, wait)| wait.is_none_or(|(_, until)| until <= now)).count();
         self.held.drain(..ready.max(self.held.len().saturating_sub(MAX_HELD))).map(|(shown, _)| shown).collect()
@@ -65,20 +63,21 @@ impl Numbering {
         self.held.into_iter().map(|(shown, _)| shown)
     }
 
-    fn hold(&mut self, message: &Message, shown: Shown, now: Instant) {
+    fn hold(&mut self, message: &Message, mut said: Said, now: Instant) {
+        said.reference = Some(Reference::Handle(MessageHandle::of(message.id)));
         if message.from_id == self.me && !message.earlier {
-            self.own.push_back((message.id, shown));
+            self.own.push_back((message.id, said));
             self.own.drain(..self.own.len().saturating_sub(MAX_HELD));
         } else {
             // An earlier message may have been confirmed before the quorum was lost.
             let may_get_index = message.earlier || !self.lacks_quorum;
-            self.held.push_back((shown, may_get_index.then_some((message.id, now + MAX_WAIT))));
+            self.held.push_back((Shown::Said(said), may_get_index.then_some((message.id, now + MAX_WAIT))));
         }
     }
 
     fn confirm(&mut self, id: MessageId, index: Index) {
         if let Some(position) = self.own.iter().position(|(own, _)| *own == id)
-            && let Some((_, Shown::Said(mut said))) = self.own.remove(position)
+            && let Some((_, mut said)) = self.own.remove(position)
         {
             said.reference = Some(Reference::Index(index));
             self.held.push_back((Shown::Sent(said), None));
@@ -150,6 +149,7 @@ mod tests {
         let lines = numbering.handle(Some(&confirmed), Vec::new(), now + MAX_WAIT);
         assert!(matches!(&lines[..], [Shown::Sent(said)] if said.reference == Some(Reference::Index(Index::FIRST))));
         let lost = Event::Quorum { held: false, missing: Vec::new() };
-        assert_eq!(references(&numbering.handle(Some(&lost), Vec::new(), now + MAX_WAIT)), [handle(1)]);
+        let lines = numbering.handle(Some(&lost), Vec::new(), now + MAX_WAIT);
+        assert!(matches!(&lines[..], [Shown::Sent(said)] if said.reference == handle(1)));
     }
 }

@@ -63,12 +63,6 @@ pub(super) fn greet(member: &Member, printer: &Printer, is_on_terminal: bool) {
     if let Some(address) = node.gateway() {
         printer.show(&Shown::News(format!("**clients may connect to {address}**")));
     }
-    if member.has_new_secret() {
-        let option = if member.opened == Some(Opened::WithNewSecret) { " --rejoin" } else { "" };
-        let command = format!("folkmoot open {}{option}", text::escape(node.group()));
-        printer.show(&Shown::News(format!("**others run `{command}`, and paste the invitation below**")));
-        invitation(node).iter().for_each(|shown| printer.show(shown));
-    }
     if !is_on_terminal {
         return;
     }
@@ -86,4 +80,16 @@ pub(super) fn greet(member: &Member, printer: &Printer, is_on_terminal: bool) {
         let way_in = || format::way_in(node.address(), node.group());
         printer.show(&if has_secret { by_invitation() } else { way_in() });
     }
+}
+
+/// Returns what the person must do after a start that has made a new secret. After any other start, it is empty.
+pub(super) fn instruction(member: &Member) -> Vec<Shown> {
+    if !member.has_new_secret() {
+        return Vec::new();
+    }
+    let option = if member.opened == Some(Opened::WithNewSecret) { " --rejoin" } else { "" };
+    let command = format!("folkmoot open {}{option}", text::escape(member.node.group()));
+    let mut lines = vec![Shown::News(format!("**others run `{command}`, and paste the invitation below**"))];
+    lines.extend(invitation(&member.node));
+    lines
 }

@@ -6,9 +6,10 @@ use std::{io, thread};
 
 use super::draft::Draft;
 use super::prompt::{Gate, Turn};
-use super::receipts::Receipts;
+use super::viewport::{Size, Viewport};
+use crate::command::text::shown::Watched;
 use crate::platform::terminal::write;
-use crate::stdio::stdout::columns;
+use crate::stdio::stdout::{columns, rows};
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does
 /// not say when it is done.
@@ -19,16 +20,20 @@ pub(super) struct Screen {
     pub(super) gate: Gate,
     /// The draft, and the time by which the editor will have drawn it.
     draft: Mutex<(Draft, Instant)>,
-    receipts: Mutex<Receipts>,
+    /// Nobody holds this while writing, so the console can ask it even if the terminal is stuck.
+    viewport: Mutex<Viewport>,
 }
 
 impl Screen {
     pub(super) fn new() -> Self {
-        Self { gate: Gate::new(), draft: Mutex::new((Draft::default(), Instant::now())), receipts: Mutex::default() }
+        Self { gate: Gate::new(), draft: Mutex::new((Draft::default(), Instant::now())), viewport: Mutex::default() }
     }
 
     /// Records what the editor is about to draw.
     pub(super) fn draw(&self, draft: Draft) {
+        let columns = columns();
+        let (last_row, _) = draft.position(draft.text.len(), columns);
+        self.viewport().handle_draft(last_row, columns);
         // Once the draft is recorded, the editor must not wait for the printer until it has drawn it.
         let is_first = self.gate.turn() == Turn::Opening;
         let mut drawn = self.lock();
@@ -40,14 +45,17 @@ impl Screen {
 
     /// Notes that the person has entered a text behind a prompt.
     pub(super) fn handle_entered(&self, prompt: &str, text: &str) {
-        let draft = Draft { prompt: prompt.into(), text: text.into(), cursor: text.len() };
-        let (_, taken) = draft.position(draft.cursor, columns());
-        self.receipts().handle_entered(draft.text, taken);
+        let columns = columns();
+        let width_of = |line: &str| {
+            let (row, column) = Draft { text: line.into(), ..Draft::default() }.position(line.len(), columns);
+            row * columns + column
+        };
+        self.viewport().handle_entered(text, format!("{prompt}{text}").split('\n').map(width_of));
     }
 
     /// Notes that the editor may print rows of its own.
     pub(super) fn handle_scrolled(&self) {
-        self.receipts().handle_scrolled();
+        self.viewport().forget_entered();
     }
 
     /// Returns the text typed so far.
@@ -55,10 +63,19 @@ impl Screen {
         self.lock().0.text.clone()
     }
 
+    /// Returns the watched lines that will be on the screen once `further_rows` more have been printed.
+    pub(super) fn visible(&self, further_rows: usize) -> Vec<Watched> {
+        self.viewport().visible(size(), further_rows)
+    }
+
+    pub(super) fn rows_above_prompt(&self) -> usize {
+        self.viewport().rows_above_prompt(size())
+    }
+
     /// Prints whole lines, above the draft if there is one.
     pub(super) fn print(&self, lines: &[u8]) -> io::Result<()> {
         let turn = self.gate.wait();
-        let lines = self.receipts().resolve(&String::from_utf8_lossy(lines));
+        let lines = self.viewport().print(&String::from_utf8_lossy(lines), size());
         if *turn == Turn::Printer {
             return write(lines.as_bytes());
         }
@@ -68,11 +85,16 @@ impl Screen {
         write(draft.below(&lines, columns()).as_bytes())
     }
 
-    fn receipts(&self) -> MutexGuard<'_, Receipts> {
-        self.receipts.lock().unwrap_or_else(PoisonError::into_inner)
+    fn viewport(&self) -> MutexGuard<'_, Viewport> {
+        self.viewport.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, (Draft, Instant)> {
         self.draft.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns the present size of the terminal.
+pub(super) fn size() -> Size {
+    Size { columns: columns(), rows: rows() }
 }

@@ -40,6 +40,7 @@ pub(super) struct Terminal {
     /// The names that Tab completes.
     pub(super) present: Present,
     pub(super) keys: Keys,
+    pub(super) screen: Arc<Screen>,
     /// True if the terminal can move its cursor, and not only print one line below the other.
     pub(super) moves_cursor: bool,
     /// The prompts for the editor, each with the draft to begin with. `None` after the last one.
@@ -68,7 +69,7 @@ impl Terminal {
         let Ok(mut editor) = Editor::<Watch, DefaultHistory>::with_config(config.build()) else { return Ok(None) };
         let printed = screen.clone();
         let output = Output::start("terminal", move |lines| printed.print(lines))?;
-        let keys = Keys::new(output.clone());
+        let keys = Keys::new(output.clone(), screen.clone());
         let binding = |command| EventHandler::Conditional(Box::new(Binding { keys: keys.clone(), command }));
         editor.bind_sequence(Event::Any, binding(None));
         for key in ['V', 'Q'] {
@@ -79,6 +80,10 @@ impl Terminal {
             editor.bind_sequence(key, binding(Some(Cmd::Move(Movement::BeginningOfBuffer))));
         }
         editor.bind_sequence(KeyEvent::ctrl('U'), binding(Some(Cmd::Kill(Movement::BeginningOfBuffer))));
+        // Alt-Enter arrives as Alt-Ctrl-J if the terminal has turned its carriage return into a line feed.
+        for key in [KeyEvent(KeyCode::Enter, Modifiers::ALT), KeyEvent(KeyCode::Char('J'), Modifiers::CTRL_ALT)] {
+            editor.bind_sequence(key, binding(Some(Cmd::Newline)));
+        }
         // The other members take a stopped member for dead, and the editor does not survive a stop well.
         editor.bind_sequence(KeyEvent::ctrl('Z'), binding(Some(Cmd::Noop)));
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
@@ -86,7 +91,7 @@ impl Terminal {
         let began = Arc::<Mutex<Began>>::default();
         if moves_cursor {
             editor.set_helper(Some(Watch {
-                screen,
+                screen: screen.clone(),
                 present: present.clone(),
                 prompt: RefCell::default(),
                 began: began.clone(),
@@ -97,7 +102,7 @@ impl Terminal {
         let pressed = keys.clone();
         spawn_thread("editor", move || edit(editor, &asked, &pressed, lines))?;
         let before = Settings::save();
-        Ok(Some((Self { present, keys, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
+        Ok(Some((Self { present, keys, screen, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
     }
 
     /// Asks for one line behind a prompt. The answer is one [`Input`].

@@ -79,6 +79,14 @@ impl Transcript {
         lines
     }
 
+    /// Notes a message that gets no line, so that replies and reactions can still quote it.
+    pub(super) fn remember(&mut self, message: &Message, annotation: &Annotation) {
+        if Reaction::of(&message.text, annotation).is_none() {
+            let row = Row::new(message, annotation, self.node.rooms().known().read(message, annotation));
+            self.recent.add(message, annotation, row.quote(), false);
+        }
+    }
+
     /// Waits for the line of a reaction whose message had to be looked up. Cancelling this loses nothing.
     pub(super) async fn next(&mut self) -> Vec<Shown> {
         match self.lookups.next().await {

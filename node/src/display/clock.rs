@@ -31,6 +31,28 @@ impl Clock {
         self.civil(moment).strftime("%A, %-d %B %Y").to_string()
     }
 
+    /// Returns the date and the time of day at a moment, such as `2026-02-01 09:05`.
+    pub(crate) fn date_and_time(&self, moment: Timestamp) -> String {
+        self.civil(moment).strftime("%Y-%m-%d %H:%M").to_string()
+    }
+
+    /// Does the same for a moment as programs get it, such as `2026-02-01T08:05:00.042Z`. Returns `None` for other text.
+    pub(crate) fn convert(&self, text: &str) -> Option<String> {
+        let moment = Timestamp::from_millis(text.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()?);
+        (moment.to_string() == text).then(|| self.date_and_time(moment))
+    }
+
+    /// Converts every word of a text that is such a moment.
+    pub(crate) fn convert_all(&self, text: &str) -> String {
+        let mut converted = String::new();
+        for part in text.split_inclusive([' ', '\n', ',', ')']) {
+            let word = part.trim_end_matches([' ', '\n', ',', ')', ':']);
+            converted += &self.convert(word).unwrap_or_else(|| word.into());
+            converted += &part[word.len()..];
+        }
+        converted
+    }
+
     fn civil(&self, moment: Timestamp) -> DateTime {
         let ms = i64::try_from(moment.as_millis()).unwrap_or(i64::MAX);
         self.0.to_datetime(jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX))
@@ -79,6 +101,15 @@ mod tests {
         }
         assert!(
             moment("2026-01-31", now).is_some() && moment("01/02/2026", now).is_none() && moment("5", now).is_none()
+        );
+    }
+
+    #[test]
+    fn only_the_moments_in_a_text_are_converted() {
+        let text = "since 2026-01-31T23:30:00.042Z (2 s), not 2026-01-31T23:30Z or 2026-01-31";
+        assert_eq!(
+            Clock::east(9).convert_all(text),
+            "since 2026-02-01 08:30 (2 s), not 2026-01-31T23:30Z or 2026-01-31"
         );
     }
 

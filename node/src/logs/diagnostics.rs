@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::io::{self, IsTerminal as _, Write};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use chat::markup::without_colours;
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
@@ -18,9 +20,13 @@ use crate::stdio::stdout::Output;
 /// The output for diagnostics while a person types on the terminal that stderr is.
 static ABOVE_THE_PROMPT: OnceLock<Output> = OnceLock::new();
 
+/// True if somebody has asked for diagnostics, by `-v` or `RUST_LOG`.
+static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
+
 /// Starts tracing. The program calls this once, before the first diagnostic.
 pub(crate) fn start(verbosity: u8, colours: bool) {
     stderr::start();
+    IS_VERBOSE.store(verbosity > 0 || std::env::var_os(EnvFilter::DEFAULT_ENV).is_some(), Ordering::Relaxed);
     let mut filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level(verbosity)));
     // The line editor would report every key.
     if let Ok(directive) = "rustyline=off".parse() {
@@ -87,9 +93,15 @@ impl Write for Line {
         let text = String::from_utf8_lossy(bytes);
         let is_warning = matches!(self.0, Priority::Error | Priority::Warning);
         if let Some(text) = if is_warning { stderr::once(&text).map(Cow::Owned) } else { Some(text) } {
-            let skip_word = |text| str::trim_start(text).split_once(' ').map_or("", |(_, rest)| rest);
-            let text = if *journal::IS_STDERR { skip_word(skip_word(&text)) } else { &text };
-            tell(&self.0.mark(text.trim_end_matches('\n')));
+            let text = text.trim_end_matches('\n');
+            if ABOVE_THE_PROMPT.get().is_some() && !IS_VERBOSE.load(Ordering::Relaxed) {
+                // Somebody who chats gets a warning as a notice, without its time in UTC, its level and its module.
+                tell(&format!("**{}**", skip_words(&without_colours(text), 3)));
+            } else if *journal::IS_STDERR {
+                tell(&self.0.mark(skip_words(text, 2)));
+            } else {
+                tell(&self.0.mark(text));
+            }
         }
         Ok(bytes.len())
     }
@@ -97,4 +109,11 @@ impl Write for Line {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
+}
+
+fn skip_words(mut text: &str, count: usize) -> &str {
+    for _ in 0..count {
+        text = text.trim_start().split_once(' ').map_or("", |(_, rest)| rest);
+    }
+    text
 }

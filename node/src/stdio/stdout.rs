@@ -154,9 +154,17 @@ pub(crate) fn print_on(text: &str) -> Result<bool, OutputError> {
 /// The width of a terminal that does not report it, in columns.
 const USUAL_COLUMNS: u16 = 80;
 
+/// Its height in that case.
+const USUAL_ROWS: u16 = 24;
+
 /// Returns the current width of the terminal, in columns.
 pub(crate) fn columns() -> usize {
     terminal::columns().filter(|columns| *columns > 0).unwrap_or(USUAL_COLUMNS).into()
+}
+
+/// Returns the current height of the terminal, in rows.
+pub(crate) fn rows() -> usize {
+    terminal::rows().filter(|rows| *rows > 0).unwrap_or(USUAL_ROWS).into()
 }
 
 #[cfg(test)]

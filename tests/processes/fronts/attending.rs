@@ -49,7 +49,7 @@ fn calls_to_everyone_do_not_displace_a_personal_one() {
     let mesh = Cluster::of(["Alice"]);
     mesh.peer("Alice").say("@bob the backup");
     flood(mesh.peer("Alice"), "@all probe", 120);
-    let list = ["missed 121 calls", "the backup", "probe 70", "probe 119", "70 older"];
+    let list = ["70 older calls", "missed 51 calls", "the backup", "probe 119", "51 calls are unread: /unread"];
     expect(&mut open(&mesh.through_first("Bob")), &list);
 }
 
@@ -61,7 +61,10 @@ fn a_call_that_scrolls_by_after_a_suspension_is_listed() {
     let alice = mesh.peer("Alice");
     place_of(alice, &alice.say("@bob welcome"));
     let mut bob = open(&mesh.through_first("Bob"));
-    bob.exp_string("missed 1 call:").unwrap();
+    expect(&mut bob, &["welcome", "Bob> "]);
+    // A key shows that Bob has seen the first call.
+    bob.send_line("@calc 1111*7").unwrap();
+    bob.exp_string("7777").unwrap();
     bob.process.signal(SIGSTOP).unwrap();
     alice.say("@bob the backup");
     flood(alice, "probe", 150);

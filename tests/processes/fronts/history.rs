@@ -111,7 +111,8 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
     bob.exp_string("**chat works; messages get their numbers when Alice or Carol is back**").unwrap();
     bob.exp_string("Bob> half a li").unwrap();
     bob.send_line("ne").unwrap();
-    bob.exp_regex("\\] half a line.*%[a-z]{6}").unwrap();
+    bob.exp_string("Bob> half a line").unwrap();
+    bob.exp_regex("%[a-z]{6}").unwrap();
     bob.send_line("@takeover").unwrap();
     bob.exp_string("Take over only if you know").unwrap();
     bob.send_line("yes").unwrap();

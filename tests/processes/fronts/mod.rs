@@ -8,6 +8,8 @@ mod control;
 mod history;
 mod logs;
 mod platforms;
+mod returning;
+pub(crate) mod screen;
 mod script;
 mod streams;
 mod terminal;

@@ -41,8 +41,8 @@ fn a_returning_reader_sees_dates_what_is_unread_and_how_much_is_left_out() {
     let mut bob = standard(&launch, home.path());
     let screen = bob.exp_string("chatter 104").unwrap();
     let unread = 104 - screen.matches("chatter").count();
-    let notice = format!("**{} earlier messages are not shown, {unread} of them unread**", unread + 4);
-    expect(&mut bob, &[&notice, "/history 105 "]);
+    let notice = format!("**{unread} unread messages are not shown: /history 105 ");
+    expect(&mut bob, &[&notice]);
     bob.send_line("/room").unwrap();
     expect(&mut bob, &["you are here  #main", " 2 unread  #db"]);
     bob.send_line("/join #db").unwrap();

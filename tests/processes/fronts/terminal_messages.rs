@@ -42,7 +42,7 @@ fn a_reaction_is_one_line_that_neither_rings_nor_is_missed() {
     alice.ask(json!({"do": "ack", "message": message}));
     expect(&mut bob, &["**Alice acknowledged Bob: deployed**"]);
     bob.send_line("/history 1").unwrap();
-    expect(&mut bob, &["Z  **Alice acknowledged Bob: deployed**"]);
+    expect(&mut bob, &["  **Alice acknowledged Bob: deployed**"]);
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn an_edit_is_marked_and_quoted_and_rings_only_for_a_new_call() {
         assert_eq!(shown.contains('\x07'), rings, "{shown:?}");
     }
     bob.send_line(&format!("/reply {message} done\n/history")).unwrap();
-    expect(&mut bob, &["Bob replies to Alice: @bob restart db2", "Z  [Alice, edited] @bob restart db2"]);
+    expect(&mut bob, &["Bob replies to Alice: @bob restart db2", "  [Alice, edited] @bob restart db2"]);
     alice.ask(json!({"do": "retract", "message": message}));
     assert_eq!(so_far(alice, &mut bob).matches("Alice retracted a message").count(), 1);
 }
@@ -77,6 +77,7 @@ fn an_edit_is_a_missed_call_only_if_the_call_is_new() {
     for (message, text) in edits {
         place_of(alice, &alice.ask(json!({"do": "edit", "message": message, "text": text})).text("message"));
     }
+    flood(alice, "chatter", 30);
     expect(&mut open(&launch), &["missed 1 call:", "@bob the backup"]);
 }
 
@@ -109,7 +110,7 @@ fn an_alert_folds_to_its_state_and_headline_until_it_is_shown() {
     expect(&mut bob, &["✓ RESOLVED DiskFull [+1 line]"]);
     let index = place_of(alice, &alice.hears(FIRING).text("id"));
     for (line, answer) in [
-        ("/history", "Z  [am[hook]] ▲ FIRING DiskFull [+2 lines]"),
+        ("/history", "  [am[hook]] ▲ FIRING DiskFull [+2 lines]"),
         ("/show", "40 % left"),
         (&format!("/show #{index}"), "see the runbook"),
         ("/search runbook", "see the runbook"),

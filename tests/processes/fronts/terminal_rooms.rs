@@ -45,9 +45,9 @@ fn a_terminal_shows_all_rooms_and_labels_neither_private_messages_nor_replies() 
     bob.send_line(&format!("/reply {outside} four")).unwrap();
     alice.hears("four");
     bob.send_line("/history").unwrap();
-    expect(&mut bob, &["Z  #db [Alice] inside", "Z  [Alice] outside"]);
+    expect(&mut bob, &["  #db [Alice] inside", "  [Alice] outside"]);
     bob.send_line("/history #db 1").unwrap();
-    expect(&mut bob, &["Z  #db [Alice] inside"]);
+    expect(&mut bob, &["  #db [Alice] inside"]);
 }
 
 #[test]

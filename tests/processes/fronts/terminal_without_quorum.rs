@@ -65,7 +65,7 @@ fn a_handle_works_everywhere_and_outlasts_a_restart_and_the_confirmation() {
     for (line, answer) in [
         (format!("/ack {theirs}"), "Bob acknowledged Alice: who has"),
         (format!("/unreact {theirs} ack"), "Bob withdrew ack from Alice: who has"),
-        (format!("/show {own}"), "Z  [Bob] I have it"),
+        (format!("/show {own}"), "  [Bob] I have it"),
         ("/retract %bbbbbb".into(), "there is no message %bbbbbb"),
         (format!("/retract {}", &own[..6]), "is no message: give"),
     ] {
@@ -115,11 +115,11 @@ fn a_start_shows_the_latest_unconfirmed_messages_and_leads_to_the_rest() {
     let mut mesh = without_carol(home.path());
     let launch = with_disk(&mesh, "Bob", home.path());
     say_all(mesh.peer("Alice"), 0..150);
-    // The first start gets them from Alice, and the second from its own disk.
-    for _ in 0..2 {
+    // The first start gets them from Alice. The second has them on its own disk, and they are no longer new.
+    for (shown, notice) in [(100, "**50 earlier messages are not shown: /history"), (5, "chat works")] {
         let mut bob = terminal(&launch);
-        let screen = bob.exp_string("**50 earlier messages are not shown: /history").unwrap();
-        assert_eq!(screen.matches("] line ").count(), 100, "{screen}");
+        let screen = bob.exp_string(notice).unwrap();
+        assert_eq!(screen.matches("] line ").count(), shown, "{screen}");
         assert!(screen.contains("] line 149"), "{screen}");
         bob.send_line("/history 150").unwrap();
         expect(&mut bob, &["] line 0", "] line 149"]);
@@ -143,9 +143,8 @@ fn an_unconfirmed_call_is_listed_and_paged_once() {
         if call == "@bob third" {
             mesh.start(with_disk(&mesh, "Carol", home.path()));
             reference = format!("#{}", place_of(mesh.peer("Alice"), &id));
-        } else {
-            say_all(mesh.peer("Alice"), 110 * round..110 * (round + 1));
         }
+        say_all(mesh.peer("Alice"), 110 * round..110 * (round + 1));
         let mut bob = terminal(&launch);
         expect(&mut bob, &["missed 1 call:", &reference, call]);
         eventually("the call is paged", || paged(call) > 0);
@@ -215,7 +214,7 @@ fn search(reader: &mut PtySession, text: &str) -> String {
     eventually("the search finds the message", || {
         let mut reader = reader.borrow_mut();
         reader.send_line(&format!("/search {text}")).unwrap();
-        row.replace(reader.exp_regex(&format!(r"{REFERENCE}  .*Z  .*\] {text}|no message has")).unwrap().1);
+        row.replace(reader.exp_regex(&format!(r"{REFERENCE}  .*:\d\d  .*\] {text}|no message has")).unwrap().1);
         row.borrow().ends_with(text)
     });
     row.take().split(' ').next().unwrap().into()

@@ -40,7 +40,7 @@ fn only_a_key_or_the_page_ends_the_keeping_of_a_private_message() {
 
     let mut bob = open(&launch);
     expect(&mut bob, &["missed 2 private messages"]);
-    bob.exp_regex(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ  \[Alice -> you\] under the mat").unwrap();
+    bob.exp_regex(r"\d{4}-\d\d-\d\d \d\d:\d\d  \[Alice -> you\] under the mat").unwrap();
     bob.process.kill(SIGTERM).unwrap();
 
     let mut bob = open(&launch);

@@ -7,6 +7,7 @@ use mesh_tests::{Cluster, Launch, PATIENCE};
 use rexpect::session::spawn_command;
 
 use super::{OFFLINE, User, assert_says};
+use crate::fronts::screen::Screen;
 
 #[test]
 fn a_laptop_that_missed_two_secrets_rejoins_through_a_newcomer_without_a_quorum() {
@@ -41,6 +42,39 @@ fn a_laptop_that_missed_two_secrets_rejoins_through_a_newcomer_without_a_quorum(
     assert_says(&invited(&ben, mesh.launch("ben"), &first).switch("--rejoin").run(), 2, "has an old secret");
     mesh.start(ben.open(mesh.launch("ben"))).say("after");
     mesh.peer("dan").hears("after");
+}
+
+#[test]
+fn a_terminal_shows_the_new_invitation_last_and_speaks_plainly_about_the_one_who_is_left_out() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let founder = ana.open(mesh.launch("ana"));
+    let invitation = mesh.start(founder.clone().switch("--new")).ready().text("invitation");
+    let left_out = mesh.start(invited(&ben, mesh.launch("ben"), &invitation));
+    let ids: Vec<_> = (0..40).map(|number| left_out.say(&format!("chatter {number}"))).collect();
+    until_voters(&mesh, 2);
+    place_of(mesh.peer("ana"), &ids[39]);
+    mesh.peer("ana").leave();
+
+    // Ben's member goes on, and refuses the new secret.
+    let mut terminal = Screen::open(&founder.leader(mesh.peer("ben").address()).switch("--new-secret"));
+    let screen = terminal.until_shows("folkinvite");
+    assert!(screen.find("chatter 39") < screen.find("--rejoin"), "{screen}");
+    terminal.enter("/clear\r/remove ben");
+    let screen = terminal.until_shows("ben is removed, and has not been here since the secret changed");
+    assert!(!screen.contains("--new-secret") && !screen.contains("@allow"), "{screen}");
+}
+
+#[test]
+fn a_terminal_shows_a_warning_as_a_notice() {
+    let [ana, ben] = [(); 2].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let founder = ana.open(mesh.launch("ana"));
+    let invitation = mesh.start(founder.clone().switch("--new")).ready().text("invitation");
+    mesh.start(invited(&ben, mesh.launch("ben"), &invitation)).ready();
+    mesh.peer("ana").leave();
+    let mut terminal = Screen::open(&founder.leader(mesh.peer("ben").address()).switch("--new-secret"));
+    assert!(!terminal.until_shows("**going on without the member at").contains("WARN"));
 }
 
 #[test]

@@ -60,6 +60,7 @@ fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
         calls: false,
         is_action: false,
         reference: None,
+        watched: None,
     })
 }
 
@@ -77,6 +78,7 @@ pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
         calls: false,
         is_action: false,
         reference: None,
+        watched: None,
     })
 }
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use folkmoot::{Index, Post, Posts};
+use folkmoot::{Post, Posts};
 
 pub(crate) use super::message::Row;
 use super::message::{Cells, View};
 use super::shown::{Body, Shown};
+use crate::display::clock::Clock;
 
 /// A pipe's mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
@@ -34,12 +35,20 @@ pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
     view.folds_alerts && rows.iter().any(Row::has_details)
 }
 
+/// Gives rows the times of the reader's clock, which the conversation around them has too.
+pub(crate) fn use_clock(rows: &mut [Row], clock: &Clock) {
+    for row in rows {
+        row.local_time = clock.convert(&row.sent_at);
+    }
+}
+
 /// Formats the answer to `/show`: all of an alert, or a person's message with the marks that they typed.
-pub(crate) fn whole(post: &Post) -> Shown {
+pub(crate) fn whole(post: &Post, clock: &Clock) -> Shown {
     let mut row = Row::from(post);
     let mut cells = row.for_terminal(View::WHOLE);
     cells.body.is_verbatim = post.parts().alert.is_none();
     row.condensed = Some(cells);
+    row.local_time = Some(clock.date_and_time(post.line.message.sent_at));
     Shown::Messages(None, table(vec![row]))
 }
 
@@ -66,28 +75,8 @@ pub(crate) fn found_on_terminal(rows: Vec<Row>, more: bool) -> Shown {
     if rows.is_empty() { Shown::Answer("no message has all these words".into()) } else { found(rows, more) }
 }
 
-/// Formats the calls that a terminal's user has missed, and says if there are or may be more.
-pub(crate) fn missed(calls: Vec<Post>, unlisted: usize, unsearched_before: Option<Index>) -> Vec<Shown> {
-    let mut lines = Vec::new();
-    let count = |count, kind| format!("{count} {kind}{}", if count == 1 { "" } else { "s" });
-    if !calls.is_empty() {
-        lines.push(Shown::Answer(format!("**you may have missed {}:**", count(calls.len() + unlisted, "call"))));
-        let mut rows = rows(&Posts::new(calls, false));
-        let has_folded = condense(&mut rows, &[], View::BRIEF);
-        lines.push(Shown::Messages(None, table(rows)));
-        lines.extend(has_folded.then_some(UNFOLD));
-    }
-    if unlisted > 0 {
-        lines.push(Shown::Answer(format!("**and {}: try @search or @history N**", count(unlisted, "older call"))));
-    }
-    if let Some(index) = unsearched_before {
-        lines.push(Shown::News(format!("**messages before #{index} could not be checked for missed calls**")));
-    }
-    lines
-}
-
 /// Formats each line as a row: its index or handle, its time by the author's clock, the author and the text.
-fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
+pub(crate) fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
     let place = |row: &Row| match row.index {
         Some(index) => format!("#{index}"),
         None => row.handle().map_or_else(|| NO_PLACE.to_owned(), |handle| handle.to_string()),
@@ -97,14 +86,15 @@ fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
         let place = place(&row);
         let Cells { author, body } = row.condensed.take().unwrap_or_else(|| row.for_pipe());
         // The time ends with the seconds: nobody reads the rest.
-        (format!("{place:>width$}  {:.19}Z {author}", row.sent_at.replace('T', " ")), body)
+        let time = row.local_time.unwrap_or_else(|| format!("{:.19}Z", row.sent_at.replace('T', " ")));
+        (format!("{place:>width$}  {time} {author}"), body)
     };
     rows.into_iter().map(row).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use folkmoot::{Line, Message, Page, PeerId, Timestamp};
+    use folkmoot::{Index, Line, Message, Page, PeerId, Timestamp};
 
     use super::*;
 

@@ -14,6 +14,9 @@ pub(crate) struct Inquired {
     pub(crate) passed_over: Option<PassedOver>,
     #[serde(flatten)]
     pub(crate) wholeness: Option<Wholeness>,
+    /// The number of `--voters`, for a guest. Others get it among the details.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) fixed_voters: Option<usize>,
 }
 
 /// Whether the member has both ends of the history.

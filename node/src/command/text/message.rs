@@ -52,6 +52,9 @@ pub(crate) struct Row {
     /// Its form on a terminal, if it is shown on one.
     #[serde(skip)]
     pub(super) condensed: Option<Cells>,
+    /// Its date and time by the reader's clock, if it is shown in the console of a terminal.
+    #[serde(skip)]
+    pub(super) local_time: Option<String>,
 }
 
 /// What follows the index and the time in a table of messages.
@@ -103,6 +106,7 @@ impl Row {
             replaces: annotation.replaces.iter().map(ToString::to_string).collect(),
             alert: parts.alert.map(|alert| Alert { state: alert.state, headline: alert.text }),
             condensed: None,
+            local_time: None,
         }
     }
 
@@ -129,6 +133,7 @@ impl Row {
             calls: false,
             is_action: action.is_some(),
             reference: None,
+            watched: None,
         }
     }
 

@@ -20,4 +20,4 @@ pub(crate) mod rooms;
 pub(crate) mod runs;
 pub(crate) mod shown;
 pub(crate) mod styled;
-mod wrap;
+pub(crate) mod wrap;

@@ -15,6 +15,7 @@ fn said(name: &str, text: &str, calls: bool) -> Shown {
         calls,
         is_action: false,
         reference: None,
+        watched: None,
     })
 }
 

@@ -5,14 +5,15 @@ use std::fmt;
 
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
-use folkmoot::{AlertState, Index, Timestamp};
+use folkmoot::{AlertState, Index, MessageId, Timestamp};
+use serde::{Deserialize, Serialize};
 
 /// One line, or several that belong together. The text of a message is raw; all other text is already escaped.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Shown {
     /// A line of the conversation.
     Said(Said),
-    /// The reader's own message, once it has its number.
+    /// The reader's own message, once it has its number or its handle.
     Sent(Said),
     /// A divider between messages: a date, or the start of the unread.
     Rule(String),
@@ -51,6 +52,20 @@ pub(crate) struct Said {
     pub(crate) is_action: bool,
     /// Only a terminal shows this.
     pub(crate) reference: Option<Reference>,
+    /// What a terminal watches it as, if it needs the reader.
+    pub(crate) watched: Option<Watched>,
+}
+
+/// A line that needs the reader. A terminal watches whether it is on the screen when they press a key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) enum Watched {
+    Private(MessageId),
+    /// A mention of the reader, or a reply to them.
+    Call(MessageId),
+    /// What the reader has to do after a start, such as passing on a new invitation.
+    Instruction,
+    /// The line that counts the others.
+    Count,
 }
 
 /// What a person types to name a message.

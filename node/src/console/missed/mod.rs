@@ -1,37 +1,39 @@
 //! The calls that a terminal's user has missed: mentions, `@all` and replies.
 //!
-//! A search follows the confirmed history and, without a quorum, the pool. It lists each call that did not get a fair
-//! showing as a live message. So it does not matter whether the terminal was closed, suspended, cut off or
-//! flooded.
+//! The console itself notices the calls that it prints as they arrive. A search finds the others, in the confirmed history
+//! and, without a quorum, in the pool. So it does not matter whether the terminal was closed, suspended, cut off or
+//! flooded. Both kinds then stay [unseen](super::unseen) until the reader has had them on the screen.
 
 mod examined;
 mod record;
 mod schedule;
 mod search;
 
-use std::collections::VecDeque;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use folkmoot::mention::Callee;
-use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Reaction, Timestamp, Update, text};
+use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Timestamp, Update, text};
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
 
-use self::record::{FILE, Position, Record};
-use self::schedule::{MAX_DELAY, Schedule};
-pub(super) use self::search::catch_up;
-use self::search::{Findings, Search};
+use self::record::{FILE, Record};
+use self::schedule::{MAX_DELAY, QUIET, Schedule};
+pub(super) use self::search::{Call, Kind, MAX_LISTED, catch_up};
+use self::search::{Findings, Position, Search};
 use super::record_file::RecordFile;
-use crate::command::text::history;
 use crate::command::text::shown::Shown;
 use crate::display::clock;
 
-/// A call counts as missed if this many messages follow it in the same burst.
-const BURIED_AFTER: usize = 100;
-
-/// A backlog is still scrolling by if its last message came less than this long ago.
-const SCROLLING: Duration = Duration::from_millis(150);
+/// The outcome of a search.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) calls: Vec<Call>,
+    /// The number of further calls.
+    pub(super) unlisted: usize,
+    /// The line that says which part of the history could not be searched.
+    pub(super) notice: Option<Shown>,
+}
 
 pub(super) struct MissedCalls {
     node: Node,
@@ -43,15 +45,10 @@ pub(super) struct MissedCalls {
     /// True if no earlier run has left a record.
     is_first_run: bool,
     file: Option<RecordFile<Record>>,
-    /// The last messages of the present burst. Those that may be calls have their id.
-    burst: VecDeque<Option<MessageId>>,
     /// The last confirmation that the console has seen. Later messages may still be on their way to it.
     confirmed: Option<Index>,
     /// True if the history may end with messages that never reach the console.
     has_gap: bool,
-    /// The number of messages shown since the last search began.
-    arrivals: usize,
-    last_arrival: Instant,
     schedule: Schedule,
     running: Option<LocalBoxFuture<'static, Result<Findings, HistoryError>>>,
     has_failed: bool,
@@ -72,11 +69,8 @@ impl MissedCalls {
             is_first_run: record.searched.is_none(),
             record,
             file,
-            burst: VecDeque::new(),
             confirmed: None,
             has_gap: true,
-            arrivals: 0,
-            last_arrival: now,
             schedule: Schedule::at(now),
             running: None,
             has_failed: false,
@@ -84,13 +78,9 @@ impl MissedCalls {
     }
 
     /// Notes an update that the console shows.
-    pub(super) fn handle(&mut self, update: &Update, callee: &Callee, now: Instant) {
+    pub(super) fn handle(&mut self, update: &Update, now: Instant) {
         match update {
-            Update::Event(Event::Message(message)) => self.note(message, callee.is_mentioned(message), now),
-            Update::Annotated(message, annotation) => {
-                let is_reply = annotation.reply_to.is_some() && Reaction::of(&message.text, annotation).is_none();
-                self.note(message, is_reply || callee.is_mentioned(message), now);
-            }
+            Update::Event(Event::Message(message)) | Update::Annotated(message, _) => self.note(message),
             Update::Event(Event::Confirmed { id, index }) => {
                 self.confirmed = Some(*index);
                 self.schedule.handle_confirmation(*id);
@@ -113,6 +103,29 @@ impl MissedCalls {
         self.schedule.postpone(now);
     }
 
+    /// Notes a call that the console has printed, so that no search finds it.
+    pub(super) fn note_shown(&mut self, call: MessageId) {
+        self.record.add([call].into_iter());
+    }
+
+    /// Returns the calls that the reader had not seen when the last run ended.
+    pub(super) fn unseen_of_earlier_runs(&self) -> Vec<Call> {
+        self.record.unseen.clone()
+    }
+
+    /// Records the calls that the reader has not seen, so that they outlast this run.
+    pub(super) fn remember_unseen(&mut self, calls: Vec<Call>) {
+        if self.record.unseen != calls {
+            self.record.unseen = calls;
+            self.save();
+        }
+    }
+
+    /// Returns true while a search runs, or only waits for a moment of silence.
+    pub(super) fn is_about_to_report(&self, now: Instant) -> bool {
+        self.running.is_some() || self.schedule.due().is_some_and(|due| due <= now + QUIET)
+    }
+
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.schedule.due().filter(|_| self.running.is_none())
     }
@@ -123,10 +136,6 @@ impl MissedCalls {
             return;
         }
         self.schedule = Schedule::default();
-        self.arrivals = 0;
-        if self.end_burst() {
-            self.save();
-        }
         let has_gap = std::mem::take(&mut self.has_gap);
         let search = Search {
             node: self.node.clone(),
@@ -142,31 +151,25 @@ impl MissedCalls {
         self.running = Some(search.run().boxed_local());
     }
 
-    /// Waits for a search to end, and returns the lines to show. Cancelling this loses nothing.
-    pub(super) async fn next(&mut self) -> Vec<Shown> {
+    /// Waits for a search to end. Cancelling this loses nothing.
+    pub(super) async fn next(&mut self) -> Found {
         let Some(running) = &mut self.running else { return future::pending().await };
         let outcome = running.await;
         self.running = None;
         let had_failed = std::mem::replace(&mut self.has_failed, outcome.is_err());
         match outcome {
-            // The rest of the pool would bury the list. Its messages have already scheduled another search.
-            Ok(findings) if !findings.pool.is_empty() && self.is_scrolling() => {
-                self.has_gap = true;
-                Vec::new()
-            }
             Ok(findings) => self.report(findings),
             Err(error) => {
                 self.schedule = Schedule::at(Instant::now() + MAX_DELAY);
                 self.has_gap = true;
                 let complaint = format!("cannot look for missed calls yet: {}", text::escape(&error.to_string()));
-                if had_failed { Vec::new() } else { vec![Shown::Complaint(complaint)] }
+                Found { notice: (!had_failed).then_some(Shown::Complaint(complaint)), ..Found::default() }
             }
         }
     }
 
     /// Waits until the data directory, if there is one, records what was shown.
     pub(super) async fn finish(&mut self) {
-        self.end_burst();
         self.save();
         if let Some(file) = self.file.take() {
             file.close().await;
@@ -177,46 +180,25 @@ impl MissedCalls {
         now < self.opened_at + MAX_DELAY
     }
 
-    fn is_scrolling(&self) -> bool {
-        self.arrivals >= BURIED_AFTER && self.last_arrival.elapsed() < SCROLLING
-    }
-
-    fn note(&mut self, message: &Message, may_call: bool, now: Instant) {
-        self.arrivals += 1;
-        self.last_arrival = now;
+    fn note(&mut self, message: &Message) {
         if !message.earlier {
-            self.burst.push_back(may_call.then_some(message.id));
             self.schedule.handle_message(message.id);
         }
-        if self.burst.len() > BURIED_AFTER {
-            self.burst.pop_front();
-        }
     }
 
-    /// Records the last calls of the burst as shown. Returns true if there were any.
-    fn end_burst(&mut self) -> bool {
-        let has_calls = self.burst.iter().any(Option::is_some);
-        self.record.add(self.burst.drain(..).flatten());
-        has_calls
-    }
-
-    fn report(
-        &mut self,
-        Findings { mut calls, unlisted, unsearched_before, reached, mut pool }: Findings,
-    ) -> Vec<Shown> {
-        // The present burst may yet bury its calls, so the next search has to look at them again.
-        for call in self.burst.iter().flatten() {
-            pool.remove(call);
-        }
+    fn report(&mut self, Findings { mut calls, unlisted, unsearched_before, reached, pool }: Findings) -> Found {
         self.record.examined.add(&pool);
-        calls.retain(|call| !self.burst.contains(&Some(call.line.message.id)));
+        // The console may have printed some of them while the search ran.
+        calls.retain(|call| !self.record.shown.contains(&call.id));
+        self.record.add(calls.iter().map(|call| call.id));
         let is_first = self.record.searched.replace(reached).is_none();
-        self.record.add(calls.iter().map(|call| call.line.message.id));
-        let lines = history::missed(calls, unlisted, unsearched_before);
-        if is_first || !lines.is_empty() {
+        // A search that has found calls is saved together with them, once they count as unseen.
+        if calls.is_empty() && (is_first || unsearched_before.is_some()) {
             self.save();
         }
-        lines
+        let notice = unsearched_before
+            .map(|index| Shown::News(format!("**messages before #{index} could not be checked for missed calls**")));
+        Found { calls, unlisted, notice }
     }
 
     fn save(&mut self) {

@@ -6,6 +6,7 @@ use folkmoot::MessageId;
 use serde::{Deserialize, Serialize};
 
 use super::examined::Examined;
+use super::search::{Call, Position};
 
 pub(super) const FILE: &str = "shown";
 
@@ -20,15 +21,9 @@ pub(super) struct Record {
     /// Version 0.1.3 neither writes nor reads this.
     #[serde(default)]
     pub(super) examined: Examined,
-}
-
-/// A position in the history.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(super) struct Position {
-    /// The number of entries up to here.
-    pub(super) index: u64,
-    /// The message at that index. If it has moved, histories have merged.
-    pub(super) message: Option<MessageId>,
+    /// The calls that the reader has not seen yet. Versions before 0.1.5 neither write nor read this.
+    #[serde(default)]
+    pub(super) unseen: Vec<Call>,
 }
 
 impl Record {

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use folkmoot::MessageId;
 
-/// The silence that ends a burst of messages. A list that is printed earlier would scroll away too.
-const QUIET: Duration = Duration::from_secs(1);
+/// The silence that ends a burst of messages. One search then covers all of them.
+pub(super) const QUIET: Duration = Duration::from_secs(1);
 
 /// The longest wait for that silence, and the pause after a search that has failed.
 pub(super) const MAX_DELAY: Duration = Duration::from_secs(10);

@@ -7,14 +7,15 @@ use folkmoot::internal::Pooled;
 use folkmoot::mention::Callee;
 use folkmoot::{HistoryError, Index, Message, MessageId, Node, Person, Post, Query, Reaction, Timestamp, runtime};
 
+use serde::{Deserialize, Serialize};
+
 use super::examined::ExaminedIds;
-use super::record::Position;
 
 /// The most messages that one search reads.
 const MAX_SEARCHED: usize = 1_000_000;
 
 /// The most calls listed of each [`Kind`].
-const MAX_LISTED: usize = 50;
+pub(crate) const MAX_LISTED: usize = 50;
 
 /// The most messages from before the searched part that are looked up, to see whom the replies to them call.
 const MAX_LOOKUPS: usize = 1000;
@@ -44,7 +45,7 @@ pub(super) struct Search {
 
 pub(super) struct Findings {
     /// The latest calls, in the order of the history.
-    pub(super) calls: Vec<Post>,
+    pub(super) calls: Vec<Call>,
     /// The number of further calls.
     pub(super) unlisted: usize,
     /// The index before which there may be calls that the search could not find.
@@ -57,13 +58,36 @@ pub(super) struct Findings {
 /// Where a message stands. The unconfirmed ones come last, in the order of the pool.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Place {
-    Confirmed(Index),
+    Confirmed(Index, MessageId),
     Pooled(usize, MessageId),
 }
 
+impl Place {
+    fn message(self) -> MessageId {
+        let (Self::Confirmed(_, id) | Self::Pooled(_, id)) = self;
+        id
+    }
+}
+
+/// A position in the history.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(super) struct Position {
+    /// The number of entries up to here.
+    pub(super) index: u64,
+    /// The message at that index. If it has moved, histories have merged.
+    pub(super) message: Option<MessageId>,
+}
+
+/// A message that mentions the reader or everyone, or replies to the reader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Call {
+    pub(crate) id: MessageId,
+    pub(crate) kind: Kind,
+}
+
 /// Each kind of call has its own room in the list, so that a storm of alerts does not displace a colleague's request.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) enum Kind {
     Personal,
     FromHook,
     ToEveryone,
@@ -78,6 +102,21 @@ struct Candidates {
     /// True if the pool has the message at which a first search ends.
     has_reached_last_visit: bool,
     unsearched_before: Option<Index>,
+}
+
+impl Call {
+    /// Describes a message that is known to call the reader.
+    pub(crate) fn of(message: &Message, callee: &Callee) -> Self {
+        let is_named = folkmoot::mention::mentions(&message.text, callee.name());
+        let kind = if callee.is_mentioned(message) && !is_named {
+            Kind::ToEveryone
+        } else if Person::of(message.from_id) == Person::HOOK {
+            Kind::FromHook
+        } else {
+            Kind::Personal
+        };
+        Self { id: message.id, kind }
+    }
 }
 
 impl Search {
@@ -107,7 +146,7 @@ impl Search {
                 findings.unlisted += 1;
                 continue;
             }
-            findings.calls.extend(self.read_again(place).await?);
+            findings.calls.push(Call { id: place.message(), kind });
         }
         findings.calls.reverse();
         Ok(findings)
@@ -149,17 +188,6 @@ impl Search {
         }
     }
 
-    /// Returns a call, unless it was retracted or edited during the search.
-    async fn read_again(&self, place: Place) -> Result<Option<Post>, HistoryError> {
-        let archive = self.node.archive();
-        Ok(match place {
-            Place::Confirmed(index) => {
-                archive.posts(Query::From(index, 1)).await?.posts.pop().filter(|post| post.line.index == Some(index))
-            }
-            Place::Pooled(_, id) => archive.find(id).await?.filter(|post| post.line.message.id == id),
-        })
-    }
-
     /// Reads the messages after `start` and up to `end`, the last first.
     async fn read(&self, start: u64, end: u64, mut found: Candidates) -> Result<Candidates, HistoryError> {
         let Some(mut before) = Index::new(end + 1).filter(|_| start < end) else { return Ok(found) };
@@ -177,7 +205,7 @@ impl Search {
                 if self.after.is_none() && (found.has_reached_last_visit || self.is_from_last_visit(message)) {
                     return Ok(found);
                 }
-                self.examine(post, Place::Confirmed(index), &mut found);
+                self.examine(post, Place::Confirmed(index, message.id), &mut found);
                 before = index;
             }
             if !page.more || page.posts.is_empty() {
@@ -202,9 +230,9 @@ impl Search {
             found.calls.extend(replies.into_iter().map(|reply| (reply, Kind::Personal)));
         } else if self.is_new(message.id) && Reaction::of(&message.text, annotation).is_none() {
             let was_shown = annotation.replaces.iter().any(|id| self.shown.contains(id));
-            // Every reply counts as shown, whomever it called, so a mention in its correction may be the first.
+            // Before 0.1.5, every reply was recorded as shown, so a mention in its correction may be the first.
             if self.callee.is_mentioned(message) && (!was_shown || annotation.reply_to.is_some()) {
-                found.calls.insert(place, self.kind_of(message));
+                found.calls.insert(place, Call::of(message, &self.callee).kind);
             }
             if let Some(original) = annotation.reply_to.filter(|_| !was_shown) {
                 found.replies.entry(original).or_default().push(place);
@@ -222,7 +250,7 @@ impl Search {
             }
         }
         let unchecked = open.keys().rev().nth(MAX_LOOKUPS).and_then(|reply| match reply {
-            Place::Confirmed(index) => Index::new(index.number() + 1),
+            Place::Confirmed(index, _) => Index::new(index.number() + 1),
             Place::Pooled(..) => Index::new(end + 1),
         });
         found.unsearched_before = found.unsearched_before.max(unchecked);
@@ -235,16 +263,6 @@ impl Search {
 
     fn is_from_last_visit(&self, message: &Message) -> bool {
         message.sent_at < self.started_at && self.is_own(message)
-    }
-
-    fn kind_of(&self, call: &Message) -> Kind {
-        if !folkmoot::mention::mentions(&call.text, self.callee.name()) {
-            Kind::ToEveryone
-        } else if Person::of(call.from_id) == Person::HOOK {
-            Kind::FromHook
-        } else {
-            Kind::Personal
-        }
     }
 
     /// Without a data directory, only the name connects the user with their earlier runs.

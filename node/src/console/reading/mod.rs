@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{
-    Annotation, Event, HistoryError, Message, MessageId, Node, Query, Reaction, RoomError, RoomName, Timestamp,
+    Annotation, Event, HistoryError, Message, MessageId, Node, Post, Query, Reaction, RoomError, RoomName, Timestamp,
 };
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
@@ -45,8 +45,31 @@ const LATEST_READ: usize = 100;
 
 const MARKER: &str = "unread messages";
 
-/// The length of the history at a start, and its end.
-type Surveyed = Result<(u64, Tally), HistoryError>;
+/// What a start finds in the history.
+struct Survey {
+    length: u64,
+    tally: Tally,
+    /// The unread messages, if read ones that follow them may have taken their place in the start's burst.
+    displaced: Vec<Post>,
+}
+
+/// The most unread messages that a start shows: as many as a newcomer gets of the confirmed history.
+pub(super) const MAX_SHOWN: usize = 100;
+
+type Surveyed = Result<Survey, HistoryError>;
+
+/// What the person had read when their last run ended.
+#[derive(Clone)]
+pub(super) struct LastVisit {
+    mark: Mark,
+    reader: Reader,
+}
+
+impl LastVisit {
+    pub(super) fn has_read(&self, message: &Message) -> bool {
+        self.reader.wrote(message) || self.mark.covers(message.id, None)
+    }
+}
 
 pub(super) struct Reading {
     node: Node,
@@ -77,13 +100,14 @@ impl Reading {
         };
         let reader = Reader { id: node.id(), name: node.name().clone() };
         let started_at = clock::now();
+        let left_at = marks.as_ref().map(|marks| marks.shown.clone());
         Self {
-            survey: Some(survey_start(node.clone(), reader.clone()).boxed_local()),
+            survey: Some(survey_start(node.clone(), reader.clone(), left_at.clone()).boxed_local()),
             node,
             reader,
             days: Days::new(Clock::local(), started_at),
             room: RoomName::MAIN.into(),
-            left_at: marks.as_ref().map(|marks| marks.shown.clone()),
+            left_at,
             marks: marks.unwrap_or_default(),
             has_marked: false,
             started_at,
@@ -115,12 +139,17 @@ impl Reading {
     }
 
     /// Begins the count again after a burst of old messages, of which these are left out.
-    pub(super) fn recount(&mut self, omitted: &[Message]) {
+    pub(super) fn recount<'a>(&mut self, omitted: impl Iterator<Item = &'a Message>) {
         for message in omitted {
             self.omitted.insert(message.id);
             self.advance_marks(message);
         }
-        self.survey = Some(survey_start(self.node.clone(), self.reader.clone()).boxed_local());
+        self.survey = Some(survey_start(self.node.clone(), self.reader.clone(), self.left_at.clone()).boxed_local());
+    }
+
+    /// Returns `None` if no earlier run has left a record.
+    pub(super) fn last_visit(&self) -> Option<LastVisit> {
+        Some(LastVisit { mark: self.left_at.clone()?, reader: self.reader.clone() })
     }
 
     /// Returns true until the start has said what it left out.
@@ -147,17 +176,28 @@ impl Reading {
         let shown = std::mem::take(&mut self.shown);
         let omitted = std::mem::take(&mut self.omitted);
         match outcome {
-            Ok((length, tally)) => {
+            Ok(Survey { length, tally, displaced }) => {
                 // The history may have been restored from a backup since the last run.
                 if let Some(mark) = self.left_at.as_mut().filter(|mark| mark.index > length) {
                     mark.index = length;
                     self.marks.rewind(length);
                 }
-                tally
-                    .summary(&shown, &omitted, self.left_at.as_ref(), self.started_at)
-                    .into_iter()
-                    .map(notice)
-                    .collect()
+                let mut left_out = tally.left_out(&shown, &omitted, self.started_at);
+                let mut lines = Vec::new();
+                for post in &displaced {
+                    let message = &post.line.message;
+                    if !left_out.remove(&message.id) {
+                        continue;
+                    }
+                    lines.extend(self.days.above(message.sent_at));
+                    if !std::mem::replace(&mut self.has_marked, true) {
+                        lines.push(Shown::Rule(MARKER.into()));
+                    }
+                    lines.push(line_of(post));
+                    self.advance_marks(message);
+                }
+                lines.extend(tally.summary(&left_out, self.left_at.as_ref()).map(notice));
+                lines
             }
             Err(error) => {
                 let why = error.to_string();
@@ -209,8 +249,7 @@ impl Reading {
                 lines.extend(marker.take());
                 unread.found = unread.found.saturating_sub(1);
             }
-            let reference = post.line.index.map_or(Reference::Handle(MessageHandle::of(message.id)), Reference::Index);
-            lines.push(Shown::Said(Said { reference: Some(reference), ..Row::from(post).said(message.sent_at) }));
+            lines.push(line_of(post));
         }
         if unread.found > 0 {
             lines.push(notice(format!("{}: /history #{room} N shows the last N", unread.not_shown("unread"))));
@@ -265,9 +304,22 @@ impl Reading {
     }
 }
 
-async fn survey_start(node: Node, reader: Reader) -> Surveyed {
+async fn survey_start(node: Node, reader: Reader, left_at: Option<Mark>) -> Surveyed {
     let length = catch_up(&node).await?;
-    Ok((length, survey::back_to(0, &reader, &node).await?))
+    let tally = survey::back_to(0, &reader, &node).await?;
+    // The member's burst has only the latest confirmed messages, whether or not the person has read them.
+    let mut displaced = Vec::new();
+    for id in left_at.map(|mark| tally.unread_before_read(&mark, MAX_SHOWN)).unwrap_or_default() {
+        displaced.extend(node.archive().find(id).await?);
+    }
+    Ok(Survey { length, tally, displaced })
+}
+
+/// Returns the line of a message that was read from the history.
+fn line_of(post: &Post) -> Shown {
+    let message = &post.line.message;
+    let reference = post.line.index.map_or(Reference::Handle(MessageHandle::of(message.id)), Reference::Index);
+    Shown::Said(Said { reference: Some(reference), ..Row::from(post).said(message.sent_at) })
 }
 
 fn notice(text: String) -> Shown {

@@ -73,36 +73,50 @@ impl Tally {
         self.count(mark.index, self.entries.iter().filter(|entry| entry.room == room && entry.is_unread(mark)))
     }
 
-    /// Returns the notices for a terminal that has `shown` and `omitted` some messages. Its last run ended at `left_at`.
-    pub(super) fn summary(
+    /// Returns the unread messages that a read one follows, the oldest first. It is empty if more than `most` are unread.
+    pub(super) fn unread_before_read(&self, mark: &Mark, most: usize) -> Vec<MessageId> {
+        if self.entries.iter().filter(|entry| entry.is_unread(mark)).count() > most {
+            return Vec::new();
+        }
+        let from_latest_read = self.entries.iter().skip_while(|entry| entry.is_reaction || entry.is_unread(mark));
+        let mut ids: Vec<_> = from_latest_read.filter(|entry| entry.is_unread(mark)).map(|entry| entry.id).collect();
+        ids.reverse();
+        ids
+    }
+
+    /// Returns the messages that a terminal will not print, if it has `shown` and `omitted` these since its `start`.
+    pub(super) fn left_out(
         &self,
         shown: &BTreeSet<MessageId>,
         omitted: &BTreeSet<MessageId>,
-        left_at: Option<&Mark>,
         start: Timestamp,
-    ) -> Vec<String> {
+    ) -> BTreeSet<MessageId> {
         // A later message that is not shown yet is on its way to the screen.
         let oldest_shown = self.entries.iter().rposition(|entry| shown.contains(&entry.id));
         let since_start = || self.entries.iter().take_while(|entry| entry.sent_at >= start).count();
         let reached = oldest_shown.map_or_else(since_start, |position| position + 1);
-        // Messages need not arrive in the history's order, so an omitted one may stand between shown ones.
-        let all = self.entries.iter().enumerate();
-        let left_out: Vec<_> =
-            all.filter(|(position, entry)| *position >= reached || omitted.contains(&entry.id)).collect();
-        let entries = || left_out.iter().map(|(_, entry)| *entry);
-        let total = self.count(0, entries().filter(|entry| !entry.is_reaction));
-        if total.found == 0 {
-            return Vec::new();
+        let mut left_out = BTreeSet::new();
+        for (position, entry) in self.entries.iter().enumerate() {
+            // Messages need not arrive in the history's order, so an omitted one may stand between shown ones.
+            if !entry.is_reaction && (position >= reached || omitted.contains(&entry.id)) {
+                left_out.insert(entry.id);
+            }
         }
-        let notice = total.not_shown("earlier");
-        if let Some(mark) = left_at
-            && let Some((oldest, _)) = left_out.iter().rfind(|(_, entry)| entry.is_unread(mark))
-        {
-            let unread = self.count(mark.index, entries().filter(|entry| entry.is_unread(mark)));
-            let rows = oldest + 1;
-            return vec![format!("{notice}, {unread} of them unread"), format!("/history {rows} goes back that far")];
-        }
-        vec![format!("{notice}: /history N shows the last N")]
+        left_out
+    }
+
+    /// Returns the notice about messages that are left out. The person's last run, if there was one, ended at `left_at`.
+    pub(super) fn summary(&self, left_out: &BTreeSet<MessageId>, left_at: Option<&Mark>) -> Option<String> {
+        let entries = self.entries.iter().filter(|entry| left_out.contains(&entry.id));
+        let Some(mark) = left_at else {
+            let earlier = self.count(0, entries);
+            return (earlier.found > 0)
+                .then(|| format!("{}: /history N shows the last N", earlier.not_shown("earlier")));
+        };
+        // Somebody who comes back needs no notice about what they have read.
+        let oldest = self.entries.iter().rposition(|entry| left_out.contains(&entry.id) && entry.is_unread(mark))?;
+        let unread = self.count(mark.index, entries.filter(|entry| entry.is_unread(mark)));
+        Some(format!("{}: /history {} goes back that far", unread.not_shown("unread"), oldest + 1))
     }
 
     fn count<'a>(&self, floor: u64, entries: impl Iterator<Item = &'a Entry>) -> Count {
@@ -139,26 +153,33 @@ mod tests {
     #[test]
     fn only_messages_above_the_first_shown_one_are_left_out() {
         let mut tally = ten_messages();
-        let start = Timestamp::from_millis(1);
-        assert_eq!(
-            tally.summary(&[id(8), id(9)].into(), &BTreeSet::new(), Some(&read_through(4)), start),
-            ["7 earlier messages are not shown, 3 of them unread", "/history 6 goes back that far"]
-        );
-        assert!(tally.summary(&[id(1)].into(), &BTreeSet::new(), None, start).is_empty());
+        let notice = summary(&tally, &[8, 9], &[], Some(4));
+        assert_eq!(notice.unwrap(), "3 unread messages are not shown: /history 6 goes back that far");
+        assert_eq!(summary(&tally, &[5], &[], Some(4)), None);
+        assert_eq!(summary(&tally, &[1], &[], None), None);
         tally.unknown_through = 1;
-        assert!(
-            tally.summary(&BTreeSet::new(), &BTreeSet::new(), None, start)[0]
-                .starts_with("at least 10 earlier messages")
-        );
+        assert!(summary(&tally, &[], &[], None).unwrap().starts_with("at least 10 earlier messages"));
     }
 
     #[test]
     fn an_omitted_message_between_shown_ones_is_counted() {
-        let shown = [id(1), id(10)].into();
-        assert_eq!(
-            ten_messages().summary(&shown, &[id(6)].into(), Some(&read_through(4)), Timestamp::from_millis(1)),
-            ["1 earlier message is not shown, 1 of them unread", "/history 5 goes back that far"]
-        );
+        let notice = summary(&ten_messages(), &[1, 10], &[6], Some(4));
+        assert_eq!(notice.unwrap(), "1 unread message is not shown: /history 5 goes back that far");
+    }
+
+    #[test]
+    fn only_unread_messages_that_a_read_one_follows_can_have_been_displaced() {
+        let mut tally = ten_messages();
+        assert_eq!(tally.unread_before_read(&read_through(4), 100), []);
+        tally.entries[3].is_own = true;
+        assert_eq!(tally.unread_before_read(&read_through(4), 100), [id(5), id(6)]);
+        assert_eq!(tally.unread_before_read(&read_through(4), 4), []);
+    }
+
+    fn summary(tally: &Tally, shown: &[u64], omitted: &[u64], read: Option<u64>) -> Option<String> {
+        let ids = |numbers: &[u64]| numbers.iter().map(|number| id(*number)).collect();
+        let left_out = tally.left_out(&ids(shown), &ids(omitted), Timestamp::from_millis(1));
+        tally.summary(&left_out, read.map(read_through).as_ref())
     }
 
     fn id(number: u64) -> MessageId {

@@ -74,6 +74,10 @@ pub(crate) fn columns() -> Option<u16> {
     tcgetwinsize(stdout()).ok().map(|size| size.ws_col)
 }
 
+pub(crate) fn rows() -> Option<u16> {
+    tcgetwinsize(stdout()).ok().map(|size| size.ws_row)
+}
+
 /// Reads one byte of stdin, and leaves all others to later readers. Returns `None` at the end.
 pub(crate) fn read_byte() -> io::Result<Option<u8>> {
     let mut byte = [0];

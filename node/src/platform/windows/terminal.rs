@@ -54,6 +54,12 @@ pub(crate) fn columns() -> Option<u16> {
     console::screen_buffer_info(HandleRef::stdout()).ok()?.size().0.try_into().ok()
 }
 
+/// The buffer includes the scrollback, so this measures its window.
+pub(crate) fn rows() -> Option<u16> {
+    let window = console::screen_buffer_info(HandleRef::stdout()).ok()?.window_rect();
+    (window.bottom - window.top + 1).try_into().ok()
+}
+
 /// Reads one byte of stdin, whose buffer later readers share. Returns `None` at the end.
 pub(crate) fn read_byte() -> io::Result<Option<u8>> {
     io::stdin().lock().bytes().next().transpose()
