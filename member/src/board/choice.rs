@@ -37,10 +37,10 @@ pub enum Choice {
 
 /// The alerts, and the names by which they may call the *taker*, who is the author of the `ack`.
 pub(crate) struct Chooser<'a> {
-    table: &'a Table,
-    chat: &'a Chat,
-    names: Audience,
-    now: Timestamp,
+    pub(super) table: &'a Table,
+    pub(super) chat: &'a Chat,
+    pub(super) names: Audience,
+    pub(super) now: Timestamp,
 }
 
 /// Whom an alert is for, as the taker sees it.
