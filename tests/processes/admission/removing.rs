@@ -125,6 +125,7 @@ fn a_removed_member_loses_its_links_however_much_it_says_and_stays_out_under_its
 #[test]
 fn a_removed_leader_stays_out_even_if_everybody_else_was_away_until_somebody_allows_it() {
     let mut group = Lasting::of(&["alice", "bob", "carol"]);
+    mesh_tests::places::until_voters(&group.mesh, 3);
     let alice = group.mesh.peer("alice").id();
     let reply = group.mesh.peer("bob").ask(json!({ "do": "remove", "name": "alice" }));
     assert_eq!(reply["id"], alice.as_str(), "{reply:?}");

@@ -133,10 +133,12 @@ fn every_time_in_a_terminal_is_local() {
     let screen = bob.until_shows("the build is green");
     let time = screen.lines().find(|row| row.contains("is green")).unwrap().rsplit(' ').next().unwrap().to_owned();
     for command in ["/history", "/search green"] {
-        bob.enter(&format!("/clear\r{command}"));
-        bob.until(command, |screen| screen.contains(command) && screen.contains(&format!("{time}  [Alice] the build")));
+        bob.enter(command);
+        bob.until_shows(&format!("{time}  [Alice] the build"));
+        bob.enter("/clear");
+        bob.until("the screen is cleared", |screen| !screen.contains("the build"));
     }
-    bob.enter("/clear\r/leader");
+    bob.enter("/leader");
     assert!(!bob.until_shows("Alice leads since").contains('Z'));
 }
 

@@ -113,7 +113,7 @@ fn a_terminal_asks_before_it_gives_up_a_lost_member() {
         ("@remove bob --lost", "Is bob's laptop gone for good?"),
         ("yes", "bob is removed, but the group still waits for alice"),
         ("@remove alice", "Is alice's laptop gone for good?"),
-        ("yes", "messages get their numbers without it"),
+        ("yes", "messages get their numbers again"),
     ] {
         carol.send_line(typed).unwrap();
         carol.exp_string(expected).unwrap();
