@@ -75,7 +75,9 @@ fn keys_and_sessions_keep_their_statuses_headers_and_values() {
             let filled = line.replace("OURS", &ours).replace("THEIRS", &theirs).replace("INDEX", &index);
             let words: Vec<_> = filled.split(' ').collect();
             let answer = call(port, &words[..2].join(" "), &words[2..].join(" "));
-            if let Some(latest) = answer.head.lines().find_map(|line| line.strip_prefix("x-consul-index: ")) {
+            if let Some(latest) =
+                answer.head.to_lowercase().lines().find_map(|line| line.strip_prefix("x-consul-index: "))
+            {
                 index = latest.into();
             }
             note_answer(recording, &format!("{number} {line}"), &answer);
@@ -119,7 +121,9 @@ fn call(port: u16, request: &str, body: &str) -> Answer {
 /// Notes the status, the headers that clients read, and the body of a success. A refusal may be reworded.
 fn note_answer(recording: &mut Recording, label: &str, answer: &Answer) {
     recording.note(format!("{label}: {}", answer.status));
-    for header in answer.head.lines().filter(|line| line.starts_with("x-consul-") || line.starts_with("content-type")) {
+    // In HTTP the case of a header's name has no meaning, and it is Consul's own since 0.1.5.
+    let head = answer.head.to_lowercase();
+    for header in head.lines().filter(|line| line.starts_with("x-consul-") || line.starts_with("content-type")) {
         recording.note(format!("{label}: {}", header.trim_end_matches(char::is_numeric)));
     }
     if answer.status == 200 {

@@ -31,12 +31,21 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 /// The time that a client has to read the end of its last answer.
 const LINGER: Duration = Duration::from_secs(1);
 
+/// How the names of an answer's headers are spelt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum HeaderCase {
+    Lower,
+    /// As in `X-Consul-Index`. Some clients of Consul compare that name byte by byte.
+    Title,
+}
+
 /// Answers the requests of a connection until it ends.
 pub(super) async fn serve<F, B>(
     stream: &PlainStream,
     from: SocketAddr,
     tls: Option<&Tls>,
     half_close_timeout: Duration,
+    header_case: HeaderCase,
     answer: impl Fn(Request<Incoming>) -> F,
 ) where
     F: Future<Output = Response<B>>,
@@ -51,6 +60,7 @@ pub(super) async fn serve<F, B>(
         Some(Ok(ready)) => {
             let mut connection = http1::Builder::new()
                 .timer(Clock)
+                .title_case_headers(header_case == HeaderCase::Title)
                 .header_read_timeout(KEEP_ALIVE)
                 .max_buf_size(MAX_HEAD_BYTES)
                 .serve_connection(Connection::new(ready, half_close_timeout), service);

@@ -256,7 +256,7 @@ async fn attend(
     doors: Rc<RefCell<Doors<PlainStream>>>,
 ) {
     let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
-    http::serve(&stream, ends.remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, |request| {
+    http::serve(&stream, ends.remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, http::HeaderCase::Lower, |request| {
         server.answer(request, ends, &recognize)
     })
     .await;

@@ -1,5 +1,6 @@
 //! The Consul API, in plain HTTP.
 
+use std::io;
 use std::time::{Duration, Instant};
 
 use mesh_tests::places::eventually;
@@ -30,6 +31,16 @@ fn keys_are_written_listed_and_watched() {
     let watch = api.begin(&format!("GET kv/a/?recurse&index={}", api.call("GET kv/a/?recurse", "").index), HOST, "");
     assert_eq!(["DELETE kv/a/b?cas=1", "DELETE kv/a/?recurse"].map(|request| api.json(request, "")), [false, true]);
     assert_eq!((receive(watch).unwrap().status, api.json("GET kv/?keys", "")), (404, json!(["b"])));
+}
+
+#[test]
+fn headers_are_spelt_as_consul_spells_them() {
+    let trio = Trio::new();
+    let (_alice, api) = solo(&trio, &[]);
+    let answer = io::read_to_string(api.begin("GET kv/a", HOST, "")).unwrap();
+    for header in ["X-Consul-Index: ", "X-Consul-Knownleader: ", "X-Consul-Lastcontact: "] {
+        assert!(answer.contains(header), "{answer}");
+    }
 }
 
 #[test]
@@ -100,6 +111,8 @@ fn bad_requests_are_refused_with_a_reason_and_change_nothing() {
         ("GET kv/k?index=1&wait=soon", "", 400, "wait is a duration"),
         ("GET session/create", r#"{"TTL":"1s"}"#, 405, "use PUT"),
         ("PUT session/create", "", 400, "needs a TTL"),
+        ("PUT session/create", r#"{"TTL":"0s"}"#, 400, "needs a TTL"),
+        ("PUT session/create", r#"{"TTL":"soon"}"#, 400, "is a duration"),
         ("PUT session/create", "[", 400, "JSON"),
         ("PUT session/create", r#"{"TTL":"999ms"}"#, 500, "Invalid Session TTL"),
         ("PUT session/create", r#"{"TTL":"24h1s"}"#, 500, "Invalid Session TTL"),

@@ -31,7 +31,7 @@ pub(crate) fn receive(mut stream: TcpStream) -> io::Result<Answer> {
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
     let (head, body) = text.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
-    let index = head.lines().find_map(|line| line.strip_prefix("x-consul-index: ")?.parse().ok());
+    let index = head.to_lowercase().lines().find_map(|line| line.strip_prefix("x-consul-index: ")?.parse().ok());
     Ok(Answer { status: head[9..12].parse().unwrap(), index: index.unwrap_or(0), body: body.into() })
 }
 

@@ -96,7 +96,7 @@ async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, s
                 answer
             };
             rest();
-            http::serve(&stream, remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, |request| async {
+            http::serve(&stream, remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, http::HeaderCase::Title, |request| async {
                 answer(request).await.unwrap_or_else(answer::refusal)
             })
             .await;

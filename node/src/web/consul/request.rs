@@ -148,9 +148,13 @@ fn session(body: &[u8]) -> Result<SessionSpec, Refusal> {
         return Err(invalid("there are no health checks here, so a session cannot name one: rely on its TTL"));
     }
     let ttl = match text("TTL")? {
-        "" => return Err(invalid("a session needs a TTL, because no health check could end it")),
-        ttl => duration(ttl).ok_or(LockError::Refused(LockRefusal::Ttl))?,
+        "" => Duration::ZERO,
+        ttl => duration(ttl).ok_or_else(|| invalid("Invalid Session TTL: it is a duration, such as 15s"))?,
     };
+    // To Consul, "0s" means no TTL too. The 500 for a TTL that is out of range would make clients try again.
+    if ttl.is_zero() {
+        return Err(invalid("a session needs a TTL, because no health check could end it"));
+    }
     let delay = match field("LockDelay") {
         None => Some(DEFAULT_LOCK_DELAY),
         Some(Value::String(delay)) => duration(delay),
