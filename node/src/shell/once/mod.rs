@@ -27,6 +27,13 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// No member answers, nobody was named, or the command cannot be started.
 pub(crate) fn run(Once { key, target, command, signal, wait }: Once) -> Result<u8, Failure> {
+    // A crontab or a variable from Windows leaves a carriage return. Released keys are taken as they are, so only warn.
+    if key.trim() != key {
+        stderr::write(&format!(
+            "the key {key:?} begins or ends with white space, so it is not the key {:?}",
+            key.trim()
+        ));
+    }
     let failed = |source| Failure::Command { program: command.program.clone(), source };
     // A machine that lacks the command must not use up the key.
     if let Err(error) = job::find(&command.program) {
