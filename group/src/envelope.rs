@@ -72,6 +72,12 @@ pub(crate) const INQUIRIES: u64 = 65_536;
 /// The bit of a member that understands batches which are named by their running hashes.
 pub(crate) const CHAINED_NAMES: u64 = 131_072;
 
+/// The bit of a member whose layers take over at another member's request even if the voters are fixed.
+pub(crate) const FIXED_TAKEOVERS: u64 = 262_144;
+
+/// The bit of a member whose layers answer an inquiry about their clock.
+pub(crate) const CLOCK_INQUIRIES: u64 = 524_288;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

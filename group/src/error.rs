@@ -99,8 +99,8 @@ pub enum SayError {
 /// The backlog of unconfirmed lines is full: 1,000 lines or 1 MiB, and without a quorum 10,000 or 4 MiB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[error(
-    "the room for unconfirmed messages is full, so nothing was sent: if `status` names missing voters, bring them \
-     back, or type @takeover if they are gone for good; then try again"
+    "the room for unconfirmed messages is full, so nothing was sent: if `status` names missing voters, follow \
+     the advice of `doctor`; then try again"
 )]
 pub struct BacklogFull;
 

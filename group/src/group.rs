@@ -153,8 +153,13 @@ impl Group {
         let by = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
         // A non-member may not know that the group has readmitted this peer.
         let is_outdated = by.is_none() && members.known_register().has_allowed(members.me().id);
-        if !is_outdated && membership.is_member() && members.is_shut_out(by, now.instant) {
+        if let Some(by) = by {
+            members.note_refusal(by, now.instant);
+        }
+        if !is_outdated && membership.is_member() && members.is_shut_out() {
             membership.end(Output::Expelled, members, cx);
+        } else if membership.is_member() && gate.charter().is_some() {
+            self.engine.settle();
         }
     }
 

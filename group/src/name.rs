@@ -93,7 +93,8 @@ impl Name {
     }
 
     /// Returns the name that stands for an id in a request for removal, whose only field is a name.
-    pub(crate) fn for_id(peer: PeerId) -> Self {
+    #[doc(hidden)]
+    pub fn for_id(peer: PeerId) -> Self {
         let number = peer.uuid().as_u128();
         let digit = |place: u32| char::from_digit((number >> (5 * place) & 31) as u32, 32).expect("it is below 32");
         Self(format!("{ID_PREFIX}{}", (0..26).rev().map(digit).collect::<String>()).into())

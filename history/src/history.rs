@@ -409,6 +409,13 @@ impl<P: Peer> History<P> {
         begun
     }
 
+    /// Suspends this peer, or ends that: see [`Log::suspend`].
+    #[doc(hidden)]
+    pub fn suspend(&mut self, is_suspended: bool, now: Instant) {
+        self.log.suspend(is_suspended, now);
+        self.pump(now);
+    }
+
     /// Begins to leave the group: see [`Log::leave`].
     pub fn leave(&mut self, now: Instant) {
         self.log.leave(now);

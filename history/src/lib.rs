@@ -88,6 +88,8 @@ pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
+#[doc(hidden)]
+pub use log::Split;
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
     Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Inquiry, Lesson, Lineage, Log, LogConfig, LogEvent,

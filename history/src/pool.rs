@@ -9,7 +9,7 @@
 
 mod capacity;
 mod causal;
-mod clock;
+pub(crate) mod clock;
 mod confirm;
 mod delivery;
 mod exchange;

@@ -1,6 +1,6 @@
 //! Why a member cannot be given up, or why that has not brought the quorum back.
 
-use group::{AwaitedVoter, Name, RemoveError, Timestamp};
+use group::{AwaitedVoter, Name, RemoveError, TakeoverError, Timestamp};
 use overlay::PeerId;
 use thiserror::Error;
 
@@ -40,9 +40,13 @@ fn last_seen(members: &[(PeerId, Option<Timestamp>)]) -> String {
     each.collect::<Vec<_>>().join(", ")
 }
 
-/// The reasons why messages are not confirmed again. Except for the first two, any removal has taken place.
+/// The reasons why messages are not confirmed again. Except for the first four, any removal has taken place.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GiveUpError {
+    /// There is a quorum, or `takeover` does not name the missing voters.
+    Refused(TakeoverError),
+    /// With fixed voters, a takeover needs this many more members with a data directory.
+    TooFewDisks(usize),
     /// The leader has refused the removal, or has not answered.
     NotRemoved(RemoveError),
     /// The leader is too old to tell the member from another of this name.
@@ -58,4 +62,15 @@ pub enum GiveUpError {
     },
     /// The time is up, and these voters are missing. A takeover that has begun may still finish, but none will begin.
     Unfinished(Vec<AwaitedVoter>),
+}
+
+/// A takeover that has begun.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TakenOver {
+    /// True if a quorum has followed.
+    pub has_quorum: bool,
+    /// The last index that the survivors have of the old history.
+    pub kept_through: u64,
+    /// When the latest message, key or run up to there was written, if that is known.
+    pub last_write: Option<Timestamp>,
 }

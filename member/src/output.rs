@@ -14,8 +14,8 @@ use overlay::PeerId;
 use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
-use crate::lost::GiveUpError;
-use crate::reports::{FileCount, HostAnswer, PassedOver, Settlement};
+use crate::lost::{GiveUpError, TakenOver};
+use crate::reports::{ClockOffsets, FileCount, HostAnswer, PassedOver, Settlement};
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
@@ -132,10 +132,16 @@ pub enum Output {
     Rooms(Arc<RoomList>),
     /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
     Edited(u64, Result<(MessageId, Option<Receipt>), EditError>),
+    /// The answer to [`Member::compare_clocks`](crate::Member::compare_clocks).
+    #[doc(hidden)]
+    ClocksCompared(u64, ClockOffsets),
     /// The verdict on giving up voters, which is `Ok` once messages are confirmed again.
     #[doc(hidden)]
     GivenUp(u64, Result<(), GiveUpError>),
-    /// This leader has begun a takeover for such a command. The driver need not do anything.
+    /// The verdict on a [request for a takeover](crate::Member::request_takeover), which is `Ok` if one has begun.
+    #[doc(hidden)]
+    TakenOver(u64, Result<TakenOver, GiveUpError>),
+    /// This leader has begun a takeover for either command. The driver need not do anything.
     #[doc(hidden)]
     TakeoverBegun,
     /// A message with a file to look up: see [`Member::handle_file_description`](crate::Member::handle_file_description).

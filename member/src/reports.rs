@@ -1,5 +1,6 @@
 //! What a member finds out for its callers about its own disk, and about the other hosts.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chat::{DiskError, FileId};
@@ -101,6 +102,9 @@ pub enum HostAnswer {
     /// It is out of reach, or did not answer in time.
     Silent,
 }
+
+/// The milliseconds by which each host's clock is ahead of this member's.
+pub type ClockOffsets = BTreeMap<Name, i128>;
 
 /// Why the highest-ranked member in reach does not lead.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -26,6 +26,7 @@ mod levels;
 mod logging;
 mod lost;
 mod observers;
+mod outages;
 mod pair;
 mod people;
 mod python;

@@ -16,6 +16,7 @@ mod linearizable;
 mod load;
 mod locks;
 mod one_at_a_time;
+mod outages;
 mod power;
 mod preload;
 mod restores;

@@ -1,4 +1,4 @@
-//! Small libraries for `LD_PRELOAD`, which stand in for faulty disks.
+//! Small libraries for `LD_PRELOAD`, which stand in for faulty disks and clocks.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,6 +9,9 @@ use mesh_tests::program;
 
 /// With this, each sync takes as many milliseconds as the file named by `SYNC_TIME` has bytes.
 pub(crate) static SLOW_DISK: LazyLock<PathBuf> = LazyLock::new(|| compile("work/slow.c"));
+
+/// With this, the wall clock is an hour behind.
+pub(crate) static SLOW_CLOCK: LazyLock<PathBuf> = LazyLock::new(|| compile("disks/clock.c"));
 
 /// Compiles a C file of this folder. Call it once in a process.
 pub(crate) fn compile(source: &str) -> PathBuf {

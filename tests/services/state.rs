@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Process, program};
+use mesh_tests::{Outcome, Process, program};
 use rustix::process::Signal;
 
 use crate::trio::{NAMES, Trio, spawn};
@@ -147,4 +147,31 @@ fn the_last_disk_passes_the_state_on_through_a_takeover() {
     end(&members[0]);
     eventually("the newcomers go on alone", || tell(&members[1], "set later 1") == "ok");
     assert!(has_last_round(&members[2]));
+}
+
+#[test]
+fn a_member_without_a_data_directory_has_a_program_take_over() {
+    let trio = Trio::new();
+    let mut members = [0, 1, 2].map(|at| start(&trio, at));
+    eventually("the key is set", || tell(&members[0], "set first kept") == "ok");
+    for at in [1, 2] {
+        end(&members[at]);
+        fs::remove_dir_all(trio.path(NAMES[at])).unwrap();
+    }
+    members[1] = start(&trio, 1);
+
+    let folkmoot = |words: &str| {
+        let mut command = program::clean(program::node());
+        command.current_dir(&trio.home).args(words.split(' ')).args(["--control", "rescue.sock"]);
+        command
+    };
+    let options = format!("--headless --name rescue --port 0 --leader 127.0.0.1:{}", trio.ports[0]);
+    let rescue = spawn("rescue", &mut folkmoot(&options));
+    eventually("a quorum follows the takeover", || {
+        let outcome = Outcome::of("takeover", &mut folkmoot("takeover bob carol"));
+        outcome.code == 0 && outcome.stdout.concat().contains("has a quorum again")
+    });
+    end(&rescue);
+    eventually("the store works", || tell(&members[1], "set later 1") == "ok");
+    assert_eq!(tell(&members[1], "get first"), "value kept");
 }

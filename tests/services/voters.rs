@@ -163,7 +163,7 @@ fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
     let _carol = trio.start(2, &["--voters", "3", "--secret-file", "outdated"]);
     let advice = || {
         let said = trio.ask(2, &["doctor"]).stdout.join(" ");
-        ["no quorum", "another secret", "@takeover"].map(|words| said.contains(words))
+        ["no quorum", "another secret", "folkmoot takeover"].map(|words| said.contains(words))
     };
     eventually("doctor names the secret", || advice() == [true, true, false]);
     stop(alice);

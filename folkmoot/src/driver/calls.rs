@@ -28,7 +28,7 @@ use crate::messaging::query::Query;
 use crate::services::handlers::{Fence, Handlers};
 use crate::status::finding::Finding;
 use crate::status::reports::Details;
-use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
+use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status, outage};
 use crate::storage::{Storage, rooms};
 
 /// A call of the application.
@@ -133,6 +133,7 @@ impl Context<'_> {
             locks: self.member.lock_status(),
             runs: self.member.run_counts(),
             missed_runs: self.member.missed_runs(self.now).len(),
+            halt: outage::halt(group),
         }
     }
 

@@ -15,7 +15,7 @@ use super::outputs::Outputs;
 use crate::settings::config::Config;
 use crate::status::diagnosis::{Host, black_hole_to_group, blame_secrets, diagnose, missed_secret};
 use crate::status::finding::Finding;
-use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, voters, work};
+use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, outage, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
 
@@ -212,8 +212,8 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     } else if group.is_among_laptops() {
         findings.extend(missed_secret(&monitor.other_secrets));
     }
-    voters::blame_takeover(&mut findings, group);
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
+    outage::explain(&mut findings, group);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));

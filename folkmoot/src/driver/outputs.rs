@@ -118,6 +118,8 @@ impl Outputs {
             Output::AlertAnswered(id, answer) => self.answer(id, answer),
             Output::VotersChanged(id, verdict) => self.answer(id, verdict),
             Output::GivenUp(id, verdict) => self.answer(id, verdict),
+            Output::TakenOver(id, verdict) => self.answer(id, verdict),
+            Output::ClocksCompared(id, offsets) => self.answer(id, offsets),
             Output::Settled(id, settlement) => self.answer(id, settlement),
             Output::CaughtUp(id, index) => self.answer(id, index),
             Output::FilesCounted(id, count) => self.answer(id, count),

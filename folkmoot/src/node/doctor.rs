@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use group::{Ended, Name};
 use member::Member;
-use member::reports::HostAnswer;
+use member::reports::{ClockOffsets, HostAnswer};
 use transport::runtime;
 
 use super::Node;
 use crate::driver::{Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
-use crate::status::{coverage, foreigners, laptops};
+use crate::status::{coverage, foreigners, laptops, setup};
 use crate::storage::Storage;
 
 /// How long a diagnosis waits for the audit of the store.
@@ -33,6 +33,8 @@ impl Node {
             let mut findings = cx.findings();
             findings.extend(damage);
             findings.extend(examination.findings(cx.member, cx.outputs));
+            findings.extend(setup::sole_worker(cx.member, cx.now));
+            findings.extend(setup::failed_runs(cx.member, cx.now));
             laptops::excuse_absence(&mut findings, cx.member.group());
             findings.sort_by_key(|finding| finding.kind.urgency());
             findings
@@ -55,7 +57,9 @@ impl Node {
     /// Adds what the other members find on their own hosts.
     #[doc(hidden)]
     pub async fn diagnose_cluster(&self) -> Result<Diagnosis, Ended> {
-        let (mut findings, (me, answers)) = futures::try_join!(self.diagnose(), self.ask_hosts())?;
+        let clocks = self.ask_member::<ClockOffsets>(Member::compare_clocks);
+        let (mut findings, (me, answers), offsets) = futures::try_join!(self.diagnose(), self.ask_hosts(), clocks)?;
+        findings.extend(setup::clocks(&offsets));
         let possible_hosts = self.call(|cx| coverage::possible_hosts(cx.member)).await?;
         findings.extend(coverage::diagnose(&answers, possible_hosts));
         Ok(Diagnosis::new(&me, findings, &answers))

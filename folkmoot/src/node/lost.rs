@@ -1,7 +1,7 @@
-//! Giving up lost voters, in a group without fixed ones.
+//! Giving up lost voters at any member.
 
-use group::{Awaited, Ended};
-use member::takeovers::{GiveUpError, LostMember, NotLost};
+use group::{Awaited, Ended, Name};
+use member::takeovers::{GiveUpError, LostMember, NotLost, TakenOver};
 use overlay::PeerId;
 
 use super::Node;
@@ -27,6 +27,18 @@ impl Node {
             group.charter().is_none() && group.history().log().voters().contains(&peer)
         })
         .await
+    }
+
+    /// Returns true if there is no quorum, and a removal would leave no majority of the fixed voters allowed in.
+    #[doc(hidden)]
+    pub async fn would_bar_majority(&self, name: Name) -> Result<bool, Ended> {
+        self.call(move |cx| cx.member.group().would_bar_majority(&name)).await
+    }
+
+    /// Has the leader take over without the named voters, and waits a while for a quorum.
+    #[doc(hidden)]
+    pub async fn request_takeover(&self, lost: Vec<String>) -> Result<Result<TakenOver, GiveUpError>, Ended> {
+        self.ask_member(move |member, request, now| member.request_takeover(request, lost, now)).await
     }
 
     /// Returns whom a name or an id means in `remove --lost`.

@@ -90,7 +90,8 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::Waiting => (
             "waiting",
             "waiting private messages",
-            "bring their recipients back, or @remove a guest who sent them; the rest expire after seven days",
+            "bring their recipients back, or @remove a guest who sent them; the rest expire after 90 days, or after \
+             seven if they are for a plain guest",
         ),
         Capacity::Unread => {
             ("unread", "guests' unread private messages", "ask the guests to read them, or remove a guest")
@@ -120,8 +121,7 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::Unconfirmed => (
             "unconfirmed",
             "unconfirmed messages",
-            "bring back the missing voters that `status` names, or type @takeover if they are gone for good; at the \
-             limit, new messages are refused",
+            "get the quorum back, as `doctor` advises; at the limit, new messages are refused",
         ),
         _ => ("other", "something else", "see the limits in the manual"),
     }

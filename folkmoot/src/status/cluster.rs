@@ -33,6 +33,7 @@ impl Diagnosis {
     /// `answers` includes that of the member `me`, whose `findings` are complete except for a gap in its history.
     pub(crate) fn new(me: &Name, mut findings: Vec<Finding>, answers: &BTreeMap<Name, HostAnswer>) -> Self {
         findings.extend(gap(me, answers));
+        let has_quorum = findings.iter().all(|found| found.kind != FindingKind::NoQuorum);
         let mut diagnosis = Self { findings, ..Self::default() };
         for (host, answer) in answers.iter().filter(|(host, _)| *host != me) {
             let mut theirs = match answer {
@@ -41,7 +42,7 @@ impl Diagnosis {
                     report.findings.clone()
                 }
                 HostAnswer::Older => vec![older(host)],
-                HostAnswer::Silent => vec![silent(host)],
+                HostAnswer::Silent => vec![silent(host, has_quorum)],
             };
             theirs.extend(gap(host, answers).map(Finding::into_text));
             theirs.retain(|finding| !diagnosis.has_already(host, finding));
@@ -79,13 +80,18 @@ fn gap(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Option<Finding> {
     Some(Finding::new(FindingKind::HistoryGap, [vec![host.clone()], holders].concat(), problem))
 }
 
-fn silent(host: &Name) -> HostFinding {
+fn silent(host: &Name, has_quorum: bool) -> HostFinding {
+    // Without a quorum, the silent hosts may be the group that still works.
+    let remedy = if has_quorum {
+        "if it is gone for good or a takeover has given it up, run `folkmoot remove NAME`, or wait ten minutes if it \
+         had no data directory; otherwise check that it runs and is not hung"
+    } else {
+        "follow the advice about the quorum first"
+    };
     HostFinding {
         kind: "no_answer".into(),
         problem: format!("{host} did not answer, so nothing is known about its host"),
-        remedy: "check that it runs and is not hung; if it is gone for good, run `folkmoot remove NAME`, or wait ten \
-                 minutes if it had no data directory"
-            .into(),
+        remedy: remedy.into(),
         advice: false,
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let log = group.history().log();
     if log.fixed_voters().is_some() && log.voters() == [peer] && !log.spares().is_empty() {
         found.remedy = "run `folkmoot step-down` to a ready spare, and restart it cleanly, which passes its seat on; \
-                        if no quorum follows, run `folkmoot takeover` at the leader";
+                        if no quorum follows, run `folkmoot takeover` with its name";
     } else if log.voters().len() < 3 {
         found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
                         out what you need, then restore a backup or join another member with an empty directory";

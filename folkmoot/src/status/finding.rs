@@ -139,6 +139,12 @@ pub enum FindingKind {
     NoKeeper,
     /// Accounts exist twice, because both sides of a partition, restore or takeover have added or renewed them.
     DuplicateAccounts,
+    /// The group has several fixed voters or spares, but only one host in reach has the job.
+    SoleWorker,
+    /// A host's clock differs from the others' by a minute or more.
+    ClockSkew,
+    /// A run of a once-key has failed, was lost or was missed in the last 24 hours.
+    FailedRuns,
 }
 
 impl Finding {
@@ -180,6 +186,9 @@ impl FindingKind {
                 | Self::SoleKeeper
                 | Self::NoKeeper
                 | Self::MixedPaging
+                | Self::SoleWorker
+                | Self::ClockSkew
+                | Self::FailedRuns
         )
     }
 
@@ -200,7 +209,10 @@ impl FindingKind {
     #[doc(hidden)]
     pub fn remedy(self) -> &'static str {
         match self {
-            Self::NoQuorum => "bring the missing voters back, or type @takeover if they are gone for good",
+            Self::NoQuorum => {
+                "bring the missing voters back; if they are gone for good, run `folkmoot takeover` with their names, which \
+                 loses what only they had"
+            }
             Self::AddressLost => "restart it with --bind 0.0.0.0, which follows changes of address",
             Self::MtuBlackHole => {
                 "lower the tunnel's MTU, clamp the MSS, or set net.ipv4.tcp_mtu_probing=1 on both hosts"
@@ -296,6 +308,12 @@ impl FindingKind {
             Self::NoKeeper => "give a host a --data-dir, and a --web page that people can reach",
             Self::MixedPaging => "restart them with the same options, or repeats and resolutions may page nobody",
             Self::AlertsFull => "have their senders resolve alerts, or run `folkmoot alerts close ID`",
+            Self::SoleWorker => "start the member of another host with the same `run --on-leader` command",
+            Self::ClockSkew => {
+                "set the clocks right, as with NTP; a once-key that is built from a wrong date runs twice, and uses up \
+                 the key of a later run"
+            }
+            Self::FailedRuns => "`folkmoot runs` lists them; check what each has done before you run it again",
             Self::NotifyFailed | Self::PagingFailed => {
                 "check the command, and read the chat for the calls that it missed"
             }

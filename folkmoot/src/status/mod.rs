@@ -13,7 +13,9 @@ pub(crate) mod foreigners;
 pub(crate) mod hooks;
 pub(crate) mod laptops;
 pub(crate) mod locks;
+pub(crate) mod outage;
 pub(crate) mod reports;
+pub(crate) mod setup;
 pub(crate) mod voters;
 pub(crate) mod work;
 

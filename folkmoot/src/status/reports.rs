@@ -11,6 +11,8 @@ use member::locks::LockStatus;
 use serde::Serialize;
 use store::Displaced;
 
+use super::finding::Finding;
+
 /// Something that happened to a member's history. A report includes all earlier ones of its kind.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -85,6 +87,10 @@ pub struct Details {
     #[doc(hidden)]
     #[serde(skip)]
     pub missed_runs: usize,
+    /// Why there is no quorum, if that is a takeover or this member's removal.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub halt: Option<Finding>,
 }
 
 /// The state of a data directory.

@@ -12,24 +12,15 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
     let missing = group.missing_voters();
     for found in findings.iter_mut().filter(|found| found.kind == FindingKind::QuorumAtRisk && !missing.is_empty()) {
         found.problem += &format!(", because it already lacks {}", list(&missing));
+        // After a takeover, the missing voter may be one that was given up and must not come back as it was.
+        if group.charter().is_some() {
+            found.remedy = "start a member with an empty data directory and the same options, which takes the missing \
+                            voter's seat; if that voter is only down, and no takeover has given it up, start it instead";
+        }
         if missing.iter().any(|name| found.members.contains(name)) {
             found.problem +=
                 " (a former member keeps its seat until a spare takes it, even if its name is in use again)";
         }
-    }
-}
-
-/// Explains the missing quorum of a member whose history a takeover has given up. Its own voters may all be present.
-pub(crate) fn blame_takeover(findings: &mut Vec<Finding>, group: &Group) {
-    if group.history().log().is_superseded() {
-        let name = group.name();
-        let problem =
-            format!("a takeover has given up the history of {name}, which joins the new one once that has a quorum");
-        let remedy = "run `folkmoot doctor` at the leader, which names the missing voters; to keep this history instead, \
-                      stop all voters of the takeover, and start them with empty data directories and this member in \
-                      --leader";
-        findings.retain(|found| found.kind != FindingKind::NoQuorum);
-        findings.push(Finding { kind: FindingKind::NoQuorum, members: vec![name.clone()], problem, remedy });
     }
 }
 

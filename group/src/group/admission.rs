@@ -137,6 +137,23 @@ pub(super) fn remove(
     Some(Ok(peer))
 }
 
+/// Returns true if there is no quorum, and a removal would leave no majority of the fixed voters allowed in.
+///
+/// A host that is cut off cannot tell the others from dead ones. If it removed them, they would all exit when the link
+/// returns. The name may [stand for an id](Name::for_id).
+pub(super) fn would_bar_majority(members: &Members, name: &Name, cx: &Context) -> bool {
+    let log = cx.timeline.history().log();
+    if log.fixed_voters().is_none() || cx.timeline.has_quorum() {
+        return false;
+    }
+    let Some(peer) = name.as_id().or_else(|| members.roster()?.member_called(name).ok()) else {
+        return false;
+    };
+    let is_allowed = |voter| !members.known_register().is_barred(voter);
+    let is_allowed_voter = log.voters().contains(&peer) && is_allowed(peer);
+    is_allowed_voter && !log.has_majorities(|voter| voter != peer && is_allowed(voter))
+}
+
 /// Leaves, because somebody removes this leader. The next leader gets the request again, and finds this peer as the
 /// last holder of its name. A peer that cannot come back needs no bar, and answers itself.
 fn give_way(members: &mut Members) -> Option<Result<PeerId, RemoveRefusal>> {

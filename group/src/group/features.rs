@@ -4,7 +4,7 @@ use overlay::PeerId;
 
 use super::Group;
 use super::layers::VERSION;
-use crate::envelope::{HEADLESS, IDENTITIES, INQUIRIES, LASTING_RECORDS, OBSERVER, PEOPLE};
+use crate::envelope::{CLOCK_INQUIRIES, HEADLESS, IDENTITIES, INQUIRIES, LASTING_RECORDS, OBSERVER, PEOPLE};
 
 impl Group {
     /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later facts.
@@ -27,6 +27,12 @@ impl Group {
     #[doc(hidden)]
     pub fn predates_inquiries(&self, peer: PeerId) -> bool {
         self.lacks(peer, INQUIRIES)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.4 or before, which answers no inquiry about its clock.
+    #[doc(hidden)]
+    pub fn predates_clock_inquiries(&self, peer: PeerId) -> bool {
+        self.lacks(peer, CLOCK_INQUIRIES)
     }
 
     /// Returns true for a reachable peer that was started with `open`, and so may come and go.

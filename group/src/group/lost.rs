@@ -2,9 +2,9 @@
 
 use overlay::PeerId;
 
-use super::{Group, Now};
+use super::{Group, Now, admission};
 use crate::awaited::{Awaited, AwaitedVoter};
-use crate::envelope::TAKEOVER_REQUESTS;
+use crate::envelope::{FIXED_TAKEOVERS, TAKEOVER_REQUESTS};
 use crate::name::Name;
 
 impl Group {
@@ -18,6 +18,19 @@ impl Group {
         }
         self.remove(request, Name::for_id(peer), now);
         true
+    }
+
+    /// Returns true if the leader would refuse a removal, because this side of the group lacks a quorum and must not
+    /// bar the majority. The name may [stand for an id](Name::for_id).
+    #[doc(hidden)]
+    pub fn would_bar_majority(&self, name: &Name) -> bool {
+        admission::would_bar_majority(&self.engine.members, name, &self.engine.cx)
+    }
+
+    /// Returns a fixed voter that refuses this member as removed. This member does no work meanwhile.
+    #[doc(hidden)]
+    pub fn refused_by(&self) -> Option<PeerId> {
+        self.engine.layers.suspension.refused_by()
     }
 
     /// Returns the voters that the group lacks for a quorum.
@@ -53,10 +66,12 @@ impl Group {
         AwaitedVoter { id, name, is_reachable: is_here(id), is_removed: self.register().is_barred(id), has_namesake }
     }
 
-    /// Returns true for a reachable peer of version 0.1.3 or before, which takes over only if it is told so directly.
+    /// Returns true for a reachable peer that takes over only if it is told so directly. Those are the versions before
+    /// 0.1.4, and with fixed voters that one too.
     #[doc(hidden)]
     pub fn predates_takeover_requests(&self, peer: PeerId) -> bool {
-        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, TAKEOVER_REQUESTS)
+        let feature = if self.charter().is_some() { FIXED_TAKEOVERS } else { TAKEOVER_REQUESTS };
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, feature)
     }
 
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.

@@ -223,6 +223,18 @@ impl<P: Peer> Log<P> {
         }
     }
 
+    /// Suspends this peer, or ends that. A suspended peer reports that there is no quorum, and leads nothing, not even
+    /// a takeover. It still votes, so that it costs no other leader a quorum.
+    #[doc(hidden)]
+    pub fn suspend(&mut self, is_suspended: bool, now: Instant) {
+        if self.peers.is_suspended != is_suspended {
+            self.step(now, |log| {
+                log.peers.is_suspended = is_suspended;
+                log.effects.review(Review::Quorum);
+            });
+        }
+    }
+
     /// Sets how much longer than usual an answer may take, because links are slow.
     pub fn set_slack(&mut self, slack: Duration) {
         self.clock.patience = 4 * self.clock.heartbeat + slack;
@@ -295,7 +307,7 @@ impl<P: Peer> Log<P> {
         lost.sort_unstable();
         // This peer is about to hand over to that voter. A rival takeover would leave each side without its quorum.
         let is_superseded = self.peers.successor(self.replica.history(), &self.replica).is_some();
-        let leads = self.peers.is_elected() && !is_superseded && self.breach.is_none();
+        let leads = self.peers.is_elected() && !is_superseded && !self.peers.is_suspended && self.breach.is_none();
         let may = leads && !missing.is_empty() && missing == lost && self.disks_lacking() == 0;
         if may {
             self.step(now, |log| log.proposer().prepare(Attempt::Takeover));

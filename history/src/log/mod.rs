@@ -90,6 +90,7 @@ mod lineage;
 mod machine;
 mod merge;
 mod message;
+mod outage;
 mod output;
 mod paxos;
 mod peers;
@@ -120,6 +121,8 @@ pub(crate) use limits::longest_transit;
 pub use limits::{LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS};
 pub use lineage::Lineage;
 pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};
+#[doc(hidden)]
+pub use outage::Split;
 pub use output::{Alarm, LogEvent, LogTransmit, Read};
 pub use peers::disks::DiskState;
 pub use peers::doubts::Inquiry;

@@ -41,6 +41,11 @@ impl<P: Copy + Ord> Regime<P> {
         history.number > 0 && self.stamp() <= history.stamp()
     }
 
+    /// Returns the Unix time at which this regime was stamped.
+    pub(crate) fn stamp_time(self) -> Duration {
+        Duration::from_millis(self.stamp().saturating_mul(100))
+    }
+
     fn stamp(self) -> u64 {
         self.number >> TAKEOVER_BITS
     }

@@ -21,3 +21,11 @@ const MAX_TICKS: u64 = LAMPORT_JUMP / 2;
 pub(crate) fn lamport_at(unix_millis: u64) -> u64 {
     (unix_millis / TICK_MILLIS).min(MAX_TICKS)
 }
+
+/// Returns the Unix time in milliseconds that a Lamport time stands for. Members before 0.1.5 only count their lines,
+/// so a time from before the year 2001 is none.
+pub(crate) fn unix_millis_of(lamport: u64) -> Option<u64> {
+    const EARLIEST_MILLIS: u64 = 1_000_000_000_000;
+    let millis = lamport.saturating_mul(TICK_MILLIS);
+    (millis >= EARLIEST_MILLIS).then_some(millis)
+}

@@ -343,6 +343,8 @@ impl Claims {
                 }
                 Stage::New | Stage::Dating(_) if is_late => return Err(ClaimError::NoQuorum),
                 Stage::New if pending.waits && !group.has_quorum() => return Ok(None),
+                // A leader that was removed too, and is too old to be suspended, would confirm the claim.
+                Stage::New if group.refused_by().is_some() => return Ok(None),
                 // Otherwise the first claims of a new group would get only the guarantees of level 1.
                 Stage::New if group.is_upgrading() => return Ok(None),
                 Stage::New if group.level() < Level::TWO => Stage::Confirming(pending.submit(None, group, now)?),

@@ -19,6 +19,9 @@ const SUSPECTED_AFTER: Duration = Duration::from_secs(30);
 /// The time after an outage in which the callers that have waited claim their keys.
 const AFTERMATH: Duration = Duration::from_secs(5);
 
+/// A miss that is dated this soon after a takeover counts as one from before it, since the hosts' clocks differ.
+const CLOCK_MARGIN: Duration = Duration::from_secs(60);
+
 /// The most misses of one job on one day that are reported. A minutely job would otherwise bury the chat.
 const DAILY_REPORTS: usize = 5;
 
@@ -62,7 +65,7 @@ impl MissWatch {
             }
             _ => return reports,
         };
-        reports.extend(self.raise(alarm, after, misses, now.instant));
+        reports.extend(self.raise(alarm, after, misses, group, now.instant));
         reports
     }
 
@@ -73,7 +76,14 @@ impl MissWatch {
     }
 
     /// Raises an alarm for the misses whose keys have been free for a time, and returns the reports that are due.
-    fn raise(&mut self, alarm: Alarm, after: Duration, misses: &mut Misses, now: Instant) -> Vec<Report> {
+    fn raise(
+        &mut self,
+        alarm: Alarm,
+        after: Duration,
+        misses: &mut Misses,
+        group: &Group,
+        now: Instant,
+    ) -> Vec<Report> {
         let is_overdue = |key| self.free_since.get(&key).is_some_and(|since| *since + after <= now);
         let is_due = |miss: &Miss| miss.alarm != alarm && is_overdue(miss.run.key) && !misses.is_wanted(miss.run.key);
         if !misses.iter().any(is_due) {
@@ -88,7 +98,8 @@ impl MissWatch {
             let count = counts.entry((miss.run.family(), miss.run.since.as_millis() / DAY_MS)).or_insert(0);
             *count += 1;
             if is_due(miss) && *count <= DAILY_REPORTS {
-                reports.push(describe(&miss.run, alarm, *count == DAILY_REPORTS));
+                let is_certain = alarm == Alarm::Confirmed && !predates_takeover(&miss.run, group);
+                reports.push(describe(&miss.run, is_certain, *count == DAILY_REPORTS));
             }
             // A suspicion that nobody has heard of needs no correction.
             if is_due(miss) && (alarm == Alarm::Confirmed || *count <= DAILY_REPORTS) {
@@ -117,9 +128,15 @@ fn corrections(misses: &mut Misses, group: &Group) -> Vec<Report> {
     reports
 }
 
+/// Returns true if a run was due before the last takeover. The new history cannot know what the lost hosts have run.
+fn predates_takeover(run: &MissedRun, group: &Group) -> bool {
+    let due_at = Duration::from_millis(run.since.as_millis());
+    group.history().log().last_takeover_time().is_some_and(|takeover| due_at <= takeover + CLOCK_MARGIN)
+}
+
 /// A suspicion and its confirmation have the same key, so the chat gets only the first.
-fn describe(run: &MissedRun, alarm: Alarm, is_last: bool) -> Report {
-    let doubt = if alarm == Alarm::Suspected { ", unless a host out of reach has started it" } else { "" };
+fn describe(run: &MissedRun, is_certain: bool, is_last: bool) -> Report {
+    let doubt = if is_certain { "" } else { ", unless a host out of reach has started it" };
     let rest = if is_last { "; see `folkmoot runs` for further misses of this job that day" } else { "" };
     let news = format!("was missed{doubt}: at {}, {}{rest}", run.host, verbatim(&run.reason));
     Report::new(&run.key, &run.title(), &news)

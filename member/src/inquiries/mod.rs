@@ -1,4 +1,4 @@
-//! Questions about what only another member knows: the findings about its host, and why somebody does not lead.
+//! Questions about what only another member knows: the findings about its host, its clock, and why somebody does not lead.
 //!
 //! They are asked when a person wants to know, so an idle group pays nothing. All go out at once, under one deadline.
 
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use self::absentees::Absentees;
 use crate::output::{Outbox, Output};
-use crate::reports::{HostAnswer, HostReport, PassedOver};
+use crate::reports::{ClockOffsets, HostAnswer, HostReport, PassedOver};
 use crate::rpc::{Ended, Requester, Rpc};
 use crate::work::{Work, shorten};
 
@@ -25,6 +25,9 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The longest wait for a delay, which is short because `status` waits too.
 const DELAY_TIMEOUT: Duration = Duration::from_millis(400);
+
+/// The longest wait for a host's clock, which is also the greatest error of the comparison.
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest delay that a peer can report. Real ones last an hour at most.
 const MAX_DELAY: Duration = Duration::from_secs(24 * 3600);
@@ -39,6 +42,8 @@ enum Question {
     Findings,
     /// What keeps this member from the lead? The answer is a [`Waiting`].
     Delay(PeerId),
+    /// What time is it? The answer is a [`Timestamp`].
+    Clock,
 }
 
 /// The reason of a delay and the time that is left of it, if there is one.
@@ -66,6 +71,7 @@ struct Inquiry {
 enum Subject {
     Hosts(BTreeMap<Name, HostAnswer>),
     Lead { name: Name, delay: Option<Delay>, otherwise: &'static str },
+    Clocks(ClockOffsets),
 }
 
 impl Inquiries {
@@ -101,6 +107,22 @@ impl Inquiries {
         self.open.insert(request, Inquiry { unanswered, subject: Subject::Hosts(answers) });
     }
 
+    /// Asks every member but the observers for the time. Those that are too old for that, or do not answer, are left out.
+    pub(crate) fn ask_clocks(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
+        let mut offsets = ClockOffsets::new();
+        let mut unanswered = BTreeMap::new();
+        for host in hosts(group) {
+            let peer = host.rank.peer;
+            if peer == group.me().id {
+                offsets.insert(host.name.clone(), 0);
+            } else if !group.predates_clock_inquiries(peer) {
+                self.rpc.ask(peer, &Question::Clock, request, now + CLOCK_TIMEOUT, outbox);
+                unanswered.insert(peer, host.name.clone());
+            }
+        }
+        self.open.insert(request, Inquiry { unanswered, subject: Subject::Clocks(offsets) });
+    }
+
     /// Finds out why the highest rank does not lead. That member may be waiting, or the leader may refuse to yield.
     pub(crate) fn ask_lead(&mut self, request: u64, work: &Work, group: &Group, outbox: &mut Outbox, now: Instant) {
         let both = hosts(group).max_by_key(|host| host.rank).zip(group.leader());
@@ -134,7 +156,7 @@ impl Inquiries {
         work: &Work,
         group: &Group,
         outbox: &mut Outbox,
-        now: Instant,
+        now: Now,
     ) -> bool {
         let Extension::Envelope(from, TAG_INQUIRY, content) = extension else {
             self.needs_review |= matches!(extension, Extension::Contact(_));
@@ -148,10 +170,12 @@ impl Inquiries {
                 self.requesters.push(requester);
             }
             Some((requester, Question::Delay(peer))) => {
+                let now = now.instant;
                 let delay = work.delay_of(peer, group, now);
                 let waiting: Waiting = delay.map(|delay| (delay.reason.into(), delay.until.map(|end| end - now)));
                 requester.answer(&waiting, outbox);
             }
+            Some((requester, Question::Clock)) => requester.answer(&now.wall, outbox),
             _ => {}
         }
         true
@@ -175,7 +199,7 @@ impl Inquiries {
         }
         while let Some(ended) = self.rpc.poll(now.instant) {
             if let Some(inquiry) = self.open.get_mut(&ended.purpose) {
-                inquiry.handle_answer(&ended, now.instant);
+                inquiry.handle_answer(&ended, now);
             }
         }
         self.open.retain(|request, inquiry| {
@@ -193,7 +217,7 @@ impl Inquiries {
 }
 
 impl Inquiry {
-    fn handle_answer(&mut self, ended: &Ended<u64>, now: Instant) {
+    fn handle_answer(&mut self, ended: &Ended<u64>, now: Now) {
         let Some(name) = self.unanswered.remove(&ended.peer) else { return };
         match &mut self.subject {
             Subject::Hosts(answers) => {
@@ -203,12 +227,19 @@ impl Inquiry {
             Subject::Lead { delay, otherwise, .. } => match ended.answer::<Waiting>() {
                 Some(Some((mut reason, left))) => {
                     shorten(&mut reason);
-                    let theirs = Delay { reason: reason.into(), until: left.map(|left| now + left.min(MAX_DELAY)) };
+                    let until = left.map(|left| now.instant + left.min(MAX_DELAY));
+                    let theirs = Delay { reason: reason.into(), until };
                     *delay = Delay::longest([delay.take(), Some(theirs)]);
                 }
                 Some(None) => {}
                 None => *otherwise = "it or the leader did not answer in time",
             },
+            Subject::Clocks(offsets) => {
+                if let Some(theirs) = ended.answer::<Timestamp>() {
+                    let ahead_ms = i128::from(theirs.as_millis()) - i128::from(now.wall.as_millis());
+                    offsets.insert(name, ahead_ms);
+                }
+            }
         }
     }
 }
@@ -217,6 +248,7 @@ impl Subject {
     fn into_output(self, request: u64, now: Now) -> Output {
         match self {
             Self::Hosts(answers) => Output::HostsAnswered(request, answers),
+            Self::Clocks(offsets) => Output::ClocksCompared(request, offsets),
             Self::Lead { name, delay, otherwise } => {
                 let Delay { reason, until } = delay.unwrap_or(Delay { reason: otherwise.into(), until: None });
                 let left = until.map(|end| end.saturating_duration_since(now.instant).as_millis() as u64);
@@ -239,6 +271,7 @@ mod tests {
     #[test]
     fn questions_keep_their_bytes() {
         assert_eq!(overlay::encode(&Question::Findings).unwrap(), [0; 4]);
+        assert_eq!(overlay::encode(&Question::Clock).unwrap(), [0, 0, 0, 2]);
         let peer = PeerId::new(uuid::Uuid::max());
         assert_eq!(overlay::encode(&Question::Delay(peer)).unwrap(), overlay::encode(&(1_u32, peer)).unwrap());
     }

@@ -269,7 +269,7 @@ impl Member {
             || self.edits.handle_extension(&extension)
             || self.takeovers.handle_extension(&extension, chat.get_mut(), group, outbox, now)
             || self.durability.handle_extension(&extension, now.instant)
-            || self.inquiries.handle_extension(&extension, work, group, outbox, now.instant)
+            || self.inquiries.handle_extension(&extension, work, group, outbox, now)
             || files.handle_extension(&extension, group, now.instant);
         if !is_taken {
             chat.handle_extension(extension, group, outbox, now);

@@ -45,6 +45,11 @@ impl Member {
         self.inquiries.ask_hosts(request, &self.group, &mut self.outbox, now.instant);
     }
 
+    /// Asks the other hosts for the time. [`Output::ClocksCompared`] follows.
+    pub fn compare_clocks(&mut self, request: u64, now: Now) {
+        self.inquiries.ask_clocks(request, &self.group, &mut self.outbox, now.instant);
+    }
+
     /// Returns how this member pages accounts, if it does.
     pub fn pager_options(&self) -> Option<&PagerOptions> {
         self.people.pager_options.as_ref()

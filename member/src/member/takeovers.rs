@@ -15,6 +15,13 @@ impl Member {
         Ok(())
     }
 
+    /// Has the leader take over without the named voters, which must be exactly the missing ones.
+    /// [`TakenOver`](crate::Output::TakenOver) follows within 20 s.
+    #[doc(hidden)]
+    pub fn request_takeover(&mut self, request: u64, lost: Vec<String>, now: Now) {
+        self.takeovers.take_over(request, lost, now.instant);
+    }
+
     /// Returns whom a name or an id means in `remove --lost`.
     #[doc(hidden)]
     pub fn find_lost(&self, given: &str) -> Result<LostMember, NotLost> {

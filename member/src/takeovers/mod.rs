@@ -1,5 +1,5 @@
-//! Giving up lost voters at any member of a group without fixed voters: `remove NAME --lost`, and a terminal's
-//! `@takeover`.
+//! Giving up lost voters at any member: the shell's `takeover`, and in a group without fixed voters also
+//! `remove NAME --lost` and a terminal's `@takeover`.
 //!
 //! Only the leader can take over, so the member at which the person sits asks it:
 //!
@@ -17,6 +17,7 @@
 
 mod attempt;
 mod message;
+mod named;
 mod serving;
 mod target;
 
@@ -31,11 +32,12 @@ use tracing::info;
 
 use self::attempt::{Attempt, Step};
 pub use self::message::fuzz;
+use self::named::{Before, Unchecked};
 use self::serving::Server;
 pub use self::target::LostMember;
 pub(crate) use self::target::find_lost;
 use crate::envelope::TAG_TAKEOVER;
-pub use crate::lost::{GiveUpError, NotLost};
+pub use crate::lost::{GiveUpError, NotLost, TakenOver};
 use crate::output::{Outbox, Output};
 use crate::rpc::{Requester, Rpc};
 
@@ -44,13 +46,27 @@ use crate::rpc::{Requester, Rpc};
 pub(crate) struct Takeovers {
     /// The commands under way, by the numbers of their requests. Each ends by a deadline.
     attempts: BTreeMap<u64, Attempt>,
+    /// The shell's commands that will become attempts once their names are checked.
+    unchecked: BTreeMap<u64, Unchecked>,
+    /// For each attempt that comes from the shell, the state of the log at its start.
+    before: BTreeMap<u64, Before>,
     rpc: Rpc<u64>,
     server: Server,
 }
 
 impl Takeovers {
     pub(crate) fn new(seed: u64) -> Self {
-        Self { attempts: BTreeMap::new(), rpc: Rpc::new(TAG_TAKEOVER, seed), server: Server::new(seed) }
+        Self {
+            attempts: BTreeMap::new(),
+            unchecked: BTreeMap::new(),
+            before: BTreeMap::new(),
+            rpc: Rpc::new(TAG_TAKEOVER, seed),
+            server: Server::new(seed),
+        }
+    }
+
+    pub(crate) fn take_over(&mut self, request: u64, names: Vec<String>, now: Instant) {
+        self.unchecked.insert(request, Unchecked::new(names, now));
     }
 
     pub(crate) fn give_up(&mut self, request: u64, voters: Vec<PeerId>, now: Instant) {
@@ -91,11 +107,14 @@ impl Takeovers {
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.attempts.is_empty() && self.rpc.is_idle()
+        self.attempts.is_empty() && self.unchecked.is_empty() && self.rpc.is_idle()
     }
 
     /// Advances one command. Returns true if there was any work.
     pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        if self.check_names(group, outbox, now.instant) {
+            return true;
+        }
         while let Some(ended) = self.rpc.poll(now.instant) {
             if let Some(attempt) = self.attempts.get_mut(&ended.purpose) {
                 attempt.handle_answer(ended.answer(), group, now.instant);
@@ -118,7 +137,10 @@ impl Takeovers {
                         Err(error) => info!(reason = ?error, "giving up lost voters has failed"),
                     }
                     self.attempts.remove(&number);
-                    outbox.push_back(Output::GivenUp(number, verdict));
+                    outbox.push_back(match self.before.remove(&number) {
+                        Some(before) => Output::TakenOver(number, before.judge(verdict, group)),
+                        None => Output::GivenUp(number, verdict),
+                    });
                 }
             }
             return true;
@@ -127,6 +149,24 @@ impl Takeovers {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.attempts.values().filter_map(Attempt::poll_timeout).chain(self.rpc.poll_timeout()).min()
+        let attempts = self.attempts.values().filter_map(Attempt::poll_timeout);
+        let checks = self.unchecked.values().map(|command| command.check_by);
+        attempts.chain(checks).chain(self.rpc.poll_timeout()).min()
+    }
+
+    /// Begins or refuses one of the shell's commands. Returns false if none is due.
+    fn check_names(&mut self, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
+        let Some((&number, command)) = self.unchecked.iter().find(|(_, command)| command.is_due(group, now)) else {
+            return false;
+        };
+        match command.check(group) {
+            Ok(lost) => {
+                self.before.insert(number, Before::new(group));
+                self.give_up(number, lost, now);
+            }
+            Err(refusal) => outbox.push_back(Output::TakenOver(number, Err(refusal))),
+        }
+        self.unchecked.remove(&number);
+        true
     }
 }

@@ -46,7 +46,7 @@ impl Server {
         now: Now,
     ) -> Answer {
         let is_busy = matches!(self.state, State::TakingOver { until } if now.instant < until);
-        if is_busy || group.has_quorum() || !group.believes_to_lead() || group.charter().is_some() {
+        if is_busy || group.has_quorum() || !group.believes_to_lead() {
             return Answer::Wait;
         }
         let mut others = group.awaited().voters;
@@ -62,7 +62,8 @@ impl Server {
         }
         let log = group.history().log();
         let can_follow = |voter| log.standing_of(voter).is_some() && !log.failed_voters().contains(&voter);
-        let is_stalemate = log.stands() && others.iter().all(|voter| can_follow(voter.id));
+        // Fixed voters are given up only by name, since their writes go with them.
+        let is_stalemate = group.charter().is_none() && log.stands() && others.iter().all(|voter| can_follow(voter.id));
         let may_proceed = others.is_empty() || is_stalemate && self.has_awaited_merge(now.instant);
         if !may_proceed {
             return Answer::Wait;

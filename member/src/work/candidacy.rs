@@ -29,7 +29,7 @@ pub(super) enum Message {
 pub(super) enum Tier {
     /// It must not work.
     Barred,
-    /// It is behind, its disk hangs or fails, or it is leaving.
+    /// It is behind, its disk hangs or fails, a voter has removed it, or it is leaving.
     Unfit,
     Resting,
     /// It has neither work nor a host check.

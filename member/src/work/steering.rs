@@ -74,8 +74,12 @@ impl Work {
             }
             Tier::Ready => None,
         };
-        let loading = Delay::as_long_as(self.is_loading, "it is loading its keys and locks");
-        Delay::longest([standing, loading, self.penalty(group, now), group.delay_of(peer, now)])
+        let superseded =
+            Delay::as_long_as(group.history().log().is_superseded(), "a takeover has given up its history");
+        // Without a quorum, a member cannot know whether its keys are current.
+        let why_loading = if group.has_quorum() { "it is loading its keys and locks" } else { "there is no quorum" };
+        let loading = Delay::as_long_as(self.is_loading, why_loading);
+        Delay::longest([superseded, standing, loading, self.penalty(group, now), group.delay_of(peer, now)])
     }
 
     /// Returns true if this has given the group something to do, or has changed the candidacy.

@@ -18,7 +18,7 @@ use super::candidacy::{Candidacy, Tier, may_lead};
 pub(super) struct Candidate {
     pub(super) rank: Rank<PeerId>,
     pub(super) tier: Tier,
-    /// False if it is broken, or lacks the group's keyspace. Any other member leads better, even one that cannot work.
+    /// False if it is broken or suspended, or lacks the group's keyspace. Any other member leads better, even one that cannot work.
     pub(super) may_lead: bool,
     /// The time of its last setback, unless its work has succeeded since.
     pub(super) suspect_since: Option<Instant>,
@@ -42,10 +42,11 @@ impl Candidate {
     /// Returns a member as far as the group knows it, without regard to its work.
     pub(super) fn idle(rank: Rank<PeerId>, group: &Group, now: Instant) -> Self {
         let fitness = group.fitness_of(rank.peer);
+        let is_suspended = rank.peer == group.me().id && group.refused_by().is_some();
         Self {
             rank,
             tier: Tier::Idle,
-            may_lead: fitness != Fitness::Broken,
+            may_lead: fitness != Fitness::Broken && !is_suspended,
             suspect_since: None,
             is_running: true,
             // While histories meet, a member must take the lead that it is given for the sake of its history.

@@ -109,7 +109,7 @@ pub(crate) enum CommandError {
          --locks if the group has locks"
     )]
     TooFewDisks(usize),
-    /// A refused takeover, and a finding about another group in reach.
+    /// A refused takeover, and a finding about another group or history in reach.
     #[error("{0}; {1}")]
     BesideForeigners(Box<Self>, String),
     #[error("this member is from before a restore: {0}")]
@@ -119,6 +119,11 @@ pub(crate) enum CommandError {
          the only voter, stop it while a spare is running"
     )]
     NeededVoter(Name),
+    #[error(
+        "nobody was removed: without {0}, no majority of the voters would be allowed in, and this host may be the one \
+         that is cut off; if the missing voters are gone for good, run `folkmoot takeover` first, and remove them then"
+    )]
+    BarsMajority(Name),
     #[error(transparent)]
     StepDown(#[from] StepDownError),
     #[error(transparent)]

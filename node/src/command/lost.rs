@@ -30,12 +30,14 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
 pub(super) async fn give_up(node: &Node, voters: &[AwaitedVoter]) -> Outcome {
     let verdict = node.give_up_voters(voters.iter().map(|voter| voter.id).collect()).await?;
     verdict.map_err(|error| explain(error, |why| why))?;
-    Ok(Reply::TakenOver { lost: voters.iter().map(AwaitedVoter::to_string).collect() })
+    Ok(Reply::TakenOver { lost: voters.iter().map(AwaitedVoter::to_string).collect(), report: None })
 }
 
 /// `complete` adds what the command has done all the same.
-fn explain(error: GiveUpError, complete: impl FnOnce(String) -> String) -> CommandError {
+pub(super) fn explain(error: GiveUpError, complete: impl FnOnce(String) -> String) -> CommandError {
     match error {
+        GiveUpError::Refused(error) => error.into(),
+        GiveUpError::TooFewDisks(lacking) => CommandError::TooFewDisks(lacking),
         GiveUpError::NotRemoved(error) => error.into(),
         GiveUpError::Ambiguous(name) => CommandError::Ambiguous(name),
         GiveUpError::Awaited(voters) => CommandError::StillAwaited(complete(format!(

@@ -30,6 +30,7 @@ mod requests;
 mod rooms;
 mod rules;
 mod table;
+mod takeover;
 pub(crate) mod test_page;
 pub(crate) mod text;
 pub(crate) mod typed;
@@ -176,6 +177,10 @@ pub(crate) enum Command {
     Takeover {
         lost: Vec<String>,
     },
+    /// The same at any member, which asks the leader and waits for a quorum.
+    ForwardTakeover {
+        lost: Vec<String>,
+    },
     /// A takeover at any member, which a person at a terminal has confirmed for these voters.
     GiveUp(Vec<AwaitedVoter>),
     Status,
@@ -310,7 +315,8 @@ impl Command {
             Self::Allow { peer } => node.durably(node.allow(peer)).await.map(|()| Reply::Allowed { peer })?,
             Self::Invite { seconds } => requests::invite(node, Some(seconds)).await?,
             Self::InviteAll => requests::invite(node, None).await?,
-            Self::Takeover { lost } => requests::take_over(node, lost).await?,
+            Self::Takeover { lost } => takeover::at_leader(node, lost).await?,
+            Self::ForwardTakeover { lost } => takeover::at_any_member(node, lost).await?,
             Self::Status => reports::status(node, None).await?,
             Self::CurrentStatus => reports::current_status(node).await?,
             Self::Doctor => Reply::Diagnosis(doctor::run(node).await?),

@@ -56,6 +56,9 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     if is_here && node.needs_vote_of(name.clone()).await? {
         return Err(CommandError::NeededVoter(name));
     }
+    if node.would_bar_majority(id.map_or_else(|| name.clone(), Name::for_id)).await? {
+        return Err(CommandError::BarsMajority(name));
+    }
     let removed = match id {
         Some(id) => node.remove_member(id, name.clone()).await?.ok_or(CommandError::Ambiguous(name.clone()))?,
         None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {

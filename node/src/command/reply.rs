@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::doctor::DoctorReply;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
+use super::takeover::{self, TakeoverReport};
 use super::text::alerts::AlertReply;
 use super::text::hooks::HookReply;
 use super::text::inquired::Inquired;
@@ -186,6 +187,8 @@ pub(crate) enum Reply {
     TakenOver {
         #[serde(skip)]
         lost: Vec<String>,
+        #[serde(flatten)]
+        report: Option<TakeoverReport>,
     },
     Status {
         group: String,
@@ -314,7 +317,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Alerts(reply)) => reply.text(now),
         Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local, now)),
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
-        Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
+        Ok(Reply::TakenOver { lost, report }) => takeover::text(lost, report.as_ref(), now),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
             format::status(status, work, details.as_deref(), group, node.gateway(), inquired.remark(now))
         }

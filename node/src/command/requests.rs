@@ -1,8 +1,8 @@
-//! The commands that ask the group for something: an invitation, a takeover, a lock's release, a vote or a name.
+//! The commands that ask the group for something: an invitation, a lock's release, a vote or a name.
 
 use std::time::Duration;
 
-use folkmoot::{FindingKind, NameRefusal, Node, Proposal, ProposalState, User};
+use folkmoot::{NameRefusal, Node, Proposal, ProposalState, User};
 
 use super::arguments::Motion;
 use super::error::CommandError;
@@ -14,25 +14,6 @@ pub(super) async fn invite(node: &Node, seconds: Option<u64>) -> Outcome {
     reports::check_address(node).await?;
     let Some(seconds) = seconds else { return Ok(Reply::InvitedAll { invitation: node.access().invitation() }) };
     Ok(Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds })
-}
-
-/// Goes on without the lost voters. A refusal names the members of other groups, which may be the ones that are missed.
-pub(super) async fn take_over(node: &Node, lost: Vec<String>) -> Outcome {
-    let foreign = node.diagnose_foreigners().await?;
-    // A new host may have joined an old laptop. A takeover there would bring back what the restore was meant to undo.
-    if let Some(found) = foreign.iter().find(|found| found.kind == FindingKind::LeftBehind) {
-        return Err(CommandError::LeftBehind(found.to_string()));
-    }
-    let name = |refusal, found| CommandError::BesideForeigners(Box::new(refusal), found);
-    begin_takeover(node, lost).await.map_err(|refusal| foreign.iter().map(ToString::to_string).fold(refusal, name))
-}
-
-async fn begin_takeover(node: &Node, lost: Vec<String>) -> Outcome {
-    if let lacking @ 1.. = node.disks_lacking().await? {
-        return Err(CommandError::TooFewDisks(lacking));
-    }
-    node.takeover(lost.clone()).await?;
-    Ok(Reply::TakenOver { lost })
 }
 
 pub(super) async fn unlock(node: &Node, name: String) -> Outcome {

@@ -57,7 +57,9 @@ impl Command {
             Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
                 (MembersOnly, false)
             }
-            Self::RemoveLost { .. } | Self::GiveUp(_) | Self::CurrentStatus => (MembersOnly, true),
+            Self::RemoveLost { .. } | Self::ForwardTakeover { .. } | Self::GiveUp(_) | Self::CurrentStatus => {
+                (MembersOnly, true)
+            }
             Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
                 (MembersOnly, true)

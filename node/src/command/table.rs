@@ -247,9 +247,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Invite { seconds })
     }),
     define("takeover", "NAMES", "goes on without members that are dead", |given| {
-        Ok(Command::Takeover { lost: given.names("lost")? })
+        let lost = given.names("lost")?;
+        Ok(if given.switch("forward")? { Command::ForwardTakeover { lost } } else { Command::Takeover { lost } })
     })
     .in_shell(&["lost"], "Go on without these voters, which must be dead for good; it may lose messages")
+    .waits(Wait::AtLength)
     .reports(Report::Takeover),
     define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |given| {
         Ok(if given.switch("current")? { Command::CurrentStatus } else { Command::Status })

@@ -64,7 +64,7 @@ fn each_reply_has_its_fields() {
     };
     has(removed, json!({ "id": ID, "notice": "change the secret", "hooks": [] }));
     has(Reply::Allowed { peer: id() }, json!({}));
-    has(Reply::TakenOver { lost: vec!["bob".into()] }, json!({}));
+    has(Reply::TakenOver { lost: vec!["bob".into()], report: None }, json!({}));
 }
 
 #[test]

@@ -79,6 +79,10 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             if name == "alerts" {
                 versions::require_option(name, &mut member, json)?;
             }
+            // An older member ignores this field, and names the leader if it is not that itself.
+            if name == "takeover" {
+                fields["forward"] = json!(true);
+            }
             if name == "remove" && fields.get("lost").is_some() {
                 versions::require_option("--lost", &mut member, json)?;
                 handling.wait = Wait::AtLength;

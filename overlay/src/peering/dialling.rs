@@ -53,12 +53,16 @@ impl Peering {
     pub fn handle_dialled(
         &mut self,
         dial: DialId,
-        reached: Result<PeerId, DialFailure>,
+        mut reached: Result<PeerId, DialFailure>,
         is_reachable: impl Fn(PeerId) -> bool,
         now: Instant,
     ) {
         match reached {
             Err((DialError::Refused(Refusal::Outdated), _)) => self.handle_copy(),
+            // The two sides of a partition may have removed each other. A removed peer's word must stop nobody.
+            Err((DialError::Refused(Refusal::Barred), Some(by))) if self.refusal(by) == Some(Refusal::Barred) => {
+                reached = Err((DialError::Connect("it was removed".into()), Some(by)));
+            }
             Err((DialError::Refused(Refusal::Barred), by)) => self.events.push_back(Event::Barred { by }),
             _ => {}
         }

@@ -101,6 +101,7 @@ impl Invariants {
             }
             member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
             member::Output::GivenUp(request, verdict) => self.lost.note_verdict(*request, verdict),
+            member::Output::TakenOver(request, verdict) => self.lost.note_verdict(*request, &verdict.clone().map(drop)),
             member::Output::TakeoverBegun => {
                 self.logs.histories.note_takeover(log.me());
                 self.lost.check_takeover(now)

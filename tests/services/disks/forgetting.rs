@@ -47,7 +47,6 @@ fn an_old_copy_that_a_witness_has_seen_move_on_waits_too_however_often_it_restar
 
 #[test]
 fn an_old_copy_whose_clock_stays_behind_exits_once_and_then_votes_again() {
-    let slow_clock = preload::compile("disks/clock.c");
     let site = Site::found();
     site.kill(&[1]);
     site.copy(1);
@@ -56,7 +55,7 @@ fn an_old_copy_whose_clock_stays_behind_exits_once_and_then_votes_again() {
     site.revert(1);
     site.until("bob is missed", || [0, 2].iter().all(|at| site.trio.status(*at)["missing"] == json!(["bob"])));
 
-    let start = || spawn("bob", site.command(1).env("LD_PRELOAD", &slow_clock));
+    let start = || spawn("bob", site.command(1).env("LD_PRELOAD", &*preload::SLOW_CLOCK));
     let outdated = start();
     assert_eq!(outdated.exit_code(), 1);
     assert!(outdated.stderr().concat().contains("this data directory is an old copy"), "{:?}", outdated.stderr());

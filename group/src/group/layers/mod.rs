@@ -12,6 +12,7 @@ mod pre_vote;
 mod recovery;
 mod reports;
 mod survey;
+mod suspension;
 mod versions;
 
 use std::time::{Duration, Instant};
@@ -32,6 +33,7 @@ use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
 use self::recovery::Recovery;
 use self::survey::Survey;
+use self::suspension::Suspension;
 pub(super) use self::versions::VERSION;
 use self::versions::Versions;
 use super::context::Context;
@@ -52,6 +54,7 @@ pub(super) struct Layers {
     pub(super) leasing: Leasing,
     pub(super) survey: Survey,
     pub(super) pre_vote: PreVote,
+    pub(super) suspension: Suspension,
     pub(super) damping: Damping,
     pub(super) handover: Handover,
     pub(super) barriers: Barriers,
@@ -85,6 +88,7 @@ impl Layers {
             leasing,
             survey,
             pre_vote,
+            suspension: Suspension::new(timeout, now),
             damping,
             handover,
             barriers,
@@ -114,6 +118,7 @@ impl Layers {
 
     pub(super) fn handle_reachable(&mut self, peer: &PeerInfo, members: &Members, cx: &mut Context) {
         self.damping.handle_reachable(peer, cx.now.instant);
+        self.suspension.handle_reachable(peer.id, cx.now.instant);
         self.greet(peer.id, members, cx);
     }
 
@@ -273,6 +278,7 @@ impl Layers {
     }
 
     pub(super) fn review(&mut self, members: &mut Members, cx: &mut Context) {
+        self.suspension.review(members, cx);
         let log = cx.timeline.history().log();
         self.lag.review(log, cx.now.instant);
         if !cx.timeline.has_quorum() {
@@ -298,7 +304,8 @@ impl Layers {
         if log.fixed_voters().is_some() {
             log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
         }
-        self.pre_vote.review(self.patience / 2, members, cx);
+        let must_wait = self.suspension.awaits_answers(members, cx);
+        self.pre_vote.review(must_wait, self.patience / 2, members, cx);
         self.doubts.review(&self.versions, members, cx);
         self.review_lease(record, is_leaving, members, cx);
         if self.leasing.is_new() {

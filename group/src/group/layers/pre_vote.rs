@@ -25,14 +25,14 @@ impl PreVote {
     }
 
     /// Tells the log whether it may raise a ballot. A peer that has come into reach since the election counts only after
-    /// a `pause`, in which the election finds any leader that it has.
-    pub(super) fn review(&mut self, pause: Duration, members: &Members, cx: &mut Context) {
+    /// a `pause`, in which the election finds any leader that it has. `must_wait` is true if something else forbids it.
+    pub(super) fn review(&mut self, must_wait: bool, pause: Duration, members: &Members, cx: &mut Context) {
         let (log, now) = (cx.timeline.history_mut().log_mut(), cx.now.instant);
         self.0 = members.election().is_leader().then(|| self.0.take().unwrap_or((now, BTreeSet::new())));
         let may_prepare = self.0.as_ref().filter(|_| log.established().is_none()).is_some_and(|(elected, heard)| {
             let is_settled = |since: Instant| since <= *elected || since + pause <= now;
             log.could_lead_with(|voter| heard.contains(&voter) && members.peers().since(voter).is_some_and(is_settled))
         });
-        log.hold_back(!may_prepare, now);
+        log.hold_back(must_wait || !may_prepare, now);
     }
 }

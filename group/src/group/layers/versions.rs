@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use overlay::PeerId;
 
 use crate::envelope::{
-    CHAINED_NAMES, COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, INQUIRIES,
-    LASTING_RECORDS, NETWORKS, OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
+    CHAINED_NAMES, CLOCK_INQUIRIES, COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FIXED_TAKEOVERS, FLOW,
+    HEADLESS, Hello, IDENTITIES, INQUIRIES, LASTING_RECORDS, NETWORKS, OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY,
+    TAKEOVER_REQUESTS, UNANSWERED,
 };
 use crate::group::outbox::Outbox;
 use crate::message::Message;
@@ -29,8 +30,9 @@ pub(crate) struct Versions {
 
 impl Versions {
     pub(super) fn greet(&self, peer: PeerId, outbox: &mut Outbox) {
-        let extensions =
-            if outbox.has_extensions() { EXTENSIONS | TAKEOVER_REQUESTS | LASTING_RECORDS | INQUIRIES } else { 0 };
+        let of_layers =
+            EXTENSIONS | TAKEOVER_REQUESTS | FIXED_TAKEOVERS | LASTING_RECORDS | INQUIRIES | CLOCK_INQUIRIES;
+        let extensions = if outbox.has_extensions() { of_layers } else { 0 };
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };

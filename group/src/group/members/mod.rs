@@ -125,10 +125,19 @@ impl Members {
         self.refusals.is_known(member)
     }
 
-    /// Notes that a member, or a stranger, refuses this one as removed. Returns true if the group has most likely removed
-    /// this peer.
-    pub(super) fn is_shut_out(&mut self, by: Option<PeerId>, now: Instant) -> bool {
-        self.refusals.handle_refusal(by, self.partners.len(), now)
+    /// Notes that a member refuses this one as removed.
+    pub(super) fn note_refusal(&mut self, by: PeerId, now: Instant) {
+        self.refusals.note(by, now);
+    }
+
+    /// Returns the members that have lately refused this one as removed.
+    pub(super) fn refusing(&self, now: Instant) -> impl Iterator<Item = PeerId> {
+        self.refusals.standing(now)
+    }
+
+    /// Returns true if the group has most likely removed this peer. Call it after a refusal.
+    pub(super) fn is_shut_out(&self) -> bool {
+        self.refusals.outweigh(self.partners.len())
     }
 
     /// Reports the barred peers to the mesh, if they have changed.

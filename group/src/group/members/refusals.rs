@@ -9,21 +9,34 @@ use overlay::PeerId;
 /// this one may come back.
 const LASTING: Duration = Duration::from_secs(10);
 
-/// The members that refuse this one, each with the time of the first refusal, and true if it has lasted.
+/// How long a refusal stands unless it is repeated. A missing voter is dialled at least every 8 s.
+const LAPSE: Duration = Duration::from_secs(10);
+
+/// The refusals of each member that has not been reachable since.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Refusals(BTreeMap<PeerId, (Instant, bool)>);
+pub(super) struct Refusals(BTreeMap<PeerId, Refusal>);
+
+#[derive(Clone, Copy, Debug)]
+struct Refusal {
+    first: Instant,
+    latest: Instant,
+}
 
 impl Refusals {
-    /// Notes a refusal by a member, or by a stranger. Returns true if this member should believe that it is removed:
-    /// nobody else answers, or no more members do than refuse it for good. Several may have been removed at once, and
-    /// still answer each other.
-    pub(super) fn handle_refusal(&mut self, by: Option<PeerId>, partners: usize, now: Instant) -> bool {
-        if let Some(by) = by {
-            let (since, lasts) = self.0.entry(by).or_insert((now, false));
-            *lasts |= *since + LASTING <= now;
-        }
-        let lasting = self.0.values().filter(|(_, lasts)| *lasts).count();
-        partners == 0 || lasting >= partners
+    pub(super) fn note(&mut self, by: PeerId, now: Instant) {
+        self.0.entry(by).or_insert(Refusal { first: now, latest: now }).latest = now;
+    }
+
+    /// Returns true if this member, which has just been refused, should believe that it is removed: nobody else answers,
+    /// or no more members do than refuse it for good. Several may have been removed at once, and still answer each other.
+    pub(super) fn outweigh(&self, partners: usize) -> bool {
+        let lasting = self.0.values().filter(|refusal| refusal.first + LASTING <= refusal.latest).count();
+        lasting >= partners
+    }
+
+    /// Returns the members whose latest refusal has not lapsed.
+    pub(super) fn standing(&self, now: Instant) -> impl Iterator<Item = PeerId> {
+        self.0.iter().filter(move |(_, refusal)| now < refusal.latest + LAPSE).map(|(member, _)| *member)
     }
 
     /// Returns true if this member has refused this one before.
@@ -45,12 +58,15 @@ mod tests {
     fn whoever_is_refused_for_long_by_as_many_as_answer_believes_it() {
         let (mut refusals, start) = (Refusals::default(), testkit::start());
         let [one, other] = [PeerId::random(), PeerId::random()];
-        assert!(refusals.handle_refusal(None, 0, start));
-        assert!(!refusals.handle_refusal(Some(one), 2, start) && !refusals.handle_refusal(Some(other), 2, start));
-        let later = start + LASTING;
-        assert!(!refusals.handle_refusal(Some(one), 2, later) && !refusals.handle_refusal(None, 2, later));
-        assert!(refusals.handle_refusal(Some(other), 2, later));
+        assert!(refusals.outweigh(0));
+        refusals.note(one, start);
+        refusals.note(other, start);
+        assert!(!refusals.outweigh(2));
+        refusals.note(one, start + LASTING);
+        assert!(!refusals.outweigh(2));
+        refusals.note(other, start + LASTING);
+        assert!(refusals.outweigh(2));
         refusals.forget(one);
-        assert!(!refusals.handle_refusal(Some(other), 2, later));
+        assert!(!refusals.outweigh(2));
     }
 }

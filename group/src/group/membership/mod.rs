@@ -462,7 +462,7 @@ impl Membership {
         if is_late && self.passes_sole_seat {
             warn!(
                 "no spare has taken this sole voter's seat in time: check `folkmoot status` at a spare, and if it has \
-                 no quorum, start this member again with its data directory, or run `folkmoot takeover` at the leader"
+                 no quorum, start this member again with its data directory, or run `folkmoot takeover`"
             );
         }
         let is_due = is_late || matches!(self.stage, Stage::Leaving(_) if has_left_log || is_alone);

@@ -47,6 +47,9 @@ pub(crate) fn serve(
         Request::Remove(_) if cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none() => {
             Some(Response::Done(Err(Unserved::NoQuorum)))
         }
+        Request::Remove(name) if admission::would_bar_majority(members, name, cx) => {
+            Some(Response::Done(Err(Unserved::NoQuorum)))
+        }
         Request::Remove(name) => admission::remove(members, asked.0, name, cx).map(Response::Removed),
         Request::Allow(peer) => admission::allow(members, *peer, cx).map(Response::Allowed),
         Request::Calc(expression) => match replies.known(asked) {

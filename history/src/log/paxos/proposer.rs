@@ -78,6 +78,11 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Begins or repeats phase 1, if that is due.
     pub(crate) fn advance(&mut self) -> Need<P> {
+        if self.peers.is_suspended {
+            self.lead.end();
+            self.lead.retry_at = None;
+            return Need::Nothing;
+        }
         let is_due = |at: Instant| at <= self.clock.now;
         match &mut self.lead.role {
             Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {

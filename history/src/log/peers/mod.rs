@@ -43,6 +43,8 @@ pub(crate) struct Peers<P> {
     pub(crate) founders: Option<Config<P>>,
     /// True if this peer has a disk with everything that a voter must hold.
     pub(crate) is_state_durable: bool,
+    /// True while this peer is [suspended](crate::Log::suspend).
+    pub(crate) is_suspended: bool,
     /// The elected leader.
     leader: Option<P>,
     /// The content of the elected leader's last heartbeat.
@@ -79,6 +81,7 @@ impl<P: Peer> Peers<P> {
             divergence: Divergence::new(),
             founders: None,
             is_state_durable: false,
+            is_suspended: false,
             leader: None,
             view: None,
         }

@@ -214,6 +214,7 @@ impl<P: Peer> Voters<P> {
         let is_trusted = |voter| peers.doubts.of(voter).is_none() || !config.voters.iter().any(is_missing);
         let mut awaited = pending::awaited(replica, peers);
         let held = awaited.is_empty()
+            && !peers.is_suspended
             && peers.successor(replica.history(), replica).is_none()
             && config.is_quorum(QuorumRule::Strict, |voter| !is_missing(&voter) && is_trusted(voter));
         awaited.extend(config.voters.iter().filter(|voter| !held && is_missing(voter)));

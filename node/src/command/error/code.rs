@@ -64,7 +64,7 @@ impl CommandError {
             Self::Propose(error) => propose_code(error),
             Self::NoProposal(_) => "unknown_proposal",
             Self::History(error) => history_code(error),
-            Self::NeededVoter(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
+            Self::NeededVoter(_) | Self::BarsMajority(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
             Self::BesideForeigners(refusal, _) => refusal.code(),
             Self::LeftBehind(_) => "left_behind",

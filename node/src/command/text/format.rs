@@ -165,6 +165,10 @@ pub(crate) fn status(
         format!("{}{}{}", status.voters, fixed.unwrap_or_default(), names.unwrap_or_default()),
     ]);
     rows.push(["quorum".to_owned(), quorum(status, details.unwrap_or(&Details::default()))]);
+    if let Some(halt) = details.and_then(|details| details.halt.as_ref()) {
+        rows.push(["halted".to_owned(), halt.problem.clone()]);
+        rows.push(["remedy".to_owned(), halt.remedy.to_owned()]);
+    }
     rows.extend(passed_over.map(|why| ["rank".to_owned(), why]));
     rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));

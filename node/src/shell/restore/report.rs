@@ -134,8 +134,7 @@ impl Report<'_> {
             ),
         };
         let voters: Vec<_> = self.contents.voters.iter().map(|name| shell_word(name)).collect();
-        let takeover =
-            format!("Run `folkmoot takeover {}` at the leader, which `folkmoot leader` names.", voters.join(" "));
+        let takeover = format!("Run `folkmoot takeover {}` at any running member.", voters.join(" "));
         let join = "Let the other members join it with empty data directories.".to_owned();
         let stop = "Stop all old members, and all clients that hold locks or keys.".to_owned();
         let clients = "Restart all clients, because the indexes after the backup will be used again.".to_owned();

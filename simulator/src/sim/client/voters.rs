@@ -16,6 +16,18 @@ impl Client<'_, '_> {
         Some(request)
     }
 
+    /// Gives the shell's `takeover` with the names of the missing voters. Returns the number of the request.
+    pub(crate) fn request_takeover(&mut self) -> Option<u64> {
+        self.active_run()?;
+        let lost: Vec<_> = self.driver.group().missing_voters().iter().map(ToString::to_string).collect();
+        let request = self.next_request();
+        let asked_at = self.driver.scheduler.now();
+        self.driver.log(format_args!("{} asks for a takeover from {lost:?}", self.driver.host()));
+        self.driver.invariants().lost.note_request(asked_at);
+        self.driver.step_member(|member, now| member.request_takeover(request, lost, now));
+        Some(request)
+    }
+
     /// Returns the number of the request.
     pub(crate) fn ask_for_voters(&mut self, count: usize) -> Option<u64> {
         self.active_run()?;

@@ -171,12 +171,17 @@ impl World {
         self.command(host, |client| client.takeover()) == Some(true)
     }
 
+    /// Gives the shell's `takeover` at any member. Returns the number of the request.
+    pub fn request_takeover(&mut self, host: HostId) -> Option<u64> {
+        self.command(host, |client| client.request_takeover())?
+    }
+
     /// Gives up the absent member with a name or an id. Returns the number of the request, unless it is refused at once.
     pub fn remove_lost(&mut self, host: HostId, lost: &str) -> Option<u64> {
         self.command(host, |client| client.remove_lost(lost))?
     }
 
-    /// Returns the verdict on such a request, once it has one.
+    /// Returns the verdict on either request, once it has one.
     pub fn lost_verdict(&self, request: u64) -> Option<&Result<(), member::takeovers::GiveUpError>> {
         self.invariants().lost.verdict(request)
     }

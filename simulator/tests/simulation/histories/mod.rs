@@ -1,6 +1,7 @@
 //! Groups with fixed voters go through takeovers and restores, and their old members come back.
 
 mod clients;
+mod outages;
 mod random;
 mod restores;
 mod takeovers;

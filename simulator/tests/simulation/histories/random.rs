@@ -1,7 +1,7 @@
-//! An operator answers one or two disasters with a takeover or a restore, or runs a drill. Clients keep using every
-//! member, and the lost hosts return whenever they like.
+//! An operator answers one or two disasters with a takeover or a restore, or runs a drill, and may remove the lost
+//! hosts before or afterwards. Clients keep using every member, and the lost hosts return whenever they like.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use group::Memory;
@@ -16,9 +16,12 @@ use crate::services::{SECOND, STEP, play_all};
 
 #[test]
 fn old_writes_never_come_back_whatever_the_operator_does() {
-    let outcomes = play_all(&testkit::seeds("SIM", 1_500, 500), play);
-    let counts = [0, 1, 2, 3, 4, 5].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
-    println!("{} seeds: takeovers, restores, rollbacks, skips, grants and seconds: {counts:?}", outcomes.len());
+    let outcomes = play_all(&testkit::seeds("SIM", 1_500, 500), play_with_removals);
+    let counts = [0, 1, 2, 3, 4, 5, 6].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
+    println!(
+        "{} seeds: takeovers, restores, rollbacks, skips, grants, removals and seconds: {counts:?}",
+        outcomes.len()
+    );
     assert!(outcomes.len() < 50 || counts.iter().all(|count| *count >= 10), "{counts:?}");
 }
 
@@ -45,8 +48,18 @@ fn rare_schedules_keep_passing() {
     play(1_798_759_000_586);
 }
 
-fn play(seed: u64) -> [u64; 6] {
-    let mut plan = Plan::new(seed);
+fn play(seed: u64) -> [u64; 7] {
+    carry_out(Plan::new(seed, None))
+}
+
+/// In half of the seeds, the operator also removes hosts. Those choices have dice of their own, so that the other half
+/// play as in [`play`].
+fn play_with_removals(seed: u64) -> [u64; 7] {
+    let mut dice = SmallRng::seed_from_u64(!seed);
+    carry_out(Plan::new(seed, dice.random::<bool>().then_some(dice)))
+}
+
+fn carry_out(mut plan: Plan) -> [u64; 7] {
     let mut restores = 0;
     for _ in 0..plan.pick(&[1, 1, 1, 1, 2]) {
         plan.work(6);
@@ -63,7 +76,8 @@ fn play(seed: u64) -> [u64; 6] {
     plan.finish();
     let coverage = plan.world.coverage();
     let grants = plan.world.invariants().locks.grants;
-    [coverage.takeovers, restores, coverage.given_up, coverage.skips, grants, plan.world.elapsed().as_secs()]
+    let removals = plan.removed.len() as u64;
+    [coverage.takeovers, restores, coverage.given_up, coverage.skips, grants, removals, plan.world.elapsed().as_secs()]
 }
 
 struct Plan {
@@ -78,10 +92,14 @@ struct Plan {
     returns: BTreeMap<HostId, Duration>,
     /// How many more members may crash in the middle of a merge.
     crashes: u32,
+    /// The dice of an operator who removes hosts.
+    remover: Option<SmallRng>,
+    /// The hosts that the operator has removed.
+    removed: BTreeSet<HostId>,
 }
 
 impl Plan {
-    fn new(seed: u64) -> Self {
+    fn new(seed: u64, remover: Option<SmallRng>) -> Self {
         let mut dice = SmallRng::seed_from_u64(seed);
         let mut world = World::new(seed);
         world.fail_quietly();
@@ -101,6 +119,8 @@ impl Plan {
             backups: Vec::new(),
             returns: BTreeMap::new(),
             crashes,
+            remover,
+            removed: BTreeSet::new(),
         }
     }
 
@@ -114,8 +134,30 @@ impl Plan {
     /// Loses all servers but one, and takes over there.
     fn lose_majority(&mut self) {
         let lost = self.site.split_off(1);
-        self.lose(lost);
+        self.lose(lost.clone());
+        self.remove_some(&lost);
         self.site = self.rebuild(self.site[0]);
+        self.remove_some(&lost);
+    }
+
+    /// Perhaps tries to remove lost hosts that are still out of reach, whether or not there is a quorum.
+    fn remove_some(&mut self, lost: &[HostId]) {
+        let Some(dice) = &mut self.remover else { return };
+        let mut chosen = lost.to_vec();
+        chosen.retain(|_| dice.random_bool(0.6));
+        if chosen.is_empty() {
+            return;
+        }
+        // The operator takes a moment to notice the outage.
+        self.pass(SECOND * 2);
+        let survivor = self.site[0];
+        for host in chosen {
+            if !self.world.reaches(survivor, host) {
+                self.world.remove_host(survivor, host);
+                self.removed.insert(host);
+            }
+        }
+        self.pass(STEP * 4);
     }
 
     /// Restores any backup: as a drill beside the live group, or after the loss of all servers.
@@ -169,6 +211,7 @@ impl Plan {
         let charter = |host: HostId| self.world.group(host).and_then(|group| group.charter());
         let mut members = self.world.running();
         members.retain(|host| !self.site.contains(host) && charter(*host) == charter(self.site[0]));
+        members.retain(|host| !self.removed.contains(host));
         members.extend(&self.site);
         must_merge(&mut self.world, &members);
     }

@@ -1,0 +1,80 @@
+//! Why a member has no quorum, and what each way out costs (pure).
+//!
+//! An operator will do what these findings say, so none of them may offer a step that stops the rest of the group.
+
+use group::{Group, Name};
+use history::Split;
+use overlay::PeerId;
+
+use super::finding::{Finding, FindingKind, list};
+
+const MAYBE_CUT_OFF: &str = "to find out, run `folkmoot status` on the missing hosts: if they run, repair the network, \
+    and if they are down, start them; only if they are gone for good, run `folkmoot takeover` with their names, which \
+    loses what only they had";
+
+const MAYBE_CUT_OFF_FROM_FIXED_VOTERS: &str = "to find out, run `folkmoot status` on the missing hosts: if they run, \
+    repair the network, and if they are down, start them; only if they are gone for good, start new members with empty \
+    data directories and run `folkmoot takeover` with the missing names, which loses the writes that only they had, and \
+    can run a job or a once-key twice";
+
+const CHOOSE_A_HISTORY: &str = "to keep the old history, stop the hosts of the new one, and start them again only with \
+    empty data directories; to keep the new one, start its missing voters, or else start new members with empty data \
+    directories and repeat `folkmoot takeover` on a host of the new history";
+
+const REMOVED: &str = "if the group has gone on without this host, stop it, and start it again only with an empty data \
+    directory, which loses the writes that only it had; if the removal was a mistake, run `folkmoot allow` with this \
+    member's id on the host that refuses it";
+
+/// Replaces the finding of a missing quorum if its cause is known, or else adds that this host may be cut off.
+pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
+    if let Some(halt) = halt(group) {
+        findings.retain(|found| found.kind != FindingKind::NoQuorum);
+        findings.push(halt);
+        return;
+    }
+    let log = group.history().log();
+    let lacks_contact = log.missing_voters().into_iter().any(|voter| group.version_of(voter).is_none());
+    // Laptops are often closed, and have advice of their own.
+    if !lacks_contact || group.is_among_laptops() {
+        return;
+    }
+    for found in findings {
+        // Another remedy means that a cause is known, such as a changed secret.
+        if found.kind == FindingKind::NoQuorum && found.remedy == found.kind.remedy() {
+            found.problem += ", but this host may be the one that is cut off";
+            found.remedy = if log.fixed_voters().is_some() { MAYBE_CUT_OFF_FROM_FIXED_VOTERS } else { MAYBE_CUT_OFF };
+        }
+    }
+}
+
+/// Returns why this member has no quorum, if that is a takeover or its own removal. All its voters may be running then.
+pub(crate) fn halt(group: &Group) -> Option<Finding> {
+    if group.has_quorum() {
+        return None;
+    }
+    if let Some(split) = group.history().log().split() {
+        return Some(two_histories(&split, group));
+    }
+    let voter = group.name_of(group.refused_by()?);
+    let name = group.name().clone();
+    let problem = format!("{voter} has removed {name}, which does no work as long as {voter} refuses it");
+    Some(Finding { kind: FindingKind::NoQuorum, members: vec![name, voter], problem, remedy: REMOVED })
+}
+
+fn two_histories(split: &Split<PeerId>, group: &Group) -> Finding {
+    let old_hosts = sorted_names(&split.old, group);
+    let new_hosts = sorted_names(&split.new, group);
+    let old = list(&old_hosts);
+    let new = list(&new_hosts);
+    let problem = format!(
+        "a takeover has given up the history of {old}, and the group waits for a quorum of the new history at {new}; \
+         keeping the old one loses the writes of {new} since the takeover, and keeping the new one loses those of {old}"
+    );
+    Finding { kind: FindingKind::NoQuorum, members: [new_hosts, old_hosts].concat(), problem, remedy: CHOOSE_A_HISTORY }
+}
+
+fn sorted_names(peers: &[PeerId], group: &Group) -> Vec<Name> {
+    let mut names: Vec<_> = peers.iter().map(|peer| group.name_of(*peer)).collect();
+    names.sort();
+    names
+}

@@ -1,0 +1,80 @@
+//! Keeps a fixed voter from working while another voter of its configuration refuses it as removed.
+//!
+//! Suppose that a and b lose power, and the operator takes over at c and removes them. When they boot, they are a quorum
+//! of the old history. A link to c would tell them of the takeover, but c now refuses them, and they believe that only
+//! after ten seconds. So the first refusal suspends them: they lead nothing, and report that they have no quorum. For the
+//! same reason, a member that has just started gives the other voters a moment to answer before it leads.
+//!
+//! A refusal may also be a mistake, made at a host that was cut off. That must not stop a healthy group. So a suspended
+//! member still votes, and a refusal lapses unless it is repeated.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use history::Log;
+use overlay::PeerId;
+use tracing::{info, warn};
+
+use crate::group::context::Context;
+use crate::group::members::Members;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Suspension {
+    /// The end of the wait for the other voters after this member's start.
+    answers_due: Instant,
+    /// The peers that have been reachable during that wait.
+    answered: BTreeSet<PeerId>,
+    refused_by: Option<PeerId>,
+}
+
+impl Suspension {
+    pub(super) fn new(timeout: Duration, now: Instant) -> Self {
+        Self { answers_due: now + timeout, answered: BTreeSet::new(), refused_by: None }
+    }
+
+    /// Returns the voter whose refusal suspends this member, if there is one.
+    pub(crate) fn refused_by(&self) -> Option<PeerId> {
+        self.refused_by
+    }
+
+    pub(super) fn handle_reachable(&mut self, peer: PeerId, now: Instant) {
+        if now < self.answers_due {
+            self.answered.insert(peer);
+        }
+    }
+
+    /// Returns true while this member has just started, and another fixed voter may be about to refuse it.
+    pub(super) fn awaits_answers(&self, members: &Members, cx: &Context) -> bool {
+        let log = cx.timeline.history().log();
+        if self.answers_due <= cx.now.instant || log.fixed_voters().is_none() {
+            return false;
+        }
+        log.voters().into_iter().any(|voter| counts(voter, members, log) && !self.answered.contains(&voter))
+    }
+
+    /// Suspends this member, or ends its suspension, if the refusals have changed.
+    pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
+        let now = cx.now.instant;
+        let log = cx.timeline.history().log();
+        if log.fixed_voters().is_none() {
+            return;
+        }
+        let refused_by = members.refusing(now).find(|peer| counts(*peer, members, log));
+        if refused_by == self.refused_by {
+            return;
+        }
+        match refused_by {
+            Some(voter) => {
+                warn!("{} has removed this member, which therefore does no work", members.peers().name_of(voter))
+            }
+            None => info!("no voter refuses this member any longer"),
+        }
+        self.refused_by = refused_by;
+        cx.timeline.history_mut().suspend(refused_by.is_some(), now);
+    }
+}
+
+/// Returns true if a refusal by this peer would count: it is another voter, and this member has not removed it.
+fn counts(peer: PeerId, members: &Members, log: &Log<PeerId>) -> bool {
+    peer != log.me() && log.voters().contains(&peer) && !members.known_register().is_barred(peer)
+}

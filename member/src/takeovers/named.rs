@@ -1,0 +1,98 @@
+//! The shell's `takeover NAMES`: the checks before it asks the leader, and what it can report afterwards.
+
+use std::time::{Duration, Instant};
+
+use group::{Group, Name, TakeoverError, Timestamp};
+use history::{Lineage, Log};
+use overlay::PeerId;
+
+use crate::lost::{GiveUpError, TakenOver};
+
+/// The longest wait for this member to learn who the voters are. It may have joined only to give the command.
+const CATCH_UP_TIME: Duration = Duration::from_secs(5);
+
+/// A command whose names have not been checked yet.
+#[derive(Clone, Debug)]
+pub(super) struct Unchecked {
+    names: Vec<String>,
+    pub(super) check_by: Instant,
+}
+
+/// The state of the log before the leader was asked. The leader's answers do not say whether it has taken over, so the
+/// command compares the log with this.
+#[derive(Clone, Debug)]
+pub(super) struct Before {
+    lineage: Lineage<PeerId>,
+    attempts: u64,
+}
+
+impl Unchecked {
+    pub(super) fn new(names: Vec<String>, now: Instant) -> Self {
+        Self { names, check_by: now + CATCH_UP_TIME }
+    }
+
+    /// Returns true once this member knows as much as those in reach, or has waited long enough for that.
+    pub(super) fn is_due(&self, group: &Group, now: Instant) -> bool {
+        let log = group.history().log();
+        let is_ahead = |peer| {
+            log.standing_of(peer).is_some_and(|theirs| theirs.decided > log.decided() && !log.is_elsewhere(peer))
+        };
+        let is_current = log.config().is_some() && (group.has_quorum() || !group.reachable().any(is_ahead));
+        is_current || self.check_by <= now
+    }
+
+    /// Returns the voters to give up, if the names are exactly those of the missing ones.
+    pub(super) fn check(&self, group: &Group) -> Result<Vec<PeerId>, GiveUpError> {
+        let log = group.history().log();
+        if group.has_quorum() && log.config().is_some() {
+            return Err(GiveUpError::Refused(TakeoverError::Held));
+        }
+        // A member that the group has left behind misses other voters than the leader does.
+        let is_left_behind = log.is_superseded() || group.refused_by().is_some();
+        if log.disks_lacking() > 0 && !is_left_behind {
+            return Err(GiveUpError::TooFewDisks(log.disks_lacking()));
+        }
+        let missing = group.missing_voters();
+        let mut expected: Vec<_> = missing.iter().map(|name| Name::key_of(name.as_str())).collect();
+        let mut given: Vec<_> = self.names.iter().map(|name| Name::key_of(name)).collect();
+        expected.sort_unstable();
+        given.sort_unstable();
+        if given != expected || is_left_behind {
+            return Err(GiveUpError::Refused(TakeoverError::Others(missing)));
+        }
+
+        let mut lost = log.missing_voters();
+        // At the leader, the names have always sufficed, even if a missing voter has gone over to a later history.
+        if group.believes_to_lead() {
+            for voter in log.missing_voters() {
+                lost.extend(group.voters_ahead(voter).iter().map(|ahead| ahead.id));
+            }
+        }
+        Ok(lost)
+    }
+}
+
+impl Before {
+    pub(super) fn new(group: &Group) -> Self {
+        let log = group.history().log();
+        Self { lineage: log.lineage().clone(), attempts: attempts_seen(log) }
+    }
+
+    /// Turns the end of the wait for a quorum into the verdict on the command.
+    pub(super) fn judge(&self, wait: Result<(), GiveUpError>, group: &Group) -> Result<TakenOver, GiveUpError> {
+        let log = group.history().log();
+        let has_begun = log.regime() != self.lineage.regime() || attempts_seen(log) > self.attempts;
+        if !has_begun {
+            // If there is a quorum all the same, the missing voters have come back.
+            return Err(wait.err().unwrap_or(GiveUpError::Refused(TakeoverError::Held)));
+        }
+        let kept_through = log.lineage().shared(&self.lineage).min(log.decided());
+        let last_write = log.last_write_millis(kept_through).map(Timestamp::from_millis);
+        Ok(TakenOver { has_quorum: wait.is_ok(), kept_through, last_write })
+    }
+}
+
+/// Counts the takeovers that this member has heard of, finished or not. Each raises the regime of the ballots.
+fn attempts_seen(log: &Log<PeerId>) -> u64 {
+    log.seen().map_or(0, |ballot| ballot.regime.unstamped().number)
+}

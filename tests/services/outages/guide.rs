@@ -1,0 +1,72 @@
+//! The commands of `docs/guide/outage.md`, typed as they stand.
+
+use std::fs;
+
+use mesh_tests::program;
+
+use super::servers::{FOUNDERS, Servers};
+
+#[test]
+fn the_guide_replaces_one_host() {
+    let Some(mut servers) = found() else { return };
+    servers.wipe(&["alpha"]);
+    servers.until_says("beta", "doctor", "did not answer");
+    follow("One host is lost", &mut servers);
+    must_have_recovered(&servers);
+}
+
+#[test]
+fn the_guide_recovers_from_the_loss_of_most_hosts() {
+    let Some(mut servers) = found() else { return };
+    servers.wipe(&["alpha", "beta"]);
+    servers.until_says("gamma", "doctor", "there is no quorum");
+    follow("Most hosts are lost", &mut servers);
+    must_have_recovered(&servers);
+}
+
+#[test]
+fn the_guide_recovers_from_the_loss_of_all_hosts() {
+    let Some(mut servers) = found() else { return };
+    assert_eq!(servers.ask("gamma", "backup backup.db --files backup-files").code, 0);
+    servers.wipe(&FOUNDERS);
+    follow("All hosts are lost", &mut servers);
+    must_have_recovered(&servers);
+}
+
+fn found() -> Option<Servers> {
+    let mut servers = Servers::new()?;
+    for host in FOUNDERS {
+        servers.launch(host, "folkmoot --config ops.env --headless");
+    }
+    servers.run_once(&FOUNDERS, "before");
+    Some(servers)
+}
+
+/// Types the `sh` blocks of a section. Each begins with a comment that names its hosts.
+fn follow(heading: &str, servers: &mut Servers) {
+    let guide = fs::read_to_string(program::root().join("docs/guide/outage.md")).unwrap();
+    let section = guide.split("\n## ").find(|section| section.starts_with(heading)).unwrap();
+    for block in section.split("```").filter_map(|block| block.strip_prefix("sh\n# on ")) {
+        let (hosts, lines) = block.split_once('\n').unwrap();
+        for host in hosts.split(" and ") {
+            for line in lines.lines() {
+                if line.contains("--headless") {
+                    servers.launch(host, line);
+                } else {
+                    // The guide says to repeat a command until the new members have caught up.
+                    servers.until(line, || servers.type_at(host, line).code == 0);
+                }
+            }
+        }
+    }
+}
+
+fn must_have_recovered(servers: &Servers) {
+    for key in ["before", "after"] {
+        servers.run_once(&FOUNDERS, key);
+    }
+    assert_eq!(servers.runs(), ["before", "after"]);
+    for host in FOUNDERS {
+        servers.until("nothing is wrong", || servers.ask(host, "doctor --cluster").code == 0);
+    }
+}
