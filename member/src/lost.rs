@@ -40,11 +40,13 @@ fn last_seen(members: &[(PeerId, Option<Timestamp>)]) -> String {
     each.collect::<Vec<_>>().join(", ")
 }
 
-/// The reasons why messages are not confirmed again. Except for the first four, any removal has taken place.
+/// The reasons why messages are not confirmed again. Except for the first five, any removal has taken place.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GiveUpError {
     /// There is a quorum, or `takeover` does not name the missing voters.
     Refused(TakeoverError),
+    /// A takeover has given up this member's history, or a voter has removed it.
+    LeftBehind,
     /// With fixed voters, a takeover needs this many more members with a data directory.
     TooFewDisks(usize),
     /// The leader has refused the removal, or has not answered.

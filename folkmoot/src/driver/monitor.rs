@@ -213,8 +213,8 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
         findings.extend(missed_secret(&monitor.other_secrets));
     }
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
-    outage::explain(&mut findings, group);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
+    outage::explain(&mut findings, group);
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
     findings.extend(voters::diagnose_lag(group, now.instant));

@@ -29,7 +29,7 @@ impl Node {
         .await
     }
 
-    /// Returns true if there is no quorum, and a removal would leave no majority of the fixed voters allowed in.
+    /// Returns true if a removal would leave no majority of the fixed voters allowed in.
     #[doc(hidden)]
     pub async fn would_bar_majority(&self, name: Name) -> Result<bool, Ended> {
         self.call(move |cx| cx.member.group().would_bar_majority(&name)).await

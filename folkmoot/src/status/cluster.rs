@@ -86,7 +86,7 @@ fn silent(host: &Name, has_quorum: bool) -> HostFinding {
         "if it is gone for good or a takeover has given it up, run `folkmoot remove NAME`, or wait ten minutes if it \
          had no data directory; otherwise check that it runs and is not hung"
     } else {
-        "follow the advice about the quorum first"
+        "this member has no quorum, so follow the first remedy"
     };
     HostFinding {
         kind: "no_answer".into(),

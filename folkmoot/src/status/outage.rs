@@ -10,41 +10,68 @@ use super::finding::{Finding, FindingKind, list};
 
 const MAYBE_CUT_OFF: &str = "to find out, run `folkmoot status` on the missing hosts: if they run, repair the network, \
     and if they are down, start them; only if they are gone for good, run `folkmoot takeover` with their names, which \
-    loses what only they had";
+    loses the writes that only they had, and can run a job or a once-key twice";
 
-const MAYBE_CUT_OFF_FROM_FIXED_VOTERS: &str = "to find out, run `folkmoot status` on the missing hosts: if they run, \
-    repair the network, and if they are down, start them; only if they are gone for good, start new members with empty \
-    data directories and run `folkmoot takeover` with the missing names, which loses the writes that only they had, and \
-    can run a job or a once-key twice";
+const MAYBE_CUT_OFF_AND_TOO_FEW: &str = "to find out, run `folkmoot status` on the missing hosts: if they run, repair \
+    the network, and if they are down, start them; only if they are gone for good, start new members with empty data \
+    directories and run `folkmoot takeover` with the missing names, which loses the writes that only they had, and can \
+    run a job or a once-key twice";
+
+const REPLACED: &str = "if their old data directories are gone for good, run `folkmoot takeover` with these names, which \
+    loses the writes that only they had, and can run a job or a once-key twice";
 
 const CHOOSE_A_HISTORY: &str = "to keep the old history, stop the hosts of the new one, and start them again only with \
     empty data directories; to keep the new one, start its missing voters, or else start new members with empty data \
-    directories and repeat `folkmoot takeover` on a host of the new history";
+    directories and repeat `folkmoot takeover` on a host of the new history, with the voters that `status` misses there";
 
 const REMOVED: &str = "if the group has gone on without this host, stop it, and start it again only with an empty data \
     directory, which loses the writes that only it had; if the removal was a mistake, run `folkmoot allow` with this \
     member's id on the host that refuses it";
 
-/// Replaces the finding of a missing quorum if its cause is known, or else adds that this host may be cut off.
+/// Makes the findings of a member without a quorum say why it has none, and what to do.
 pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
+    // Laptops are often closed, and have advice of their own.
+    if group.has_quorum() || group.is_among_laptops() {
+        return;
+    }
     if let Some(halt) = halt(group) {
         findings.retain(|found| found.kind != FindingKind::NoQuorum);
         findings.push(halt);
-        return;
-    }
-    let log = group.history().log();
-    let lacks_contact = log.missing_voters().into_iter().any(|voter| group.version_of(voter).is_none());
-    // Laptops are often closed, and have advice of their own.
-    if !lacks_contact || group.is_among_laptops() {
-        return;
     }
     for found in findings {
-        // Another remedy means that a cause is known, such as a changed secret.
-        if found.kind == FindingKind::NoQuorum && found.remedy == found.kind.remedy() {
-            found.problem += ", but this host may be the one that is cut off";
-            found.remedy = if log.fixed_voters().is_some() { MAYBE_CUT_OFF_FROM_FIXED_VOTERS } else { MAYBE_CUT_OFF };
+        match found.kind {
+            // Another remedy means that a cause is known, such as a changed secret.
+            FindingKind::NoQuorum if found.remedy == found.kind.remedy() => explain_absence(found, group),
+            FindingKind::WorkStalled => found.remedy = "get the quorum back first",
+            _ => {}
         }
     }
+}
+
+fn explain_absence(found: &mut Finding, group: &Group) {
+    let mut absent = group.awaited().voters;
+    absent.retain(|voter| !voter.is_reachable);
+    if absent.is_empty() {
+        return;
+    }
+    // If new members have all their names, the hosts are in reach, and only their old data directories are missing.
+    if absent.iter().all(|voter| voter.has_namesake) {
+        found.remedy = REPLACED;
+        return;
+    }
+    found.problem += ", but this host may be the one that is cut off";
+    found.problem += &removed_voters(group);
+    found.remedy = if group.history().log().disks_lacking() > 0 { MAYBE_CUT_OFF_AND_TOO_FEW } else { MAYBE_CUT_OFF };
+}
+
+/// Returns the addition to a finding about missing voters if some were removed. Starting those would not help.
+pub(super) fn removed_voters(group: &Group) -> String {
+    let mut removed = group.history().log().missing_voters();
+    removed.retain(|voter| group.register().is_barred(*voter));
+    if removed.is_empty() {
+        return String::new();
+    }
+    format!("; the removal of {} stands until you run `folkmoot allow`", list(&sorted_names(&removed, group)))
 }
 
 /// Returns why this member has no quorum, if that is a takeover or its own removal. All its voters may be running then.

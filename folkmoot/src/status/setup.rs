@@ -20,8 +20,11 @@ const RECENT: Duration = Duration::from_secs(24 * 3600);
 pub(crate) fn sole_worker(member: &Member, now: Now) -> Option<Finding> {
     let group = member.group();
     let hosts = group.voters() + group.history().log().spares().len();
-    // Version 0.1.1 does not say whether it has a job.
-    if group.charter().is_none() || hosts < 2 || group.reachable().any(|peer| group.predates_identities(peer)) {
+    if group.charter().is_none() || hosts < 2 {
+        return None;
+    }
+    // Without a quorum, most hosts are out of reach. Version 0.1.1 does not say whether it has a job.
+    if !group.has_quorum() || group.reachable().any(|peer| group.predates_identities(peer)) {
         return None;
     }
     let mut workers = member.work(now.instant).members;

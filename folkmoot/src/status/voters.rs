@@ -6,6 +6,7 @@ use group::Group;
 use group::service::{Level, Unready};
 
 use super::finding::{Finding, FindingKind, list};
+use super::outage;
 
 /// Adds the missing voters to each finding of a quorum at risk, since they are what needs repair.
 pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
@@ -14,6 +15,7 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
         found.problem += &format!(", because it already lacks {}", list(&missing));
         // After a takeover, the missing voter may be one that was given up and must not come back as it was.
         if group.charter().is_some() {
+            found.problem += &outage::removed_voters(group);
             found.remedy = "start a member with an empty data directory and the same options, which takes the missing \
                             voter's seat; if that voter is only down, and no takeover has given it up, start it instead";
         }

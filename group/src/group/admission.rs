@@ -137,13 +137,15 @@ pub(super) fn remove(
     Some(Ok(peer))
 }
 
-/// Returns true if there is no quorum, and a removal would leave no majority of the fixed voters allowed in.
+/// Returns true if a removal would leave no majority of the fixed voters allowed in.
 ///
 /// A host that is cut off cannot tell the others from dead ones. If it removed them, they would all exit when the link
 /// returns. The name may [stand for an id](Name::for_id).
 pub(super) fn would_bar_majority(members: &Members, name: &Name, cx: &Context) -> bool {
     let log = cx.timeline.history().log();
-    if log.fixed_voters().is_none() || cx.timeline.has_quorum() {
+    let Some(seats) = log.fixed_voters() else { return false };
+    // A sole voter that is present leaves before it is barred, and passes its seat on.
+    if seats == 1 && cx.timeline.has_quorum() {
         return false;
     }
     let Some(peer) = name.as_id().or_else(|| members.roster()?.member_called(name).ok()) else {

@@ -20,8 +20,8 @@ impl Group {
         true
     }
 
-    /// Returns true if the leader would refuse a removal, because this side of the group lacks a quorum and must not
-    /// bar the majority. The name may [stand for an id](Name::for_id).
+    /// Returns true if the leader would refuse a removal, because it would leave no majority of the fixed voters
+    /// allowed in. The name may [stand for an id](Name::for_id).
     #[doc(hidden)]
     pub fn would_bar_majority(&self, name: &Name) -> bool {
         admission::would_bar_majority(&self.engine.members, name, &self.engine.cx)

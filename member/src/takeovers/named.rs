@@ -48,8 +48,10 @@ impl Unchecked {
             return Err(GiveUpError::Refused(TakeoverError::Held));
         }
         // A member that the group has left behind misses other voters than the leader does.
-        let is_left_behind = log.is_superseded() || group.refused_by().is_some();
-        if log.disks_lacking() > 0 && !is_left_behind {
+        if log.is_superseded() || group.refused_by().is_some() {
+            return Err(GiveUpError::LeftBehind);
+        }
+        if log.disks_lacking() > 0 {
             return Err(GiveUpError::TooFewDisks(log.disks_lacking()));
         }
         let missing = group.missing_voters();
@@ -57,7 +59,7 @@ impl Unchecked {
         let mut given: Vec<_> = self.names.iter().map(|name| Name::key_of(name)).collect();
         expected.sort_unstable();
         given.sort_unstable();
-        if given != expected || is_left_behind {
+        if given != expected {
             return Err(GiveUpError::Refused(TakeoverError::Others(missing)));
         }
 

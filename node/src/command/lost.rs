@@ -37,6 +37,7 @@ pub(super) async fn give_up(node: &Node, voters: &[AwaitedVoter]) -> Outcome {
 pub(super) fn explain(error: GiveUpError, complete: impl FnOnce(String) -> String) -> CommandError {
     match error {
         GiveUpError::Refused(error) => error.into(),
+        GiveUpError::LeftBehind => CommandError::StillAwaited("this host cannot take over".into()),
         GiveUpError::TooFewDisks(lacking) => CommandError::TooFewDisks(lacking),
         GiveUpError::NotRemoved(error) => error.into(),
         GiveUpError::Ambiguous(name) => CommandError::Ambiguous(name),

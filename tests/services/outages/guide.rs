@@ -33,6 +33,15 @@ fn the_guide_recovers_from_the_loss_of_all_hosts() {
     must_have_recovered(&servers);
 }
 
+#[test]
+fn doctor_points_to_the_takeover_once_new_hosts_have_the_lost_names() {
+    let Some(mut servers) = found() else { return };
+    servers.wipe(&["alpha", "beta"]);
+    servers.start(&["alpha", "beta"]);
+    let advice = servers.until_says("gamma", "doctor", "run `folkmoot takeover` with these names");
+    assert!(!advice.contains("cut off"), "{advice}");
+}
+
 fn found() -> Option<Servers> {
     let mut servers = Servers::new()?;
     for host in FOUNDERS {

@@ -23,6 +23,17 @@ fn a_host_that_is_cut_off_cannot_bar_both_of_the_others() {
 }
 
 #[test]
+fn a_removal_that_was_held_back_is_not_carried_out_when_its_target_returns() {
+    let (mut world, voters) = found(1, Memory::default(), true);
+    voters[..2].iter().for_each(|host| world.crash(*host));
+    must(&mut world, "the survivor leads", |world| world.leader() == Some(voters[2]));
+    voters[..2].iter().for_each(|host| world.remove_host(voters[2], *host));
+    serve(&mut world, &voters[1..2]);
+    world.run(SECOND * 6);
+    must_merge(&mut world, &voters[1..]);
+}
+
+#[test]
 fn voters_go_on_although_a_host_that_they_have_removed_has_removed_one_of_them() {
     for seed in 0..4 {
         let (mut world, voters) = cut_off_last(seed);

@@ -27,13 +27,21 @@ const CLOCK_ERRORS: [i64; 5] = [0, 0, -10 * YEAR_MS, 3 * YEAR_MS, 300 * YEAR_MS]
 #[test]
 fn whoever_meets_has_the_same_messages_all_month() {
     let months = play_all(&testkit::seeds("SIM", 100, 50), play);
-    let without_quorum: u32 = months.iter().sum();
-    println!("{} months: {without_quorum} meetings had no quorum", months.len());
+    let without_quorum: u32 = months.iter().map(|tally| tally.without_quorum).sum();
+    let ordered: u32 = months.iter().map(|tally| tally.ordered).sum();
+    println!("{} months: {without_quorum} meetings had no quorum, and {ordered} ordered several others", months.len());
+    assert!(months.len() < 100 || ordered > 0, "no leader held several meetings, which shows nothing");
     assert!(months.len() < 4 || without_quorum > 0, "every meeting had a quorum, which shows nothing");
 }
 
-/// Returns the number of meetings without a quorum.
-fn play(seed: u64) -> u32 {
+/// The numbers of meetings in a month that put the checks to the test.
+struct Tally {
+    without_quorum: u32,
+    /// Those whose leader confirmed the messages of several earlier meetings that it held.
+    ordered: u32,
+}
+
+fn play(seed: u64) -> Tally {
     let mut month = Month::new(seed);
     let [newcomer_day, removal_day, loss_day] = [(); 3].map(|()| month.dice.random_range(0..DAYS));
     let patience = month.dice.random_range(1..6);
@@ -58,7 +66,7 @@ fn play(seed: u64) -> u32 {
         }
     }
     month.reunite();
-    without_quorum
+    Tally { without_quorum, ordered: month.ordered }
 }
 
 struct Month {
@@ -84,6 +92,9 @@ struct Month {
     clock_errors: BTreeMap<HostId, i64>,
     /// The messages that waited for a quorum at each laptop at the end of its last meeting.
     waiting: BTreeMap<HostId, BTreeSet<MessageId>>,
+    /// The messages that some leader had put into its log by the end of the last meeting, confirmed or not.
+    logged: BTreeSet<MessageId>,
+    ordered: u32,
 }
 
 impl Month {
@@ -109,6 +120,8 @@ impl Month {
             days: BTreeMap::new(),
             clock_errors,
             waiting: BTreeMap::new(),
+            logged: BTreeSet::new(),
+            ordered: 0,
         };
         month.part();
         month
@@ -206,16 +219,16 @@ impl Month {
     /// Checks that the messages of different meetings are not interleaved: neither those that still wait, nor those that
     /// waited at the leader before it confirmed them.
     fn check_order(&mut self) {
-        let leader = self.world.leader_of(self.present[0]).filter(|leader| self.present.contains(leader));
-        if let Some(leader) = leader {
-            let held = self.waiting.get(&leader).cloned().unwrap_or_default();
-            let confirmed = self.messages_at(leader, true).into_iter().filter(|id| held.contains(id));
-            let mut days: Vec<_> = confirmed.filter_map(|id| self.days.get(&id)).collect();
-            days.dedup();
-            if days.len() > BTreeSet::from_iter(&days).len() {
-                self.world.fail(&format!("{leader} has confirmed the meetings of these days in turn: {days:?}"));
-            }
+        let host = self.present[0];
+        let held = self.held_by_leaders();
+        let confirmed = self.messages_at(host, true).into_iter().filter(|id| held.contains(id));
+        let mut days: Vec<_> = confirmed.filter_map(|id| self.days.get(&id)).collect();
+        days.dedup();
+        if !days.is_sorted() {
+            self.world.fail(&format!("{host} has confirmed the meetings of these days in turn: {days:?}"));
         }
+        self.ordered += u32::from(days.len() > 1);
+
         for host in self.present.clone() {
             let waiting = self.messages_at(host, false);
             let days: Vec<_> = waiting.iter().filter_map(|id| self.days.get(id)).collect();
@@ -223,6 +236,32 @@ impl Month {
                 self.world.fail(&format!("the messages that wait at {host} are of these days: {days:?}"));
             }
             self.waiting.insert(host, waiting.into_iter().collect());
+        }
+    }
+
+    /// Returns the messages that were in no log yet, and that every leader of this meeting has brought along.
+    ///
+    /// A leader that lacks an older message does not wait for it, so the order is promised only for these.
+    fn held_by_leaders(&self) -> BTreeSet<MessageId> {
+        let group = self.world.group(self.present[0]).expect("it runs");
+        let mut held: Option<BTreeSet<MessageId>> = None;
+        // The lead may have moved as the laptops arrived. The record of leaders ends with all that have led today.
+        for leader in group.leaders().iter().rev() {
+            let host = self.world.host_of(leader.id);
+            let Some(host) = host.filter(|host| self.present.contains(host) || self.removed == Some(*host)) else {
+                break;
+            };
+            let waiting = self.waiting.get(&host).cloned().unwrap_or_default();
+            held.get_or_insert_with(|| waiting.clone()).retain(|id| waiting.contains(id));
+        }
+        &held.unwrap_or_default() - &self.logged
+    }
+
+    fn note_logged(&mut self, host: HostId) {
+        let Some(group) = self.world.group(host) else { return };
+        let log = group.history().log();
+        for lines in log.lines().map(|(_, lines)| lines).chain(log.undecided_lines()) {
+            self.logged.extend(lines.ids());
         }
     }
 
@@ -238,6 +277,7 @@ impl Month {
         departures.extend(self.removed);
         departures.shuffle(&mut self.dice);
         for host in departures {
+            self.note_logged(host);
             match self.dice.random_range(0..10) {
                 0 => self.world.power_off(host),
                 5.. if self.world.is_active(host) => {
