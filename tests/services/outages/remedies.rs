@@ -118,12 +118,12 @@ fn an_abandoned_takeover_can_be_completed_and_loses_the_writes_that_doctor_named
     let refused = servers.ask("alpha", "takeover spare");
     assert!(refused.code == 1 && refused.stderr.concat().contains("new history at spare"), "{refused:?}");
 
-    servers.start(&["extra"]);
+    servers.wipe(&FOUNDERS);
+    servers.start_with(&FOUNDERS, &format!("--leader {}:8000", servers.network.address("spare")));
     let missing = servers.status("spare")["missing"].as_array().unwrap().clone();
     let names: Vec<_> = missing.iter().map(|name| name.as_str().unwrap()).collect();
     servers.until_says("spare", &format!("takeover {}", names.join(" ")), "going on without");
-    let all = ["alpha", "beta", "gamma", "spare", "extra"];
-    must_be_whole(&servers, &all, &["first"]);
+    must_be_whole(&servers, &["alpha", "beta", "gamma", "spare"], &["first"]);
     assert!(!servers.ask("alpha", "runs").stdout.concat().contains("production"));
 }
 

@@ -57,10 +57,14 @@ impl Servers {
 
     /// Starts or restarts members with the job.
     pub(super) fn start(&mut self, hosts: &[&str]) {
+        self.start_with(hosts, "");
+    }
+
+    pub(super) fn start_with(&mut self, hosts: &[&str], further: &str) {
         for host in hosts {
             // A loaded machine must not look like an outage.
             let options = "--restart always --timeout 2s --announce --config ops.env";
-            self.launch(host, &format!("folkmoot run --on-leader {options} -- sh -c '{JOB}'"));
+            self.launch(host, &format!("folkmoot run --on-leader {options} {further} -- sh -c '{JOB}'"));
         }
     }
 

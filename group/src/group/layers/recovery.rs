@@ -115,7 +115,8 @@ impl Recovery {
             self.reports.remove(&members.me().id);
         }
         self.report(members, cx);
-        self.awaited.retain(|_, until| cx.now.instant < *until);
+        // A removed member will not bring its disk back.
+        self.awaited.retain(|peer, until| cx.now.instant < *until && !members.known_register().is_barred(*peer));
         if members.leads() {
             let holes = self.holes(cx.timeline.history().log().regime(), members).filter(|_| self.awaited.is_empty());
             cx.timeline.history_mut().limit_skips(holes);

@@ -1,7 +1,7 @@
 //! An operator answers one or two disasters with a takeover or a restore, or runs a drill, and may remove the lost
 //! hosts before or afterwards. Clients keep using every member, and the lost hosts return whenever they like.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::Memory;
@@ -46,6 +46,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
     // A backup from before the locks began.
     play(1_798_759_000_586);
+    // A removed host takes its disk away during a merge, and a blank server fetches the history that was given up.
+    play_all(&[1_799_028_156_636, 1_799_028_155_294], play_with_removals);
 }
 
 fn play(seed: u64) -> [u64; 7] {
@@ -76,8 +78,15 @@ fn carry_out(mut plan: Plan) -> [u64; 7] {
     plan.finish();
     let coverage = plan.world.coverage();
     let grants = plan.world.invariants().locks.grants;
-    let removals = plan.removed.len() as u64;
-    [coverage.takeovers, restores, coverage.given_up, coverage.skips, grants, removals, plan.world.elapsed().as_secs()]
+    [
+        coverage.takeovers,
+        restores,
+        coverage.given_up,
+        coverage.skips,
+        grants,
+        plan.removals,
+        plan.world.elapsed().as_secs(),
+    ]
 }
 
 struct Plan {
@@ -94,8 +103,8 @@ struct Plan {
     crashes: u32,
     /// The dice of an operator who removes hosts.
     remover: Option<SmallRng>,
-    /// The hosts that the operator has removed.
-    removed: BTreeSet<HostId>,
+    /// The number of removals that the operator has asked for.
+    removals: u64,
 }
 
 impl Plan {
@@ -120,7 +129,7 @@ impl Plan {
             returns: BTreeMap::new(),
             crashes,
             remover,
-            removed: BTreeSet::new(),
+            removals: 0,
         }
     }
 
@@ -154,7 +163,7 @@ impl Plan {
         for host in chosen {
             if !self.world.reaches(survivor, host) {
                 self.world.remove_host(survivor, host);
-                self.removed.insert(host);
+                self.removals += 1;
             }
         }
         self.pass(STEP * 4);
@@ -186,9 +195,11 @@ impl Plan {
             self.start(*host);
         }
         self.pass(SECOND);
-        let deadline = self.world.elapsed() + PATIENCE;
-        while self.world.elapsed() < deadline {
+        for attempt in 0..2 * PATIENCE.as_secs() {
             self.pass(SECOND / 2);
+            if attempt == PATIENCE.as_secs() {
+                self.keep_new_history(&site);
+            }
             if site.iter().all(|host| self.world.group(*host).is_some_and(|group| group.has_quorum())) {
                 return site;
             }
@@ -197,6 +208,25 @@ impl Plan {
             }
         }
         self.world.fail("the new site never gets a quorum")
+    }
+
+    /// Follows the advice of `doctor` if blank servers have fetched a history that an earlier takeover gave up.
+    fn keep_new_history(&mut self, site: &[HostId]) {
+        let Some(group) = self.world.group(site[0]) else { return };
+        let Some(split) = group.history().log().split() else { return };
+        if !split.new.contains(&group.me().id) {
+            return;
+        }
+        let old: Vec<_> = split.old.iter().filter_map(|peer| self.world.host_of(*peer)).collect();
+        old.iter().for_each(|host| self.world.power_off(*host));
+        for host in old {
+            if site.contains(&host) {
+                self.world.serve(host, Identity::Lost, 0);
+            } else {
+                // For a minute, a leader waits for the messages on a disk that has vanished during a merge.
+                self.returns.insert(host, self.world.elapsed() + SECOND * 60);
+            }
+        }
     }
 
     /// Waits for all hosts to return. Those of the operator's group must then be in one history.
@@ -211,7 +241,8 @@ impl Plan {
         let charter = |host: HostId| self.world.group(host).and_then(|group| group.charter());
         let mut members = self.world.running();
         members.retain(|host| !self.site.contains(host) && charter(*host) == charter(self.site[0]));
-        members.retain(|host| !self.removed.contains(host));
+        // A removed host may not have exited yet.
+        members.retain(|host| !self.world.knows_removal(self.site[0], *host));
         members.extend(&self.site);
         must_merge(&mut self.world, &members);
     }

@@ -247,10 +247,9 @@ impl Month {
         let mut held: Option<BTreeSet<MessageId>> = None;
         // The lead may have moved as the laptops arrived. The record of leaders ends with all that have led today.
         for leader in group.leaders().iter().rev() {
-            let host = self.world.host_of(leader.id);
-            let Some(host) = host.filter(|host| self.present.contains(host) || self.removed == Some(*host)) else {
-                break;
-            };
+            // A removed laptop may have led, and exited since.
+            let mut attendees = self.present.iter().chain(&self.removed);
+            let Some(&host) = attendees.find(|host| host.to_string() == leader.name.as_str()) else { break };
             let waiting = self.waiting.get(&host).cloned().unwrap_or_default();
             held.get_or_insert_with(|| waiting.clone()).retain(|id| waiting.contains(id));
         }
