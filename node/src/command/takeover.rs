@@ -1,24 +1,12 @@
 //! The command `takeover`, which goes on without voters that are gone for good.
 
-use folkmoot::{FindingKind, Node, Timestamp};
+use folkmoot::{FindingKind, Node};
 use member::takeovers::{GiveUpError, TakenOver};
-use serde::Serialize;
 
 use super::error::CommandError;
 use super::lost;
 use super::reply::{Outcome, Reply};
-use super::text::format::{between, span};
-
-/// What the reply to a forwarded takeover adds.
-#[derive(Debug, Serialize)]
-pub(crate) struct TakeoverReport {
-    /// True if a quorum has followed.
-    quorum: bool,
-    /// The last index that the survivors have of the old history.
-    kept_through: u64,
-    #[serde(serialize_with = "text_or_null")]
-    last_write: Option<Timestamp>,
-}
+use super::text::takeover::TakeoverReport;
 
 /// Begins a takeover if this member leads. That is what programs get, unless they ask for forwarding.
 pub(super) async fn at_leader(node: &Node, lost: Vec<String>) -> Outcome {
@@ -65,25 +53,4 @@ async fn with_causes(node: &Node, takeover: impl Future<Output = Outcome>) -> Ou
         refusal = CommandError::BesideForeigners(Box::new(refusal), cause.to_string());
     }
     Err(refusal)
-}
-
-/// Formats the reply for people.
-pub(super) fn text(lost: &[String], report: Option<&TakeoverReport>, now: Timestamp) -> String {
-    let headline = format!("going on without {}", lost.join(", "));
-    let Some(report) = report else { return headline };
-    let age = match report.last_write {
-        Some(time) => format!("its last write is from {time} ({} ago)", span(between(time, now))),
-        None => "it has no write whose time is known".into(),
-    };
-    let quorum = if report.quorum {
-        "the group has a quorum again"
-    } else {
-        "no quorum has followed yet: check `folkmoot status`, and repeat the command if none comes"
-    };
-    let index = report.kept_through;
-    format!("{headline}\nthe survivors' data ends at #{index}, and {age}; anything later is lost\n{quorum}")
-}
-
-fn text_or_null<S: serde::Serializer>(time: &Option<Timestamp>, serializer: S) -> Result<S::Ok, S::Error> {
-    time.map(|time| time.to_string()).serialize(serializer)
 }

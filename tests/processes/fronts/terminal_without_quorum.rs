@@ -167,9 +167,10 @@ fn a_filling_pool_warns_once_and_a_full_one_says_what_to_do() {
     let say = json!({"do": "say", "text": format!("long{}", " ".repeat(60_000))});
     let refusal = (0..100).map(|_| control.ask(&say).unwrap()).find(|answer| answer["event"] == "error").unwrap();
     assert_eq!(refusal["code"], "backlog_full");
-    for answer in [refusal, control.ask(&json!({"do": "doctor"})).unwrap()] {
+    let diagnosis = control.ask(&json!({"do": "doctor"})).unwrap();
+    for (answer, advice) in [(refusal, "the advice of `doctor`"), (diagnosis, "`folkmoot takeover`")] {
         let answer = answer.to_string();
-        assert!(answer.contains("room for unconfirmed") && answer.contains("@takeover"), "{answer}");
+        assert!(answer.contains("room for unconfirmed") && answer.contains(advice), "{answer}");
     }
     let screen = bob.exp_string(warning).unwrap() + &leave(bob);
     assert!(!screen.contains(warning) && !screen.contains("not confirmed yet"), "{screen}");

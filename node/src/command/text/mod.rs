@@ -20,4 +20,5 @@ pub(crate) mod rooms;
 pub(crate) mod runs;
 pub(crate) mod shown;
 pub(crate) mod styled;
+pub(crate) mod takeover;
 pub(crate) mod wrap;
