@@ -234,7 +234,8 @@ impl Plan {
         while !self.returns.is_empty() {
             self.pass(STEP);
         }
-        self.pass(SECOND / 2);
+        // A removal that would bar the majority is repeated for 5 s, and goes through if a spare takes a seat meanwhile.
+        self.pass(if self.removals > 0 { SECOND * 6 } else { SECOND / 2 });
         self.crashes = 0;
         std::mem::take(&mut self.returns).into_keys().for_each(|host| self.start(host));
         self.complete_site();
