@@ -236,6 +236,8 @@ impl Month {
                 self.world.fail(&format!("the messages that wait at {host} are of these days: {days:?}"));
             }
             self.waiting.insert(host, waiting.into_iter().collect());
+            // The last meeting is checked twice, and nobody departs in between.
+            self.note_logged(host);
         }
     }
 
