@@ -57,7 +57,7 @@ pub use self::timeline::{HistoryQuery, Searchable, Selection};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::envelope::Envelope;
-use crate::error::{BacklogFull, Ended, MsgError, SayError, TakeoverError};
+use crate::error::{BacklogFull, Ended, LeaderError, MsgError, SayError, TakeoverError};
 use crate::event::Private;
 use crate::extension::{self, Extension};
 use crate::message::Request;
@@ -395,6 +395,10 @@ impl Group {
     /// Asks the leader to remove the member with this name for good, or who had it last. The answer follows as
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
+        // The leader checks this too. But a request is repeated, and the next leader may not know of earlier removals.
+        if self.would_bar_majority(&name) {
+            return self.engine.cx.outbox.push(Output::Removed(id, Err(LeaderError::NoLeader.into())));
+        }
         self.ask(id, Request::Remove(name), now);
     }
 

@@ -14,8 +14,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// The leader refuses, no leader answered within 5 s, or this member has left. A leader also leaves a removal
-    /// unanswered that would bar a majority of the fixed voters.
+    /// The leader refuses, no leader answered within 5 s, or this member has left. A removal that would bar a
+    /// majority of the fixed voters fails too, as if no leader had answered.
     pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
         self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
     }

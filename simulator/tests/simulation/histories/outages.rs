@@ -23,7 +23,7 @@ fn a_host_that_is_cut_off_cannot_bar_both_of_the_others() {
 }
 
 #[test]
-fn a_removal_that_was_held_back_is_not_carried_out_when_its_target_returns() {
+fn a_removal_that_was_refused_is_not_carried_out_when_its_target_returns() {
     let (mut world, voters) = found(1, Memory::default(), true);
     voters[..2].iter().for_each(|host| world.crash(*host));
     must(&mut world, "the survivor leads", |world| world.leader() == Some(voters[2]));

@@ -234,7 +234,7 @@ impl Plan {
         while !self.returns.is_empty() {
             self.pass(STEP);
         }
-        // A removal that would bar the majority is repeated for 5 s, and goes through if a spare takes a seat meanwhile.
+        // A request for a removal is repeated for 5 s, so its target may still be about to exit.
         self.pass(if self.removals > 0 { SECOND * 6 } else { SECOND / 2 });
         self.crashes = 0;
         std::mem::take(&mut self.returns).into_keys().for_each(|host| self.start(host));
