@@ -416,6 +416,13 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
+    /// Tells the others that this peer is about to leave: see [`Log::announce_departure`].
+    #[doc(hidden)]
+    pub fn announce_departure(&mut self, now: Instant) {
+        self.log.announce_departure(now);
+        self.pump(now);
+    }
+
     /// Begins to leave the group: see [`Log::leave`].
     pub fn leave(&mut self, now: Instant) {
         self.log.leave(now);

@@ -166,7 +166,7 @@ fn a_sole_voter_warns_if_it_leaves_before_a_spare_has_its_seat() {
     hosts.finding('a', "outdated_voters");
     assert!(hosts.member('b').stop());
     assert!(hosts.member('a').signal(Signal::TERM));
-    hosts.member('a').complaint("about its seat", |line| line.contains("no spare has taken"));
+    hosts.member('a').complaint("about its seat", |line| line.contains("before a spare has taken"));
     assert_eq!(hosts.member('a').exit_code(), 0);
 }
 

@@ -315,13 +315,24 @@ impl<P: Peer> Log<P> {
         may
     }
 
-    /// Begins to leave the group. [`LogEvent::Left`] says when this peer may go, after 2 s at the latest.
+    /// Begins to leave the group. [`LogEvent::Left`] says when this peer may go, after 2 s at the latest. A fixed
+    /// voter waits for up to 5.5 s while a spare is taking its seat.
     pub fn leave(&mut self, now: Instant) {
         if self.breach.is_some() {
             return self.effects.emit(LogEvent::Left);
         }
         self.step(now, |log| {
-            log.voters.leave(now, log.clock);
+            let has_fixed_voters = log.peers.founders.is_some();
+            log.voters.depart(&log.replica, log.clock.now).ask_to_go(has_fixed_voters, log.clock.now);
+            log.effects.review(Review::Voters);
+        });
+    }
+
+    /// Tells the others that this peer is about to [leave](Self::leave), so that a spare can take its seat meanwhile.
+    #[doc(hidden)]
+    pub fn announce_departure(&mut self, now: Instant) {
+        self.step(now, |log| {
+            log.voters.depart(&log.replica, log.clock.now);
             log.effects.review(Review::Voters);
         });
     }

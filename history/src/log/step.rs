@@ -14,6 +14,7 @@ use super::paxos::follower::{Follower, SyncOutcome};
 use super::paxos::leader::Reported;
 use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
+use super::reconfiguration::departure::Situation;
 use super::{Beat, DiskState, Entry, Lesson, Log, LogEvent, LogMessage, Peer, SyncPiece};
 use crate::{Ballot, Regime};
 
@@ -48,7 +49,7 @@ impl<P: Peer> Log<P> {
         self.effects = Effects::new();
         self.lead.elect(false, self.clock.now);
         self.peers.note_disk(self.peers.me(), DiskState { has_failed: true, ..DiskState::default() });
-        if self.voters.leaves_at().is_some() {
+        if self.leaves_at().is_some() {
             self.effects.emit(LogEvent::Left);
         }
     }
@@ -226,8 +227,9 @@ impl<P: Peer> Log<P> {
         {
             self.proposer().append(Entry::Config(next).into());
         }
-        let leading = self.lead.leading();
-        self.voters.advance_departure(leading, &self.replica, &self.peers, self.clock, &mut self.effects);
+        let situation =
+            Situation { leading: self.lead.leading(), replica: &self.replica, peers: &self.peers, clock: self.clock };
+        self.voters.advance_departure(&situation, &mut self.effects);
         self.voters.confirm_to_leaving(&self.replica, &self.peers, &mut self.effects);
         self.voters.review_quorum(&self.replica, &self.peers, &mut self.effects);
         let prepares = self.lead.preparing().is_some();

@@ -23,7 +23,7 @@ impl<P: Peer> Log<P> {
         self.lead
             .deadline()
             .earliest(review)
-            .earliest(self.voters.leaves_at())
+            .earliest(self.leaves_at())
             .earliest(self.preference.review_at())
             .earliest(self.begins_at())
             .filter(|_| self.breach.is_none())
@@ -90,6 +90,17 @@ impl<P: Peer> Log<P> {
     pub fn fixed_voters(&self) -> Option<usize> {
         let founders = self.peers.founders.as_ref()?;
         Some(self.config().map_or(founders, |(_, config)| config).voters.len())
+    }
+
+    /// Returns the time at which the departure of this peer next has something to do.
+    pub(super) fn leaves_at(&self) -> Option<Instant> {
+        self.voters.departure()?.poll_timeout()
+    }
+
+    /// Returns the latest time until which this leaving peer waits for spares to take seats, if it has found any.
+    #[doc(hidden)]
+    pub fn seat_deadline(&self) -> Option<Instant> {
+        self.voters.departure()?.seat_deadline()
     }
 
     /// Returns the members without a vote whose disks have the history and the application's state.

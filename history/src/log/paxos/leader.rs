@@ -33,8 +33,8 @@ pub(crate) struct Leading<P> {
     since: Instant,
     /// The number of decided entries at the last heartbeat but one, and at the last.
     decided_before: (u64, u64),
-    /// The member that the leader syncs in order to make it a voter.
-    candidate: Option<P>,
+    /// The members that the leader syncs in order to make them voters.
+    candidates: Vec<P>,
     /// The spares that it syncs in order to add seats for them.
     recruits: Vec<P>,
 }
@@ -83,7 +83,7 @@ impl<P: Peer> Leading<P> {
             next_beat: now,
             since: now,
             decided_before: (decided, decided),
-            candidate: None,
+            candidates: Vec::new(),
             recruits: Vec::new(),
         }
     }
@@ -100,16 +100,16 @@ impl<P: Peer> Leading<P> {
         self.next_beat
     }
 
-    pub(crate) fn candidate(&self) -> Option<P> {
-        self.candidate
+    pub(crate) fn has_candidates(&self) -> bool {
+        !self.candidates.is_empty()
     }
 
-    /// Sets the member to sync in order to make it a voter. The voters stay under review while there is one, so a leader
-    /// that waits for its own disk nominates itself.
-    pub(crate) fn nominate(&mut self, candidate: Option<P>) {
+    /// Sets the members to sync in order to make them voters. The voters stay under review while there is one, so a
+    /// leader that waits for its own disk nominates itself.
+    pub(crate) fn nominate(&mut self, candidates: Vec<P>) {
         // The next beat tells a new candidate at once, so that it asks for the entries it lacks.
-        self.beat_due |= candidate.is_some() && candidate != self.candidate;
-        self.candidate = candidate;
+        self.beat_due |= candidates.iter().any(|candidate| !self.candidates.contains(candidate));
+        self.candidates = candidates;
     }
 
     /// Sets the spares to sync in order to add seats for them.
@@ -350,7 +350,7 @@ impl<P: Peer> Leading<P> {
     /// become voters.
     pub(crate) fn targets(&self, replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
         let mut targets = replica.live_voters();
-        targets.extend(self.candidate.iter().chain(&self.recruits));
+        targets.extend(self.candidates.iter().chain(&self.recruits));
         targets.retain(|peer| *peer != peers.me() && peers.members().is_reachable(*peer));
         targets
     }

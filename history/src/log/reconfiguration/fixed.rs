@@ -10,8 +10,10 @@ use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 
-/// Returns the configuration in which a spare that has caught up takes the place of a lost voter. `leaves` is true if
+/// Returns the configuration in which spares that have caught up take the places of lost voters. `leaves` is true if
 /// this leader is leaving.
+///
+/// Several seats can change hands in one step, which matters when all voters leave together and have only seconds for it.
 pub(crate) fn replacement<P: Peer>(
     config: &Config<P>,
     leaves: bool,
@@ -29,14 +31,23 @@ pub(crate) fn replacement<P: Peer>(
             is_overdue || members.is_leaving(voter) || peers.has_failed_disk(voter)
         }
     };
-    let lost = config.voters.iter().copied().find(is_lost);
+    let lost: Vec<P> = config.voters.iter().copied().filter(is_lost).collect();
     let is_steady = |peer: &P| if *peer == me { !leaves } else { members.add_at(*peer, 0).is_some_and(|at| at <= now) };
-    // Otherwise a spare on a thin link would keep the seat from one that is current.
-    let spare =
-        lost.and_then(|_| spares(config, peers).filter(is_steady).min_by_key(|spare| leading.is_behind(*spare)));
-    leading.nominate(spare);
-    let (lost, spare) = lost.zip(spare.filter(|spare| leading.keeps_up(*spare)))?;
-    let voters: Vec<P> = config.voters.iter().map(|voter| if *voter == lost { spare } else { *voter }).collect();
+    let mut candidates = Vec::new();
+    if !lost.is_empty() {
+        candidates.extend(spares(config, peers).filter(is_steady));
+        // Otherwise a spare on a thin link would keep the seat from one that is current.
+        candidates.sort_by_key(|spare| leading.is_behind(*spare));
+        candidates.truncate(lost.len());
+    }
+    leading.nominate(candidates.clone());
+    candidates.retain(|spare| leading.keeps_up(*spare));
+    if candidates.is_empty() {
+        return None;
+    }
+    let replaced = &lost[..candidates.len()];
+    let mut voters = candidates;
+    voters.extend(config.voters.iter().filter(|voter| !replaced.contains(voter)));
     let next = Config::of(&members.in_rank(&voters))?;
     [config, &next]
         .iter()

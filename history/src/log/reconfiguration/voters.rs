@@ -3,15 +3,14 @@
 use std::time::Instant;
 
 use crate::Regime;
-use crate::log::clock::Clock;
 use crate::log::effects::{Effects, Review};
 use crate::log::entry::{Config, Peer};
-use crate::log::limits::{LEAVE_TIMEOUT, MAX_VOTERS, TAKEOVER_TIMEOUT};
-use crate::log::message::LogMessage;
+use crate::log::limits::{MAX_VOTERS, TAKEOVER_TIMEOUT};
 use crate::log::output::LogEvent;
 use crate::log::paxos::leader::Leading;
 use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
+use crate::log::reconfiguration::departure::{Departure, Situation};
 use crate::log::reconfiguration::{fixed, pending};
 use crate::log::replica::Replica;
 
@@ -22,23 +21,15 @@ pub(crate) struct Voters<P> {
     review_at: Option<Instant>,
     /// True if the voters have a quorum, and the missing ones if not, as the application knows it.
     quorum: Option<(bool, Vec<P>)>,
-    leaving: Option<Leaving>,
+    departure: Option<Departure<P>>,
     /// The last decided configuration of which a leader that leaves has heard from this peer: its history and its
     /// index.
     confirmed: (Option<Regime<P>>, u64),
 }
 
-/// The wish of this peer to leave.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Leaving {
-    until: Instant,
-    next_ask: Instant,
-    told: bool,
-}
-
 impl<P: Peer> Voters<P> {
     pub(crate) fn new() -> Self {
-        Self { review_at: None, quorum: None, leaving: None, confirmed: (None, 0) }
+        Self { review_at: None, quorum: None, departure: None, confirmed: (None, 0) }
     }
 
     /// Returns the time of the next review by a leader.
@@ -46,16 +37,14 @@ impl<P: Peer> Voters<P> {
         self.review_at
     }
 
-    /// Returns the time at which a leaving peer next has something to do.
-    pub(crate) fn leaves_at(&self) -> Option<Instant> {
-        let leaving = self.leaving.as_ref().filter(|leaving| !leaving.told)?;
-        Some(leaving.next_ask.min(leaving.until))
+    /// Returns the departure of this peer, once it has begun.
+    pub(crate) fn departure(&self) -> Option<&Departure<P>> {
+        self.departure.as_ref()
     }
 
-    /// Begins to leave the group.
-    pub(crate) fn leave(&mut self, now: Instant, clock: Clock) {
-        let until = clock.now + LEAVE_TIMEOUT;
-        self.leaving.get_or_insert(Leaving { until, next_ask: now, told: false });
+    /// Begins the departure of this peer unless it is under way, and returns it.
+    pub(crate) fn depart(&mut self, replica: &Replica<P>, now: Instant) -> &mut Departure<P> {
+        self.departure.get_or_insert_with(|| Departure::announce(replica, now))
     }
 
     /// Reviews the set of voters for the leader, if anything that decides it may have changed. Returns the next
@@ -69,7 +58,7 @@ impl<P: Peer> Voters<P> {
         effects: &mut Effects<P>,
     ) -> Option<Config<P>> {
         let is_due = self.review_at.is_some_and(|at| at <= now);
-        if !effects.take_review(Review::Voters) && !is_due && leading.candidate().is_none() {
+        if !effects.take_review(Review::Voters) && !is_due && !leading.has_candidates() {
             return None;
         }
         self.review_at = None;
@@ -103,11 +92,11 @@ impl<P: Peer> Voters<P> {
             return None;
         }
         if peers.founders.is_some() {
-            return fixed::replacement(config, self.leaving.is_some(), leading, replica, peers, now);
+            return fixed::replacement(config, self.departure.is_some(), leading, replica, peers, now);
         }
         let me = peers.me();
         let members = peers.members();
-        let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.leaving.is_some();
+        let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.departure.is_some();
         let is_overdue = |voter: P| {
             let at = members.remove_at(voter, config.voters.len(), leading.since());
             at.is_some_and(|at| at <= now)
@@ -123,7 +112,7 @@ impl<P: Peer> Voters<P> {
                 wanted.retain(|voter| Some(*voter) != lowest);
             }
         }
-        leading.nominate(candidate);
+        leading.nominate(Vec::from_iter(candidate));
         // A voter of a takeover may not have entered its history yet, and enters only once that has a quorum without it.
         let is_elsewhere = |voter: P| peers.statuses().is_elsewhere(voter, replica.history());
         let is_reachable = |voter: P| voter == me || members.is_reachable(voter) && !is_elsewhere(voter);
@@ -136,7 +125,7 @@ impl<P: Peer> Voters<P> {
     fn next_voter(&self, voters: &[P], peers: &Peers<P>, now: Instant) -> Option<P> {
         let me = peers.me();
         let members = peers.members();
-        if !voters.contains(&me) && self.leaving.is_none() {
+        if !voters.contains(&me) && self.departure.is_none() {
             return Some(me);
         }
         let is_steady = |peer: &P| {
@@ -152,40 +141,10 @@ impl<P: Peer> Voters<P> {
         (lowest != Some(first)).then_some(first)
     }
 
-    /// Continues to leave: asks the voters and the highest-ranked members for a configuration without this peer. Emits
-    /// [`LogEvent::Left`] once no configuration needs this peer, or after 2 s. `leading` is the state of a leader.
-    pub(crate) fn advance_departure(
-        &mut self,
-        leading: Option<&Leading<P>>,
-        replica: &Replica<P>,
-        peers: &Peers<P>,
-        clock: Clock,
-        effects: &mut Effects<P>,
-    ) {
-        let Some(leaving) = self.leaving.as_mut().filter(|leaving| !leaving.told) else {
-            return;
-        };
-        let me = peers.me();
-        let voters = replica.live_voters();
-        if leaving.next_ask <= clock.now {
-            leaving.next_ask = clock.now + clock.heartbeat;
-            let mut others = voters.clone();
-            others.extend(peers.members().ranked().iter().take(MAX_VOTERS));
-            others.retain(|peer| *peer != me && peers.members().is_reachable(*peer));
-            effects.send_all(others.into_iter().collect(), LogMessage::Leaving);
-        }
-        // A voter may decide alone that it is no longer one: the only voter, or the tie-breaker of two. If it left
-        // before more than half of the next voters knew that, these would wait for its vote for ever.
-        let is_known = leading.zip(replica.prefix().config()).is_none_or(|(leading, (at, config))| {
-            let has_decided = |voter| peers.statuses().get(voter).is_some_and(|theirs| theirs.decided >= at);
-            config
-                .is_quorum(QuorumRule::Strict, |voter| voter == me || leading.acked(voter) >= at && has_decided(voter))
-        });
-        let has_no_spare = |(_, config)| fixed::spares(config, peers).next().is_none();
-        let stays_voter = peers.founders.is_some() && replica.prefix().config().is_some_and(has_no_spare);
-        leaving.told = if voters.contains(&me) { stays_voter } else { is_known } || leaving.until <= clock.now;
-        if leaving.told {
-            effects.emit(LogEvent::Left);
+    /// Continues the departure of this peer, if it has begun.
+    pub(crate) fn advance_departure(&mut self, situation: &Situation<'_, P>, effects: &mut Effects<P>) {
+        if let Some(departure) = &mut self.departure {
+            departure.advance(situation, effects);
         }
     }
 
