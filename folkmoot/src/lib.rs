@@ -8,27 +8,36 @@
 //!
 //! ```no_run
 //! use std::error::Error;
+//! use std::time::Duration;
 //!
-//! use folkmoot::{Config, Fence, Node};
+//! use folkmoot::{Config, Ended, Fence, Node};
 //!
-//! async fn serve(config: Config) -> Result<(), Box<dyn Error>> {
-//!     let (node, _) = Node::builder(config).voters(3).start().await?;
+//! async fn take_turns(node: &Node) -> Result<(), Ended> {
 //!     loop {
 //!         // Only one member at a time gets past this line.
 //!         let guard = node.leading().await?;
-//!         tokio::select! {
+//!         let outcome = tokio::select! {
 //!             biased; // A lost lease cancels the work, even if that is ready to go on.
-//!             () = guard.lost() => {}
+//!             () = guard.lost() => continue,
 //!             // Each later leader has a greater fencing token.
-//!             Err(error) = work(guard.fence()) => guard.fail(error),
+//!             outcome = work(guard.fence()) => outcome,
+//!         };
+//!         match outcome {
+//!             Err(error) => guard.fail(error),
+//!             Ok(()) => {
+//!                 drop(guard);
+//!                 // Another member gets the lease. If none can take it, this one works again.
+//!                 let _ = node.step_down(None).await;
+//!             }
 //!         }
+//!         tokio::time::sleep(Duration::from_secs(1)).await;
 //!     }
 //! }
 //!
 //! async fn work(fence: Fence) -> std::io::Result<()> {
 //!     loop {
 //!         println!("working with the token {fence}");
-//!         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+//!         tokio::time::sleep(Duration::from_secs(1)).await;
 //!     }
 //! }
 //!
@@ -41,13 +50,20 @@
 //!     for voter in ["127.0.0.1:9001", "127.0.0.1:9002", "127.0.0.1:9003"] {
 //!         config.leaders.push(voter.parse()?);
 //!     }
-//!     serve(config).await
+//!     let (node, _) = Node::builder(config).voters(3).start().await?;
+//!     tokio::select! {
+//!         ended = take_turns(&node) => ended?,
+//!         signal = tokio::signal::ctrl_c() => signal?,
+//!     }
+//!     // Without this, the end of the process looks like a crash to the others.
+//!     node.leave().await;
+//!     Ok(())
 //! }
 //! ```
 //!
 //! [`Node::leading`] waits for the lease, which takes a majority of the [voters](Builder::voters). A process can be
 //! paused beyond the end of its lease, so send the [`Fence`] with every write, and have your database refuse a token
-//! lower than the greatest that it has seen. The example `leading` is this service with a command line.
+//! lower than the greatest that it has seen. The example `leading` is this service, ready to be deployed.
 //!
 //! The library has threads of its own, so it works under tokio or any other executor. Members also share
 //! [locks](Lock) and [replicated state](StateMachine).
@@ -126,7 +142,7 @@ pub use crate::node::{
     Archive, Builder, ChangeError, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker,
     Turn,
 };
-pub use crate::services::handlers::{Fence, Job, Request, Requests};
+pub use crate::services::handlers::{Fence, Job, Request, RequestId, Requests};
 pub use crate::services::leading::Leading;
 pub use crate::services::lock::{HeldLock, Lock, RevokedLock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};

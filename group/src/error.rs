@@ -2,6 +2,7 @@
 
 use history::MessageId;
 use overlay::PeerId;
+use overlay::wording::VOTERS;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -154,9 +155,10 @@ pub enum TakeoverError {
     /// The command must name exactly the unreachable voters, which are in the field. With fixed voters, this is also the
     /// error while too few members have data directories.
     #[error(
-        "name exactly the voters that cannot be reached: {}; with --voters N, a takeover also needs more than N/2 \
+        "name exactly the voters that cannot be reached: {}; with {}, a takeover also needs more than N/2 \
          members with data directories",
-        names(.0)
+        names(.0),
+        VOTERS.with("N")
     )]
     Others(Vec<Name>),
     /// See [`Ended`].
@@ -233,8 +235,20 @@ pub enum RequestError {
     #[error("the request failed: {}", crate::text::escape(.0))]
     Failed(String),
     /// See [`LeaderError`]. The leader may have served the request, or may still do so.
-    #[error(transparent)]
+    #[error("{}", unanswered(.0))]
     Leader(#[from] LeaderError),
+}
+
+/// Describes a program's request without an answer. The caller cannot tell a slow handler from a missing leader.
+fn unanswered(error: &LeaderError) -> String {
+    match error {
+        LeaderError::NoLeader => {
+            "no answer came within 5 s: the leader may still be running the request, or the group \
+                                  may have no leader; repeat the request only if it may run twice"
+                .into()
+        }
+        LeaderError::Ended(ended) => ended.to_string(),
+    }
 }
 
 /// The reasons why a member does not serve a request.

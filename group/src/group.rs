@@ -469,6 +469,12 @@ impl Group {
         takeover::take_over(lost, &engine.members, &mut engine.cx).map(|()| engine.settle())
     }
 
+    /// Lets a spare take this member's seat among fixed voters, because the member is about to [leave](Self::leave).
+    #[doc(hidden)]
+    pub fn give_up_seat(&mut self, now: Now) {
+        self.step(now, Engine::give_up_seat);
+    }
+
     /// Leaves the group; a leader hands over first. [`Output::Depart`] follows.
     pub fn leave(&mut self, now: Now) {
         self.at(now).leave();

@@ -57,6 +57,39 @@ impl Name {
     /// The longest name, in characters.
     pub const MAX_CHARS: usize = 32;
 
+    /// Returns the name for a member that is called after its host. Host names are often too long, like that of a
+    /// Kubernetes pod. The middle of such a name is replaced by a hash of the whole, so one host always gets the same
+    /// name, and its siblings get other ones.
+    ///
+    /// ```
+    /// # use group::Name;
+    /// assert_eq!(Name::from_host_name("web-1")?.as_str(), "web-1");
+    /// let pod = Name::from_host_name("payment-reconciler-7d9f8b6c5d-x2k4q")?;
+    /// assert_eq!(pod.as_str(), "payment-reconcile-dfee6a0a-x2k4q");
+    /// # Ok::<(), group::NameError>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// The text is no name for another reason than its length.
+    pub fn from_host_name(host: &str) -> Result<Self, NameError> {
+        // The beginning tells the service, and the last five characters tell the pod.
+        const HEAD: usize = 17;
+        const TAIL: usize = 5;
+        let chars: Vec<char> = host.chars().collect();
+        if chars.len() <= Self::MAX_CHARS {
+            return host.parse();
+        }
+        // The part that is left out must be fit for a name too.
+        for part in chars.chunks(Self::MAX_CHARS) {
+            String::from_iter(part).parse::<Self>()?;
+        }
+        let head = String::from_iter(&chars[..HEAD]);
+        let tail = String::from_iter(&chars[chars.len() - TAIL..]);
+        let hash = blake3::hash(host.as_bytes()).to_hex();
+        format!("{head}-{}-{tail}", &hash[..8]).parse()
+    }
+
     /// Reads a stored or relayed name. Unlike a new one it may begin with `/`, which the first release allowed.
     ///
     /// # Errors

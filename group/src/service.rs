@@ -69,6 +69,8 @@ pub struct Service {
     /// True for a member that comes and goes, such as a laptop. Among fixed voters it reports itself as diskless, so that
     /// no leader gives it a seat. In other groups it votes like any member.
     pub is_observer: bool,
+    /// True if a member without a history never founds a group, and waits for an existing one however long that takes.
+    pub joins_only: bool,
     /// The addresses of the group's other members during this member's last run.
     #[doc(hidden)]
     pub member_addresses: Vec<Address>,

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use group::{Ended, Name};
 use keyspace::{Fence, Found, Refusal, Session};
+use overlay::wording::{DATA_DIR, LOCKS, UPGRADE};
 use thiserror::Error;
 
 /// The answer to a [`Request`](crate::locks::Request).
@@ -48,14 +49,14 @@ pub enum LockEvent {
 #[non_exhaustive]
 pub enum LockError {
     /// This member has no keyspace.
-    #[error("this member runs without --locks: restart it with that and a --data-dir, or ask another")]
+    #[error("this member runs without {LOCKS}: restart it with that and a {DATA_DIR}, or ask another")]
     Disabled,
     /// The group is at level 1.
-    #[error("--locks needs level 2: run `folkmoot upgrade`")]
+    #[error("{LOCKS} needs level 2: run {UPGRADE}")]
     NeedsUpgrade,
     /// These voters keep the group from getting a keyspace.
     #[error(
-        "locks begin once all voters are present with --locks: start or restart {} with it",
+        "locks begin once all voters are present with {LOCKS}: start or restart {} with it",
         .0.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
     )]
     NotBegun(Vec<Name>),
@@ -90,6 +91,6 @@ pub enum LockError {
     #[error("the lock has just changed hands, so nothing was revoked: `folkmoot locks` shows its new holder")]
     ChangedHands,
     /// The group's level has no revocations.
-    #[error("`unlock` needs level 3: run `folkmoot upgrade` once every member has version 0.1.3")]
+    #[error("`unlock` needs level 3: run {UPGRADE} once every member has version 0.1.3")]
     NeedsLevel3,
 }

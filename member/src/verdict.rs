@@ -3,6 +3,7 @@
 use group::service::{RecordedRun, Run, RunKey, RunName};
 use group::{BacklogFull, Ended, Name, Timestamp};
 use history::MessageId;
+use overlay::wording::{DATA_DIR, VOTERS};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -20,7 +21,7 @@ pub enum Verdict {
 #[non_exhaustive]
 pub enum ClaimError {
     /// The group has no fixed voters, so two parts of it could each name a runner.
-    #[error("running once needs a group with fixed voters: start every member with --voters N and --data-dir")]
+    #[error("running once needs a group with fixed voters: start every member with {} and {DATA_DIR}", VOTERS.with("N"))]
     NeedsVoters,
     /// The claim was not confirmed in time.
     #[error("no quorum confirmed the claim in time, so nothing was run")]

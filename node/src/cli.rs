@@ -19,6 +19,7 @@ const LOG_TARGET: &str = "node::cli";
 /// Runs the program with the arguments and environment of this process.
 pub fn main() -> ExitCode {
     panics::end_the_process();
+    overlay::wording::use_options();
     let code = match run() {
         Ok(code) => ExitCode::from(code),
         Err(failure) => failure.report(),

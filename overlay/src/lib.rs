@@ -70,6 +70,8 @@ mod peer;
 mod peering;
 mod refusal;
 mod scale;
+#[doc(hidden)]
+pub mod wording;
 
 pub use crate::class::Class;
 pub use crate::codec::{MAX_MESSAGE_BYTES, decode, encode};

@@ -25,6 +25,8 @@ pub struct Workload {
     pub pager: Option<Probe>,
     /// True for a laptop, which has a disk but must get no seat.
     pub is_observer: bool,
+    /// True if the member has `--join-only`.
+    pub joins_only: bool,
     /// False if its quota for files is used up.
     pub has_room_for_files: bool,
     /// False if the commands of `run --once` fail to start.
@@ -79,6 +81,7 @@ impl Default for Workload {
             announces: false,
             pager: None,
             is_observer: false,
+            joins_only: false,
             has_room_for_files: true,
             can_start_commands: true,
         }

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 use group::HistoryError;
+use overlay::wording::DATA_DIR;
 use thiserror::Error;
 
 use crate::columns::Unread;
@@ -25,17 +26,17 @@ pub struct OpenError {
 #[derive(Debug, Error)]
 pub enum Unusable {
     /// The path leads to something other than a directory.
-    #[error("is not a directory: choose another --data-dir")]
+    #[error("is not a directory: choose another {DATA_DIR}")]
     NotADirectory,
     /// The parent directory is missing. The store creates only the last directory of the path, because the rest may be
     /// a typing error.
-    #[error("cannot be made, for there is no {}: make that first, or choose another --data-dir", .0.display())]
+    #[error("cannot be made, for there is no {}: make that first, or choose another {DATA_DIR}", .0.display())]
     NoParent(PathBuf),
     /// The directory is not writable. The field is the message of the system.
-    #[error("cannot be written to: {0}: make it writable, with room on its disk, or choose another --data-dir")]
+    #[error("cannot be written to: {0}: make it writable, with room on its disk, or choose another {DATA_DIR}")]
     NotWritable(String),
     /// Another process uses the directory. The field is its id, if it is known.
-    #[error("is in use by {}: end that one first, or choose another --data-dir", holder(*.0))]
+    #[error("is in use by {}: end that one first, or choose another {DATA_DIR}", holder(*.0))]
     Locked(Option<u32>),
     /// The content differs from what was written. The store is not used again.
     #[error("is damaged ({what}): {aside}")]
@@ -47,15 +48,15 @@ pub enum Unusable {
     },
     /// A newer version of the program wrote the directory. The field is the version of its tables. The store is
     /// unchanged.
-    #[error("was written by a newer version of this program (tables {0}, known {known}): use that version, or choose another --data-dir; if no newer version has run here, history.db is damaged, so move the directory away", known = LEVEL_3)]
+    #[error("was written by a newer version of this program (tables {0}, known {known}): use that version, or choose another {DATA_DIR}; if no newer version has run here, history.db is damaged, so move the directory away", known = LEVEL_3)]
     Newer(i64),
     /// The `history.db` belongs to another program. It is unchanged.
     #[error(
-        "has a history.db of another program: choose another --data-dir; if a member has run here, that file is damaged, so move the directory away"
+        "has a history.db of another program: choose another {DATA_DIR}; if a member has run here, that file is damaged, so move the directory away"
     )]
     Foreign,
     /// The file system does not support a write-ahead log.
-    #[error("is on a file system that cannot hold a database in use: choose a --data-dir on a local disk")]
+    #[error("is on a file system that cannot hold a database in use: choose a {DATA_DIR} on a local disk")]
     Unsuitable,
     /// The system gives this process too few threads or files.
     #[error("cannot be used: {0}")]
@@ -107,7 +108,7 @@ impl fmt::Display for Aside {
                 to.display()
             ),
             Self::Stuck(error) if error.get_ref().is_some_and(|why| why.is::<NeverUsed>()) => write!(f, "{error}"),
-            Self::Stuck(error) => write!(f, "move it away, for that failed ({error}), or choose another --data-dir"),
+            Self::Stuck(error) => write!(f, "move it away, for that failed ({error}), or choose another {DATA_DIR}"),
         }
     }
 }

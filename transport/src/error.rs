@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use overlay::wording::GROUP;
 use thiserror::Error;
 
 /// The reasons why a mesh did not start. Nothing listens then.
@@ -59,7 +60,7 @@ pub enum ConfigError {
     #[error("the heartbeat must be at least one millisecond")]
     Heartbeat,
     /// The name of the group is not 1 to 64 bytes of text without control characters.
-    #[error("`{}` is not the name of a --group: it has 1 to 64 bytes and no control characters", .0.escape_debug())]
+    #[error("`{}` is not the name of a {GROUP}: it has 1 to 64 bytes and no control characters", .0.escape_debug())]
     Group(String),
 }
 

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::FutureExt as _;
 use futures::channel::oneshot;
+use overlay::wording::LEADER;
 use secure::{Invitation, InviteError, Secret, Zeroizing};
 use thiserror::Error;
 use tracing::warn;
@@ -22,7 +23,7 @@ const MAX_BYTES: usize = 16 * 1024;
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum InviteOnceError {
     /// The group has no secret to hand out.
-    #[error("this group has no secret, so nobody needs an invitation: `--leader` is enough")]
+    #[error("this group has no secret, so nobody needs an invitation: `{LEADER}` is enough")]
     Open,
     /// Too many such invitations are open.
     #[error("too many one-time invitations are open: wait until somebody uses one, or until one expires")]

@@ -44,6 +44,11 @@ pub(crate) enum Call {
 pub(crate) struct Handle(pub(crate) WeakSender<Call>);
 
 impl Handle {
+    /// Returns true if the program has dropped every clone of its `Node`.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.0.upgrade().is_none()
+    }
+
     /// Runs a closure on the driver, and returns its result.
     pub(crate) async fn call<T: Send + 'static>(
         &self,

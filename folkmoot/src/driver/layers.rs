@@ -1,8 +1,8 @@
 //! The parts beside the driver that serve the member's upper layers: transfers, guests, guards, checks and the state machine.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use chat::{Guests, RoomList};
 use group::extension::Extension;
@@ -30,6 +30,8 @@ pub(crate) struct Shared {
     pub(crate) rooms: Arc<Mutex<Arc<RoomList>>>,
     /// True while the disk lacks records that are worth the [`EXIT_DELAY`].
     pub(crate) delays_exit: Arc<AtomicBool>,
+    /// The time until which a leaving voter may wait for a spare to take its seat, once it has found one.
+    pub(crate) seat_deadline: Arc<OnceLock<Instant>>,
 }
 
 impl Shared {

@@ -335,6 +335,9 @@ impl Driver {
         }
         storage.write_behind(self.member.group(), Instant::now());
         self.outputs.layers.shared.delays_exit.store(storage.delays_exit(), Ordering::Relaxed);
+        if let Some(deadline) = self.member.group().history().log().seat_deadline() {
+            self.outputs.layers.shared.seat_deadline.get_or_init(|| deadline);
+        }
         while let Some(job) = storage.start_job() {
             self.inputs.add(job.map(Input::Job));
         }

@@ -8,6 +8,7 @@ use futures::FutureExt as _;
 use futures::channel::oneshot;
 use group::service::{Obstacle, Tag};
 use member::Reading;
+use overlay::wording;
 use store::Keep;
 use transport::runtime;
 
@@ -68,8 +69,21 @@ impl Builder {
     /// The group is founded when [`Config::leaders`] leads to exactly that many members without a history, this one
     /// included. Until then, or until an existing group answers, the start waits. After [`Node::set_voters`], the
     /// present number and all earlier ones are accepted.
+    ///
+    /// So founders in one process, as in a test, must start together: pass their futures to `futures::future::join_all`.
+    /// If you await the first by itself, it waits for the others for ever.
     pub fn voters(mut self, voters: impl Into<Option<usize>>) -> Self {
         self.extras.voters = voters.into();
+        self
+    }
+
+    /// Says that the group exists already, so that this member never founds one. The start waits until a member at
+    /// [`Config::leaders`] admits it, however long that takes, and [`on_obstacle`](Self::on_obstacle) says for whom.
+    ///
+    /// Set it from the second deploy on. Otherwise new replicas that replace all the old ones at once found a second
+    /// group. A member whose data directory has the group starts as usual.
+    pub fn join_only(mut self, joins_only: bool) -> Self {
+        self.extras.joins_only = joins_only;
         self
     }
 
@@ -118,14 +132,14 @@ impl Builder {
     /// snapshot of its [state machine](Self::start_with) covers them. It needs [`voters`](Self::voters).
     pub fn keep(mut self, keep: impl Into<Option<Keep>>) -> Self {
         self.extras.keep = keep.into();
-        self.extras.needs_voters = self.extras.needs_voters.or(self.extras.keep.map(|_| "--keep"));
+        self.extras.needs_voters = self.extras.needs_voters.or(self.extras.keep.map(|_| wording::KEEP.as_str()));
         self
     }
 
     /// Posts failed runs and stalled work to the chat, once for the group even if several members do.
     pub fn announce(mut self, announces: bool) -> Self {
         self.extras.announces = announces;
-        self.extras.needs_voters = self.extras.needs_voters.or(announces.then_some("--announce"));
+        self.extras.needs_voters = self.extras.needs_voters.or(announces.then_some(wording::ANNOUNCE.as_str()));
         self
     }
 
@@ -133,7 +147,7 @@ impl Builder {
     /// directory needs it. It needs [`voters`](Self::voters), and excludes a [state machine](Self::start_with).
     pub fn locks(mut self, has_locks: bool) -> Self {
         self.extras.has_locks = has_locks;
-        self.extras.needs_voters = self.extras.needs_voters.or(has_locks.then_some("--locks"));
+        self.extras.needs_voters = self.extras.needs_voters.or(has_locks.then_some(wording::LOCKS.as_str()));
         self
     }
 

@@ -9,7 +9,7 @@ use group::{
 use history::MessageId;
 
 use super::Node;
-use crate::services::handlers::{Handler, Job, Requests};
+use crate::services::handlers::{Handler, Job, RequestId, Requests};
 
 impl Node {
     /// Sets the topic, with or without a quorum; an empty text clears it. A message says so too, for the history, older
@@ -55,12 +55,16 @@ impl Node {
     }
 
     /// Serves programs' own requests of a name while this member leads with a quorum. Every member that may lead should
-    /// serve them. Within a minute, `handler` must turn a [`Job`] into an answer, or into the text of an error. An
-    /// answer has at most [`Node::MAX_REQUEST_BYTES`]. When this member leaves, unfinished jobs stop.
+    /// serve them. `handler` turns a [`Job`] into an answer of at most [`Node::MAX_REQUEST_BYTES`], or into the text of an
+    /// error. **The caller waits only 5 s** for that. A job that takes longer runs on, for up to a minute.
     ///
-    /// A job runs once as long as its leader lives. After a leader's death, the next one may run the job again. A
-    /// leader that was stopped may even run it at the same time. Use [`Job::fence`] to guard effects outside of the
-    /// group that must not happen twice. With fixed voters, a job begins only while this member holds the lease.
+    /// A leader that steps down or leaves starts no further job. It waits a second for those that are running, or for
+    /// [`stop_after`](crate::Builder::stop_after) if that is longer. When it has left, unfinished jobs stop.
+    ///
+    /// If a job has not been answered by then, or its leader dies, the next leader runs it again. A leader that was
+    /// paused may even run it at the same time. To recognise the repetition, use
+    /// [`handle_requests_with_id`](Self::handle_requests_with_id), and to shut out the former leader, [`Job::fence`].
+    /// With fixed voters, a job begins only while this member holds the lease.
     ///
     /// All handlers share one thread, apart from the member's own. One that blocks delays the others, and no heartbeat.
     ///
@@ -71,6 +75,23 @@ impl Node {
         &self,
         name: &str,
         handler: impl Fn(Job) -> A + Send + Sync + 'static,
+    ) -> Result<(), ServeError>
+    where
+        A: Future<Output = Result<Bytes, String>> + Send + 'static,
+    {
+        self.handle_requests_with_id(name, move |_, job| handler(job)).await
+    }
+
+    /// Like [`handle_requests`](Self::handle_requests), but `handler` also gets the request's id, which stays the same
+    /// when the next leader runs the job again.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`handle_requests`](Self::handle_requests).
+    pub async fn handle_requests_with_id<A>(
+        &self,
+        name: &str,
+        handler: impl Fn(RequestId, Job) -> A + Send + Sync + 'static,
     ) -> Result<(), ServeError>
     where
         A: Future<Output = Result<Bytes, String>> + Send + 'static,
@@ -102,7 +123,8 @@ impl Node {
     /// # Errors
     ///
     /// The leader does not know the request, cannot carry it out or fails, or this member has left. It is also an error
-    /// if no leader answers within 5 s. The leader may then have carried out the request, or may do so later.
+    /// if no answer comes within 5 s, whether the leader is missing or its handler is slow. The leader may then have
+    /// carried out the request, or may still do so.
     pub async fn request(&self, name: &str, bytes: Bytes) -> Result<Bytes, RequestError> {
         if !is_request_name(name) {
             return Err(RequestError::Name(name.len()));

@@ -1,6 +1,7 @@
 //! The lead as services use it: the guard of the lease, stepping down, tags, and the level and size of the group.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader, Name};
@@ -8,6 +9,7 @@ use overlay::PeerId;
 
 use super::Node;
 use crate::services::leading::{Leading, Wait};
+use crate::time::clock::now;
 
 impl Node {
     /// Waits until this member holds the leader's lease, and returns a guard of it. Callers that wait during one lease
@@ -70,6 +72,19 @@ impl Node {
     #[doc(hidden)]
     pub async fn set_obstruction(&self, reason: Option<String>) -> Result<(), Ended> {
         self.call(|cx| cx.member.set_obstruction(reason)).await
+    }
+
+    /// Lets a spare take this member's seat while its work is still stopping. [`leave`](Self::leave) must follow.
+    #[doc(hidden)]
+    pub async fn give_up_seat(&self) -> Result<(), Ended> {
+        self.call(|cx| cx.member.group_mut().give_up_seat(cx.now)).await
+    }
+
+    /// Returns how much longer this leaving member may wait for a spare to take its seat, if it has found one.
+    #[doc(hidden)]
+    pub fn seat_delay(&self) -> Option<Duration> {
+        let deadline = self.shared.seat_deadline.get()?;
+        Some(deadline.saturating_duration_since(now().instant))
     }
 
     /// Ends the lease of a guard that is still valid, so that the next one has a greater token.

@@ -62,7 +62,11 @@ use crate::transfer::exchange::Exchange;
 /// The most entries in one answer.
 const MAX_ENTRIES: usize = 10_000;
 
-/// A running member. Clones are the same member. It leaves on request, or when the last clone is dropped.
+/// A running member. Clones are the same member.
+///
+/// **Call [`leave`](Self::leave) and wait for it before your program ends**, for example on SIGTERM. Dropping the last
+/// clone only begins the departure, on a thread in the background. If the process ends first, as it does when `main`
+/// returns, the others see a crash: the work pauses until the lease has run out, and a voter takes its seat along.
 #[derive(Clone, Debug)]
 pub struct Node {
     about: Arc<About>,
@@ -419,9 +423,12 @@ impl Node {
         self.call(|cx| cx.outputs.readers.subscribe()).await
     }
 
-    /// Leaves the group, in 2 s at most. A leader hands over first, once its [guards](Self::leading) are dropped or have
-    /// expired, which may take longer. The stream of events ends with
-    /// [`Event::Bye`](crate::Event::Bye).
+    /// Leaves the group. The stream of events ends with [`Event::Bye`](crate::Event::Bye).
+    ///
+    /// That usually takes less than 2 s. A [fixed voter](Builder::voters) stays until a spare has taken its seat, if
+    /// there is one, and is gone within 8 s. A leader hands over first, for which it waits until its
+    /// [guards](Self::leading) are dropped or have expired, and for [running requests](Self::handle_requests). With a
+    /// long [`stop_after`](Builder::stop_after) that may take longer.
     pub async fn leave(&self) {
         // After an error the member has left already.
         let _ = self

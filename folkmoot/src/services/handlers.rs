@@ -65,6 +65,23 @@ pub struct Job {
     pub fence: Fence,
 }
 
+/// The identity of one call of [`Node::request`](crate::Node::request).
+///
+/// If the leader dies before it has answered, its successor gets the request with the same id. Store the id along with
+/// the request's effect, and you can tell a repetition from a new request. As a text, it is 48 hexadecimal digits.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct RequestId {
+    from: PeerId,
+    /// Each run of a member counts on from a random number.
+    number: u64,
+}
+
+impl fmt::Display for RequestId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{:016x}", self.from.uuid().simple(), self.number)
+    }
+}
+
 /// The longest time for one request. No caller waits for so long.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -76,7 +93,7 @@ const NO_ANSWER: &str = "it ended without an answer";
 /// A function that carries out requests.
 #[derive(Clone)]
 pub(crate) struct Handler {
-    does: Arc<dyn Fn(Job) -> BoxFuture<'static, Result<Bytes, String>> + Send + Sync>,
+    does: Arc<dyn Fn(RequestId, Job) -> BoxFuture<'static, Result<Bytes, String>> + Send + Sync>,
     /// True if it is the program's code, which must not run on the thread that sends the heartbeats.
     may_block: bool,
 }
@@ -88,11 +105,17 @@ pub struct Requests(mpsc::Receiver<Request>);
 /// A request that waits for its answer. Dropping it fails the request.
 #[derive(Debug)]
 pub struct Request {
+    id: RequestId,
     job: Job,
     reply: oneshot::Sender<Result<Bytes, String>>,
 }
 
 impl Request {
+    /// Returns the id, which stays the same if the request is repeated at another leader.
+    pub fn id(&self) -> RequestId {
+        self.id
+    }
+
     /// Returns what is asked.
     pub fn job(&self) -> &Job {
         &self.job
@@ -122,18 +145,18 @@ pub(crate) struct Handlers {
 
 impl Handler {
     pub(crate) fn new<A: Future<Output = Result<Bytes, String>> + Send + 'static>(
-        does: impl Fn(Job) -> A + Send + Sync + 'static,
+        does: impl Fn(RequestId, Job) -> A + Send + Sync + 'static,
     ) -> Self {
-        Self { does: Arc::new(move |job| does(job).boxed()), may_block: true }
+        Self { does: Arc::new(move |id, job| does(id, job).boxed()), may_block: true }
     }
 
     /// Creates a handler that passes its requests to a stream.
     pub(crate) fn with_stream() -> (Self, Requests) {
         let (sender, requests) = mpsc::channel(MAX_UNREAD);
         let sender = std::sync::Mutex::new(sender);
-        let pass_on = Self::new(move |job| {
+        let pass_on = Self::new(move |id, job| {
             let (reply, answer) = oneshot::channel();
-            let _ = sender.lock().map(|mut sender| sender.try_send(Request { job, reply }));
+            let _ = sender.lock().map(|mut sender| sender.try_send(Request { id, job, reply }));
             answer.map(|answer| answer.unwrap_or_else(|_| Err(NO_ANSWER.into())))
         });
         (Self { may_block: false, ..pass_on }, Requests(requests))
@@ -161,7 +184,8 @@ impl Handlers {
     pub(crate) fn run(&mut self, task: Task) -> impl Future<Output = (PeerId, u64, Done)> + Send + use<> {
         let Task { from, id, name, bytes, ballot } = task;
         let handler = self.by_name.get(&name).cloned();
-        let outcome = handler.map(|handler| self.begin(handler, Job { from, bytes, fence: Fence(ballot) }));
+        let job = Job { from, bytes, fence: Fence(ballot) };
+        let outcome = handler.map(|handler| self.begin(handler, RequestId { from, number: id }, job));
         async move {
             let done = match outcome {
                 None => Done::Unknown,
@@ -172,10 +196,10 @@ impl Handlers {
         }
     }
 
-    fn begin(&mut self, Handler { does, may_block }: Handler, job: Job) -> oneshot::Receiver<Done> {
+    fn begin(&mut self, Handler { does, may_block }: Handler, id: RequestId, job: Job) -> oneshot::Receiver<Done> {
         let (mut done, outcome) = oneshot::channel();
         let work = async move {
-            let doing = async { runtime::timeout(REPLY_TIMEOUT, does(job)).await };
+            let doing = async { runtime::timeout(REPLY_TIMEOUT, does(id, job)).await };
             let ended = match select(pin!(doing), done.cancellation()).await {
                 Either::Left((ended, _)) => ended,
                 Either::Right(_) => return,

@@ -6,11 +6,20 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use group::Name;
+use overlay::wording::{GATEWAY_BIND, INSECURE, Wording};
 use overlay::{Address, PeerId};
 use secure::{Secret, Secrets};
 use thiserror::Error;
 
 use crate::admission::gateway_token::GatewayToken;
+
+const ADD_A_SECRET: Wording =
+    Wording::new("add --secret-file PATH (folkmoot secret new PATH makes one)", "set Config::secrets");
+
+const GUARD_THE_GATEWAY: Wording = Wording::new(
+    "add --gateway-token-file PATH and --insecure-gateway (--gateway-no-token waives the token)",
+    "set Config::gateway_token and Config::insecure_gateway",
+);
 
 /// The settings of one member.
 #[derive(Clone, Debug)]
@@ -64,15 +73,13 @@ pub struct Config {
 pub enum ConfigError {
     /// An address beyond loopback, without a secret and without `insecure`.
     #[error(
-        "listening on {0} lets anybody who reaches it join and read: add --secret-file PATH (folkmoot secret new PATH \
-         makes one), or --insecure if that is meant"
+        "listening on {0} lets anybody who reaches it join and read: {ADD_A_SECRET}, or {INSECURE} if that is meant"
     )]
     Insecure(IpAddr),
     /// A gateway beyond loopback, without a token or without `insecure_gateway`.
     #[error(
-        "clients that reach {0} would join unasked and speak in clear: add --gateway-token-file PATH and \
-         --insecure-gateway (--gateway-no-token waives the token), or leave out --gateway-bind and forward the \
-         port with ssh -L"
+        "clients that reach {0} would join unasked and speak in clear: {GUARD_THE_GATEWAY}, or leave out {GATEWAY_BIND} \
+         and forward the port with ssh -L"
     )]
     InsecureGateway(IpAddr),
     /// Never returned: a member that listens on `0.0.0.0` or `::` learns its addresses.

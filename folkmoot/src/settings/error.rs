@@ -6,6 +6,10 @@ use std::time::Duration;
 
 use group::service::{MAX_STOPPING, Obstacle, TagError, VoterCountError};
 use group::{Name, NameRefusal};
+use overlay::wording::{
+    ALLOW_FILE, BIND, CHECK_INTERVAL, DATA_DIR, FILE_EXPIRY, GATEWAY, GATEWAY_BIND, GROUP, JOIN_ONLY, JOIN_TIMEOUT,
+    KEEP, LEADER, LOCKS, PORT, SECRET_FILE, SET_VOTERS, STOP_AFTER, VOTERS, Wording,
+};
 use overlay::{Address, DialError, PeerId, Refusal};
 use store::{OpenError, Shortage};
 use thiserror::Error;
@@ -20,10 +24,10 @@ pub enum StartError {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// An address on which the member cannot listen.
-    #[error("{}", with_remedy(.0, "--port", "--bind"))]
+    #[error("{}", with_remedy(.0, PORT.as_str(), BIND.as_str()))]
     Listen(ListenError),
     /// An address on which the gateway cannot listen.
-    #[error("the gateway {}", with_remedy(.0, "--gateway", "--gateway-bind"))]
+    #[error("the gateway {}", with_remedy(.0, GATEWAY.as_str(), GATEWAY_BIND.as_str()))]
     Gateway(ListenError),
     /// A name that the leader refused.
     #[error("the name `{}` is refused: {reason}: choose another", name.as_str())]
@@ -76,30 +80,32 @@ pub enum BuildError {
     #[error(transparent)]
     Voters(#[from] VoterCountError),
     /// Fixed voters without a data directory.
-    #[error("--voters needs --data-dir, because a voter must keep its promises over a restart")]
+    #[error("{VOTERS} needs {DATA_DIR}, because a voter must keep its promises over a restart")]
     NoDataDir,
     /// A feature that needs fixed voters, without them.
     #[error(
-        "{0} needs a group with fixed voters: start every member with --voters N, such as --voters 3, and --data-dir"
+        "{0} needs a group with fixed voters: start every member with {any}, such as {three}, and {DATA_DIR}",
+        any = VOTERS.with("N"),
+        three = VOTERS.with(3)
     )]
     NeedsVoters(&'static str),
     /// A data directory whose group has never had the configured number of voters.
-    #[error("{path} belongs to a group with --voters {1}, which is fixed until `folkmoot voters` changes it: give that number, or none", path = .0.display())]
+    #[error("{path} belongs to a group with {}, which is fixed until {SET_VOTERS} changes it: give that number, or none", VOTERS.with(.1), path = .0.display())]
     OtherVoters(PathBuf, usize),
     /// A data directory whose group has no fixed voters.
     #[error(
-        "{} holds the history of a group without --voters, which cannot get them later: choose an empty --data-dir, or \
-         leave out --voters", .0.display()
+        "{} holds the history of a group without {VOTERS}, which cannot get them later: choose an empty {DATA_DIR}, or \
+         leave out {VOTERS}", .0.display()
     )]
     Unfixed(PathBuf),
     /// Members that this one can neither found a group with nor join.
     #[error(transparent)]
     Obstacle(Obstacle),
     /// A stopping time that is too long.
-    #[error("--stop-after is at most {} s, because every failover may wait that long", MAX_STOPPING.as_secs())]
+    #[error("{STOP_AFTER} is at most {} s, because every failover may wait that long", MAX_STOPPING.as_secs())]
     Stopping,
     /// A limit of the history that is too low to keep anything.
-    #[error("--keep is at least 1MiB or 1s")]
+    #[error("{KEEP} is at least 1MiB or 1s")]
     Keep,
     /// Tags that a member cannot have.
     #[error(transparent)]
@@ -108,17 +114,26 @@ pub enum BuildError {
     #[error("cannot restore the state from {path}: {1}", path = .0.display())]
     State(PathBuf, #[source] io::Error),
     /// A time between checks that is too short or too long.
-    #[error("--check-interval is from 10ms to 1h")]
+    #[error("{CHECK_INTERVAL} is from 10ms to 1h")]
     CheckInterval,
     /// An age for files that is too short.
-    #[error("--file-expiry is at least 1s; leave it out to keep files for good")]
+    #[error("{FILE_EXPIRY} is at least 1s; leave it out to keep files for good")]
     FileExpiry,
     /// Locks beside a program's own state machine.
-    #[error("this group runs a program's own state machine, and can have only one: leave out --locks and --consul")]
+    #[error(
+        "this group runs a program's own state machine, and can have only one: leave out {}",
+        Wording::new("--locks and --consul", "Builder::locks")
+    )]
     HasProgram,
     /// A program's own state machine in a group with locks.
-    #[error("this group runs with --locks, and can have only one state machine: give the program a group of its own")]
+    #[error("this group runs with {LOCKS}, and can have only one state machine: give the program a group of its own")]
     HasLocks,
+    /// A member that may only join, and has neither an address to join through nor a stored group.
+    #[error(
+        "{JOIN_ONLY} needs a group to join, and this member knows none: put the address of a member into {LEADER}, or \
+         leave out {JOIN_ONLY} to found a group"
+    )]
+    NothingToJoin,
 }
 
 impl StartError {
@@ -147,22 +162,25 @@ fn with_remedy(error: &ListenError, port: &str, address: &str) -> String {
 }
 
 /// Returns the remedy for a failed join. Where a member has answered, the address is not to blame.
-fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> &'static str {
+fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> String {
     if !attempts.is_empty() && attempts.iter().all(|(_, error)| *error == Some(DialError::Refused(Refusal::Oneself))) {
-        return "to found the group, run the same command without --leader (or FOLKMOOT_LEADER); to join one, name \
-                another member there";
+        let how =
+            Wording::new("run the same command without --leader (or FOLKMOOT_LEADER)", "leave Config::leaders empty");
+        return format!("to found the group, {how}; to join one, name another member there");
     }
     let remedy = |(_, error): &(Address, Option<DialError>)| match error {
-        Some(DialError::NotLetIn) => Some(
-            "ask a member for an invitation (`folkmoot invite`) and use `folkmoot join`, or give the group's \
-             --secret-file and --group",
-        ),
-        Some(DialError::Version(_)) => Some("upgrade the older of the two programs"),
-        Some(DialError::Excluded) => Some("add its id to --allow-file, or join through another member"),
-        Some(DialError::Busy) => Some("try again, or raise --join-timeout"),
+        Some(DialError::NotLetIn) => {
+            let how =
+                Wording::new("ask a member for an invitation (`folkmoot invite`) and use `folkmoot join`, or ", "");
+            Some(format!("{how}give the group's {SECRET_FILE} and {GROUP}"))
+        }
+        Some(DialError::Version(_)) => Some("upgrade the older of the two programs".into()),
+        Some(DialError::Excluded) => Some(format!("add its id to {ALLOW_FILE}, or join through another member")),
+        Some(DialError::Busy) => Some(format!("try again, or raise {JOIN_TIMEOUT}")),
         _ => None,
     };
-    attempts.iter().find_map(remedy).unwrap_or("check --leader, and that a member of the same group listens there")
+    let otherwise = || format!("check {LEADER}, and that a member of the same group listens there");
+    attempts.iter().find_map(remedy).unwrap_or_else(otherwise)
 }
 
 /// Joins the outcomes for all addresses to one line for a person. `unadmitted` describes one without an error.

@@ -38,6 +38,8 @@ pub struct Extras {
     pub is_roaming: bool,
     /// The number of fixed voters.
     pub voters: Option<usize>,
+    /// True if the member never founds a group.
+    pub joins_only: bool,
     /// True if the member keeps the keyspace of named locks.
     pub has_locks: bool,
     pub(crate) announces: bool,
@@ -92,6 +94,7 @@ impl Extras {
         (setup.service.voters, setup.service.stopping) =
             (self.voters.map(TryInto::try_into).transpose()?, self.stopping);
         setup.service.is_observer = self.is_roaming && self.voters.is_none();
+        setup.service.joins_only = self.joins_only;
         self.tags.iter().try_for_each(|tag| setup.service.tags.insert(tag.clone()))?;
         setup.keep = match self.keep {
             Some(Keep::Bytes(bytes)) if bytes >= MIN_KEEP.0 => Some(Limit::Bytes(bytes)),
@@ -122,6 +125,10 @@ impl Extras {
 
     /// Checks the settings against what the data directory has kept.
     pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), BuildError> {
+        let has_group = saved.is_some_and(|saved| !saved.restored.log.is_empty() || !saved.peers.is_empty());
+        if self.joins_only && config.leaders.is_empty() && !has_group {
+            return Err(BuildError::NothingToJoin);
+        }
         let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
         // Whether the number has changed since the founding is for the log or the peers to say.

@@ -65,9 +65,10 @@ pub(super) struct Engine {
 impl Engine {
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
         let gate = Gate::new(&settings, service.as_ref());
-        let founds = settings.seeds.is_empty() && !gate.is_closed();
+        let joins_only = gate.bootstrap.joins_only();
+        let founds = settings.seeds.is_empty() && !gate.is_closed() && !joins_only;
         let members = Members::new(&settings, now.instant);
-        let membership = Membership::new(&settings, now.instant);
+        let membership = Membership::new(&settings, joins_only, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
         let Service { tags, has_keyspace, is_observer, .. } = service.unwrap_or_default();
         let mut layers = Layers::new(&settings, tags, now.instant);
@@ -175,16 +176,25 @@ impl Engine {
     }
 
     pub(super) fn leave(&mut self) {
-        // The lease release must be logged before the configuration that removes this member.
+        // Unless the voters are fixed, the lease's release must be logged before the configuration without this member.
         self.drain();
         let is_fixed = self.cx.timeline.history().log().fixed_voters().is_some();
-        if self.membership.is_member() && (is_fixed || self.layers.leasing.is_guarded()) {
+        let has_work = self.layers.leasing.is_guarded() || self.replies.is_any_running();
+        if self.membership.is_member() && (is_fixed || has_work) {
+            self.give_up_seat();
             self.layers.begin_handover(Cause::Leave, self.cx.now.instant);
             return self.settle();
         }
         self.update_leadership(true);
         if self.membership.leave(&mut self.members, &mut self.cx) {
             self.settle();
+        }
+    }
+
+    /// Lets a spare take this member's seat while its work is still stopping. A leader needs no seat to go on leading.
+    pub(super) fn give_up_seat(&mut self) {
+        if self.membership.is_member() && self.cx.timeline.history().log().fixed_voters().is_some() {
+            self.cx.timeline.history_mut().announce_departure(self.cx.now.instant);
         }
     }
 
@@ -226,6 +236,7 @@ impl Engine {
         }
         self.voting.fix_voters();
         self.layers.leasing.fix_voters(PeerId::new(run_of(me).session().uuid()), self.gate.stopping);
+        self.layers.handover.allow_for_stopping(self.gate.stopping);
         true
     }
 
@@ -301,6 +312,7 @@ impl Engine {
             self.gate.resize.advance(self.voting.fold().resizes(), &mut self.cx);
         }
         self.layers.leasing.handle_level(level);
+        self.layers.handover.handle_requests(self.replies.is_any_running());
         if let Some(cause) = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx)
         {
             cause.hand_over(&mut self.membership, &mut self.members, &mut self.cx);
@@ -402,7 +414,7 @@ impl Engine {
                 self.cx.outbox.send(leader, Message::Claims(claims));
             }
         }
-        for (id, request) in self.requests.for_leader(leader) {
+        for (id, request) in self.requests.for_leader(leader, self.cx.now.instant) {
             if leader == self.members.me().id {
                 self.serve(leader, id, &request);
             } else {

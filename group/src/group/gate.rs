@@ -81,7 +81,10 @@ impl Gate {
         let level = service.map(|service| service.level).unwrap_or_default();
         let upgrade = Upgrade::new(level, matches!(stance, Stance::Blank(_)));
         let resize = Resize::new(service.and_then(|service| service.voters), matches!(stance, Stance::Blank(_)));
-        let bootstrap = Bootstrap::new(settings.me.id, stance);
+        let mut bootstrap = Bootstrap::new(settings.me.id, stance);
+        if is_blank && service.is_some_and(|service| service.joins_only) {
+            bootstrap.join_only();
+        }
         let stopping = service.map(|service| service.stopping).unwrap_or_default();
         let witness = Witness::new(settings);
         Self {
@@ -239,7 +242,8 @@ impl Gate {
                 membership.handle_seed_failed(address.clone(), other_history());
             }
         }
-        let is_hopeless = self.bootstrap.is_deserted() || self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
+        let is_deserted = self.bootstrap.is_deserted() && !self.bootstrap.joins_only();
+        let is_hopeless = is_deserted || self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
         let is_held_up = is_hopeless || self.is_closed();
         // A group that this member could join may still answer, but another history will not turn into its own.
         if is_hopeless && (!self.is_closed() || membership.is_overdue(cx.now.instant))

@@ -56,9 +56,18 @@ impl Group {
         self.engine.gate.charter()
     }
 
-    /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters.
+    /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters or
+    /// [`Service::joins_only`].
     pub fn obstacle(&self) -> Option<Obstacle> {
-        self.engine.gate.obstacle().map(|(obstacle, _)| obstacle).filter(|_| !self.is_member())
+        let Engine { gate, membership, .. } = &self.engine;
+        if self.is_member() {
+            return None;
+        }
+        match gate.obstacle() {
+            Some((obstacle, _)) => Some(obstacle),
+            None if membership.seeks_a_group() => gate.bootstrap.awaited_addresses().map(Obstacle::NoGroup),
+            None => None,
+        }
     }
 
     /// Returns the other groups with fixed voters whose members this one has refused lately.

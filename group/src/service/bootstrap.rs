@@ -43,6 +43,8 @@ pub(crate) struct Bootstrap {
     /// What they have reported about the number of voters.
     counts: BTreeMap<PeerId, Counts>,
     may_found: bool,
+    /// True if the operator has said that the group exists already.
+    joins_only: bool,
     /// The addresses that this member has failed to dial while it was blank.
     failed: BTreeSet<Address>,
     search: Search,
@@ -87,6 +89,7 @@ impl Bootstrap {
             reports: BTreeMap::new(),
             counts: BTreeMap::new(),
             may_found: true,
+            joins_only: false,
             failed: BTreeSet::new(),
             search: Search::Idle,
         }
@@ -95,6 +98,15 @@ impl Bootstrap {
     /// Keeps a member that has lost its history from founding an empty one, which clients would take for the old.
     pub(crate) fn forbid_founding(&mut self) {
         self.may_found = false;
+    }
+
+    /// Lets this member, which has no history, wait for an existing group instead of founding one.
+    pub(crate) fn join_only(&mut self) {
+        self.joins_only = true;
+    }
+
+    pub(crate) fn joins_only(&self) -> bool {
+        self.joins_only
     }
 
     pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
@@ -151,9 +163,7 @@ impl Bootstrap {
         if self.search == Search::Idle && self.is_choosing() {
             self.search = Search::Waiting;
         }
-        let pledge =
-            || self.pledging().filter(|_| self.may_found).map(|founders| Charter { founders, is_sealed: false });
-        self.storing = if self.is_choosing() { self.choice() } else { self.sealing().or_else(pledge) };
+        self.storing = if self.is_choosing() { self.choice() } else { self.sealing().or_else(|| self.pledge()) };
         self.storing.clone()
     }
 
@@ -252,6 +262,9 @@ impl Bootstrap {
                 Some(_) => {}
             }
         }
+        if self.joins_only && self.is_blank() {
+            return None;
+        }
         // Only this member's disk stands between it and a sealed charter.
         if self.sealing().is_some() {
             return None;
@@ -277,6 +290,21 @@ impl Bootstrap {
         let is_silent = |peer: &Option<PeerId>| peer.is_none_or(|peer| !self.reports.contains_key(&peer));
         let absent: Vec<_> = others().filter(|(_, peer)| is_silent(peer)).map(|(at, _)| at.clone()).collect();
         (!absent.is_empty()).then_some((Obstacle::Absent(absent), false))
+    }
+
+    /// Returns the addresses at which a member that only joins waits for its group, unless a group with fixed voters
+    /// has answered.
+    pub(crate) fn awaited_addresses(&self) -> Option<Vec<Address>> {
+        let has_answered = self.reports.values().any(|theirs| theirs.sealed().is_some());
+        if !self.joins_only || has_answered {
+            return None;
+        }
+        let listed = self.listed.as_ref()?;
+        // A name that leads only to this member may lead to the group later.
+        let is_alone = listed.iter().all(|(_, peer)| *peer == Some(self.me));
+        let awaited = listed.iter().filter(|(_, peer)| is_alone || *peer != Some(self.me));
+        let addresses: Vec<_> = awaited.map(|(address, _)| address.clone()).collect();
+        (!addresses.is_empty()).then_some(addresses)
     }
 
     fn is_blank(&self) -> bool {
@@ -316,6 +344,14 @@ impl Bootstrap {
         let sealed = Charter { founders: founders.to_vec(), is_sealed: true };
         let is_unanimous = founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance));
         (is_unanimous || self.reports.values().any(|theirs| theirs.sealed() == Some(&sealed))).then_some(sealed)
+    }
+
+    /// Returns the pledge that this member should make now, if any.
+    fn pledge(&self) -> Option<Charter> {
+        if !self.may_found || self.joins_only {
+            return None;
+        }
+        Some(Charter { founders: self.pledging()?, is_sealed: false })
     }
 
     /// Returns the founders to which a blank member may pledge itself: those of its list, or of another founder's.

@@ -8,6 +8,7 @@ use std::fmt;
 
 use history::{Entry, Op, Piece};
 use overlay::PeerId;
+use overlay::wording::VOTERS;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -109,7 +110,7 @@ pub(crate) struct Levels {
 #[non_exhaustive]
 pub enum UpgradeError {
     /// The group has no fixed voters, and so no level.
-    #[error("only a group with --voters has a level, so there is nothing to upgrade")]
+    #[error("only a group with {VOTERS} has a level, so there is nothing to upgrade")]
     NeedsVoters,
     /// These voters are absent, and may run an older version.
     #[error("every voter must be present, because an older one could never return: bring back or replace {}", list(.0))]

@@ -1,6 +1,7 @@
 //! What keeps a member out of a group with fixed voters, in words for its operator.
 
 use overlay::Address;
+use overlay::wording::{DATA_DIR, JOIN_ONLY, LEADER, SET_VOTERS, VOTERS};
 use thiserror::Error;
 
 /// The reasons why a member is not in its group yet.
@@ -12,8 +13,9 @@ pub enum Obstacle {
     Absent(Vec<Address>),
     /// The addresses name another number of members than there are to be voters.
     #[error(
-        "no group answers, and founding one with --voters {voters} takes exactly {voters} members, but --leader names \
-         {listed}: list each founder once, including this member, or start a member of the existing group"
+        "no group answers, and founding one with {} takes exactly {voters} members, but {LEADER} names \
+         {listed}: list each founder once, including this member, or start a member of the existing group",
+        VOTERS.with(.voters)
     )]
     Count {
         /// The number of members that the addresses may lead to.
@@ -22,14 +24,14 @@ pub enum Obstacle {
         voters: usize,
     },
     /// The member at this address has another number of voters.
-    #[error("the member at {0} has --voters {1}: join with the same number, which only `folkmoot voters` changes")]
+    #[error("the member at {0} has {setting}: join with the same number, which only {SET_VOTERS} changes", setting = VOTERS.with(.1))]
     Voters(Address, usize),
     /// The member at this address has no fixed voters.
-    #[error("the member at {0} runs without --voters: start it with that option and an empty data directory")]
+    #[error("the member at {0} runs without {VOTERS}: start it with that option and an empty data directory")]
     Unfixed(Address),
     /// The members at these addresses have another history.
     #[error(
-        "another history answers at {}, and a group with --voters never mixes with one: check --leader and --data-dir, \
+        "another history answers at {}, and a group with {VOTERS} never mixes with one: check {LEADER} and {DATA_DIR}, \
          or move this data directory aside to join as a new member",
         list(.0)
     )]
@@ -42,7 +44,7 @@ pub enum Obstacle {
     )]
     Interrupted(Vec<Address>),
     /// This member's group has this number of voters, and is not known ever to have had the configured one.
-    #[error("this member belongs to a group with --voters {0}: give that number, or none")]
+    #[error("this member belongs to a group with {}: give that number, or none", VOTERS.with(.0))]
     OwnVoters(usize),
     /// This member's history was damaged, and no other has one.
     #[error(
@@ -53,17 +55,20 @@ pub enum Obstacle {
     /// The members at these addresses belong to a group that was restored from a backup of this member's.
     #[error(
         "another history answers at {}, restored from a backup of this group: to join it, move this data directory \
-         aside and start again; if that is only a drill, check --leader",
+         aside and start again; if that is only a drill, check {LEADER}",
         list(.0)
     )]
     Restored(Vec<Address>),
     /// Several groups would admit this new member. Each is described by its members in reach.
     #[error(
         "several groups answer, so this new member joins none yet: {}; stop the members of the wrong one, or list only \
-         the right one in --leader",
+         the right one in {LEADER}",
         .0.join("; ")
     )]
     SeveralGroups(Vec<String>),
+    /// This member may only join a group, and none has answered at these addresses.
+    #[error("waiting for a member of the group at {}, because {JOIN_ONLY} forbids founding one", list(.0))]
+    NoGroup(Vec<Address>),
 }
 
 fn list(addresses: &[Address]) -> String {

@@ -1,5 +1,6 @@
 //! Whether a rollout may go on to the next host.
 
+use overlay::wording::LOCKS;
 use thiserror::Error;
 
 /// The reasons why a member is not ready. Once all members are, any one of three voters can stop without costing the
@@ -44,6 +45,6 @@ pub enum Unready {
     #[error("this member's state machine is blocked")]
     Blocked,
     /// A voter has been missing since this member came, and this member lacks the state machine to take its seat.
-    #[error("this member cannot replace the missing voter, because it lacks --locks or the group's state machine")]
+    #[error("this member cannot replace the missing voter, because it lacks {LOCKS} or the group's state machine")]
     Stateless,
 }

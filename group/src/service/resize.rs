@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use history::MessageId;
+use overlay::wording::{DATA_DIR, LEADER, UPGRADE, VOTERS};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -99,18 +100,19 @@ pub enum VotersError {
     #[error(transparent)]
     Count(#[from] VoterCountError),
     /// The group has no fixed voters.
-    #[error("only a group with --voters has a number of voters to change: in this one, they follow the members")]
+    #[error("only a group with {VOTERS} has a number of voters to change: in this one, they follow the members")]
     NeedsVoters,
     /// The group is at level 1.
-    #[error("the number of voters can change only from level 2 on: run `folkmoot upgrade` first")]
+    #[error("the number of voters can change only from level 2 on: run {UPGRADE} first")]
     NeedsUpgrade,
     /// There is no quorum, or this member is not up to date.
     #[error("nothing was changed, because there is no quorum or this member is still catching up: see `status`")]
     NoQuorum,
     /// Too few members could take the new seats.
     #[error(
-        "too few spares: start {lacking} more with --voters {current} and a --data-dir, or bring back missing voters, and \
-         try again once they have caught up"
+        "too few spares: start {lacking} more with {} and a {DATA_DIR}, or bring back missing voters, and \
+         try again once they have caught up",
+        VOTERS.with(.current)
     )]
     TooFewSpares {
         /// How many more members it takes.
@@ -119,11 +121,11 @@ pub enum VotersError {
         current: usize,
     },
     /// This founder or sole voter has no other member to join through.
-    #[error("{0} would found a second group if it lost its disk: restart it with a --leader that names another member")]
+    #[error("{0} would found a second group if it lost its disk: restart it with a {LEADER} that names another member")]
     WouldFoundAgain(Name),
     /// The sole founder is out of reach, so nobody knows whether it has another member to join through.
     #[error(
-        "the founder {0} is away, and might found a second group: start it with a --leader that names another member, \
+        "the founder {0} is away, and might found a second group: start it with a {LEADER} that names another member, \
          or `remove` it if it is gone for good"
     )]
     FounderAbsent(Name),

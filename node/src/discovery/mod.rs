@@ -76,8 +76,12 @@ impl Search {
     /// # Errors
     ///
     /// The member cannot use the network, or listens only where it cannot search.
-    pub(crate) async fn run(settings: &Settings, config: &mut Config) -> Result<Option<Self>, Failure> {
-        match Self::find(settings, config).await {
+    pub(crate) async fn run(
+        settings: &Settings,
+        config: &mut Config,
+        may_found: bool,
+    ) -> Result<Option<Self>, Failure> {
+        match Self::find(settings, config, may_found).await {
             Err(why) if settings.is_implied => {
                 warn!(
                     target: LOG_TARGET,
@@ -89,7 +93,7 @@ impl Search {
         }
     }
 
-    async fn find(settings: &Settings, config: &mut Config) -> Result<Self, String> {
+    async fn find(settings: &Settings, config: &mut Config, may_found: bool) -> Result<Self, String> {
         let network = Network::open(config, settings.interface.as_deref()).map_err(|error| error.to_string())?;
         let mut search = Self(Neighbours::new(network));
         let first = timeout(SEARCH, search.first(config)).await.flatten();
@@ -104,7 +108,7 @@ impl Search {
             // A laptop is often alone or offline, and the search goes on.
             None if settings.is_implied => {}
             None if searched.is_empty() => return Err(search.0.network.no_interface()),
-            None => diagnostics::tell(&nobody(&searched, config)),
+            None => diagnostics::tell(&nobody(&searched, config, may_found)),
         }
         Ok(search)
     }
@@ -372,10 +376,10 @@ fn tags(config: &Config) -> Vec<String> {
     config.secrets.iter().map(tag).collect()
 }
 
-fn nobody(searched: &str, config: &Config) -> String {
+fn nobody(searched: &str, config: &Config, may_found: bool) -> String {
     let scope = if config.bind.is_loopback() { " (members on this machine only: see --bind)" } else { "" };
     let what = format!("nobody answers on {searched}{scope}");
-    if config.leaders.is_empty() {
+    if may_found && config.leaders.is_empty() {
         format!(
             "{what}: starting a new group. If others are there, the network blocks multicast: use --leader HOST:PORT"
         )

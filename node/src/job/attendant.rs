@@ -55,6 +55,9 @@ pub(crate) trait Tenure {
     /// Tells the operator why the job is being stopped.
     async fn explain_loss(&self) {}
 
+    /// Notes that this process has been asked to end, which it does once the job has stopped.
+    async fn prepare_to_leave(&self) {}
+
     /// Notes that the job cannot be stopped, or has ended after all.
     async fn set_stuck(&self, _is_stuck: bool) {}
 }
@@ -110,6 +113,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
                 Happening::Signal => {
                     self.is_signalled = true;
                     self.stop(line).await;
+                    self.tenure.prepare_to_leave().await;
                 }
                 Happening::Renewed(true) => {
                     self.until = self.tenure.deadline();

@@ -224,6 +224,11 @@ impl Tenure for Lease<'_> {
         diagnostics::tell(&format!("{}, so the command is stopped", escape(&why)));
     }
 
+    async fn prepare_to_leave(&self) {
+        // This fails only if the member has left already.
+        let _ = self.0.give_up_seat().await;
+    }
+
     async fn set_stuck(&self, is_stuck: bool) {
         if !is_stuck {
             diagnostics::tell("the command has ended at last, so this member may work again");

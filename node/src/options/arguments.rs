@@ -19,7 +19,7 @@ use super::{Mode, Options};
 use crate::admission::invitation::InvitationAt;
 use crate::process::exit::Failure;
 use crate::settings::place::Place;
-use crate::settings::{Admission, Origin, Wanted};
+use crate::settings::{Admission, Origin, Wanted, host};
 
 const ABOUT: &str = "A group chat with no server: every member is linked to every other, one of them leads, and any of \
                      them may die.";
@@ -172,10 +172,12 @@ impl Arguments {
         let is_configured = self.network.group.is_some() || pasted.is_some() || files.iter().any(|path| path.is_some());
         // The settings are checked before the member's own name is known.
         let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
+        let joins_only = self.network.join_only;
         let discovery = self.network.apply(&mut config)?;
         let tls = self.page.tls(self.consul.needs_certificate())?;
         let page = self.page.settings(tls.clone(), config.advertise.as_ref(), config.data_dir.as_deref())?;
         let builder = Node::builder(config)
+            .join_only(joins_only)
             .file_quota(self.file_quota)
             .guest_quota(self.guest_quota)
             .file_expiry(self.file_expiry.as_ref().and_then(|expiry| expiry.limit));
@@ -201,8 +203,12 @@ impl Arguments {
             wanted.leave_unattended();
         }
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
-        let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(doubts).collect();
-        let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
+        let mut warnings: Vec<_> = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(doubts).collect();
+        let Self { log_dir, log_mode, mut name, no_color, verbose: verbosity, .. } = self;
+        if let Some(short) = name.as_deref().and_then(host::shortened) {
+            warnings.push(format!("this host's name is too long for a member, so this one is called {short}"));
+            name = Some(short.to_string());
+        }
         Ok(Options {
             mode,
             log_dir,

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use super::variables;
 use crate::process::exit::Failure;
-use crate::settings::config_file;
 use crate::settings::env_file::{Assignment, Mistake};
+use crate::settings::{config_file, host};
 
 const CONTROL: &str = "FOLKMOOT_CONTROL";
 const GROUP: &str = "FOLKMOOT_GROUP";
@@ -90,7 +90,7 @@ pub(super) fn apply(
         }
     }
     if purpose == Purpose::Start {
-        environment.entry(NAME.into()).or_insert_with(|| config_file::host_name().unwrap_or_default().into());
+        environment.entry(NAME.into()).or_insert_with(|| host::default_name().unwrap_or_default().into());
     }
     Ok(warnings)
 }

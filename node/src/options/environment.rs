@@ -2,12 +2,12 @@
 
 use std::ffi::{OsStr, OsString};
 
-use folkmoot::Name;
 use folkmoot::text::quote;
 use structopt::StructOpt;
 use structopt::clap::{ArgMatches, Error, ErrorKind};
 
 use super::values::boolean;
+use crate::settings::host;
 
 /// The beginning of the variables' names.
 pub(super) const PREFIX: &str = "FOLKMOOT_";
@@ -85,7 +85,7 @@ fn names_another(typed: &ArgMatches<'_>, (variable, value): &(OsString, OsString
     match variable.to_str().filter(|_| !value.is_empty()) {
         Some("FOLKMOOT_GROUP") => typed.value_of_lossy("group").is_some_and(|group| group != value),
         Some("FOLKMOOT_NAME") => {
-            typed.value_of_lossy("member").is_some_and(|name| Name::key_of(&name) != Name::key_of(&value))
+            typed.value_of_lossy("member").is_some_and(|name| host::key_of(&name) != host::key_of(&value))
         }
         _ => false,
     }

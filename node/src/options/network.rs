@@ -18,6 +18,10 @@ pub(super) struct NetworkOptions {
     #[structopt(name = "leader", long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member))]
     pub(super) leaders: Vec<Address>,
 
+    /// Never found a group, but wait until an existing one admits this member
+    #[structopt(long)]
+    pub(super) join_only: bool,
+
     /// Find members on the local network by itself, and be found there. IFACE is the only interface to search on
     // An optional value needs `=`, or it would take the next argument.
     #[structopt(long, value_name = "IFACE", require_equals = true, min_values = 0)]

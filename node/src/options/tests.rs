@@ -62,6 +62,7 @@ fn what_is_said_is_taken() {
 
 #[test]
 fn what_is_wrong_is_said_on_one_line_with_the_option_and_the_value() {
+    overlay::wording::use_options();
     for (arguments, says) in [
         ("--port eighty", "--port"),
         ("--port 65536", "65536"),

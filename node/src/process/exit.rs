@@ -435,6 +435,7 @@ mod tests {
 
     #[test]
     fn an_address_of_another_machine_needs_another_address_and_not_another_port() {
+        overlay::wording::use_options();
         let refused =
             |kind: io::ErrorKind| ListenError::Bind { address: ([192, 0, 2, 1], 8000).into(), source: kind.into() };
         let lines = |kind| {

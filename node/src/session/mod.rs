@@ -27,7 +27,7 @@ use crate::stdio::stdout::{Output, OutputError};
 
 const LOG_TARGET: &str = "node::cli::session";
 
-/// The longest time for leaving, whatever the others do: 2 s, less the time for ending the process.
+/// The usual limit for leaving, whatever the others do: 2 s, less the time for ending the process.
 const LEAVING: Duration = Duration::from_millis(1900);
 
 /// The part of that time for open questions: `printf '@members\n' | node` gets its answer.
@@ -269,7 +269,8 @@ impl Session {
         }
     }
 
-    /// Leaves the group within [`LEAVING`], unless a once-key waits for the disk. Another signal ends the wait at once.
+    /// Leaves the group within [`LEAVING`], unless a spare is taking this voter's seat or a once-key waits for the disk.
+    /// Another signal ends the wait at once.
     async fn leave(mut self, why: &ExitReason, signals: &mut Signals, face: &mut impl FrontEnd) {
         let deadline = Instant::now() + LEAVING;
         let left = || deadline.saturating_duration_since(Instant::now());
@@ -280,7 +281,9 @@ impl Session {
             }
             let _ = timeout(PREPARING, face.prepare_to_leave()).await;
             if timeout(left(), self.part(face)).await.is_none() {
-                let _ = timeout(self.node.exit_delay(), self.part(face)).await;
+                // The goodbye can begin only when the seat has changed hands.
+                let for_seat = self.node.seat_delay().map_or(Duration::ZERO, |delay| delay + LEAVING);
+                let _ = timeout(for_seat + self.node.exit_delay(), self.part(face)).await;
             }
         };
         let hurry = matches!(select(pin!(parting), signals.next()).await, Either::Right(_));

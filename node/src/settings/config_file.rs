@@ -3,7 +3,6 @@
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use folkmoot::internal::input;
 
@@ -14,9 +13,6 @@ use crate::process::exit::Failure;
 
 /// The longest settings file. One with every option is a tenth as long.
 const MAX_BYTES: u64 = 64 * 1024;
-
-/// The longest name of a member, to which a host's name is cut.
-const MAX_NAME_CHARS: usize = 32;
 
 /// Reads the bytes of a settings file.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
@@ -81,14 +77,6 @@ pub(crate) fn implied(path: &Path) -> Vec<(String, String)> {
 pub(crate) fn is_installed(path: &Path) -> bool {
     let directory = fs::canonicalize(path.with_file_name("."));
     directory.is_ok_and(|directory| fs::canonicalize(SERVICE_SETTINGS).is_ok_and(|settings| settings == directory))
-}
-
-/// Returns the first label of this host's name, after which the units name a member.
-pub(crate) fn host_name() -> Option<String> {
-    let whole = fs::read_to_string("/proc/sys/kernel/hostname")
-        .ok()
-        .or_else(|| String::from_utf8(Command::new("hostname").output().ok()?.stdout).ok())?;
-    Some(whole.trim().chars().take_while(|c| *c != '.').take(MAX_NAME_CHARS).collect())
 }
 
 fn group(path: &Path) -> Option<&str> {

@@ -3,6 +3,7 @@
 pub(crate) mod config_file;
 pub(crate) mod directories;
 pub(crate) mod env_file;
+pub(crate) mod host;
 pub(crate) mod installed;
 pub(crate) mod place;
 pub(crate) mod public_url;

@@ -13,7 +13,7 @@ use crate::platform::socket;
 use crate::process::exit::AskError;
 use crate::settings::directories::{self, entries};
 use crate::settings::place::{self, Place, Target};
-use crate::settings::{installed, saved};
+use crate::settings::{host, installed, saved};
 use crate::stdio::stderr;
 
 /// The longest wait for a member that has gone. A restart by an upgrade takes less.
@@ -171,7 +171,7 @@ impl Target {
     }
 
     fn means(&self, (name, group): &Who) -> bool {
-        let is_named = self.member.as_ref().is_none_or(|wanted| Name::key_of(wanted) == Name::key_of(name));
+        let is_named = self.member.as_ref().is_none_or(|wanted| host::key_of(wanted) == Name::key_of(name));
         is_named && self.group.as_ref().is_none_or(|wanted| wanted == group)
     }
 }

@@ -81,7 +81,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         guest.enter(config).await?;
     }
     let search = match wanted.discovery {
-        Some(settings) => Search::run(&settings, config).await?,
+        Some(settings) => Search::run(&settings, config, !builder.extras.joins_only).await?,
         None => None,
     };
     // During the start a hangup must not end the process either.

@@ -42,6 +42,7 @@ impl Invariants {
                 self.requests.note_answer(*id, !matches!(answer, Err(AllowError::Leader(_))))
             }
             Output::Execute(task) => {
+                self.requests.executions += 1;
                 let settled = if self.spread.is_lossy() { fences::SETTLED_WITH_LOSS } else { fences::SETTLED };
                 let in_reach = self.spread.reached_since(run, now, settled);
                 self.fences.note_given(task.ballot, &in_reach, now)?;

@@ -11,6 +11,8 @@ pub struct Requests {
     awaited: Awaited<u64, ()>,
     /// The number of requests that a leader answered, and the number of those that none answered.
     pub answers: (u64, u64),
+    /// The number of times that a leader has begun to run a program's request.
+    pub executions: u64,
 }
 
 impl Requests {

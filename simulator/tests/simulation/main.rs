@@ -5,6 +5,7 @@ mod alerts;
 mod basics;
 mod catching_up;
 mod costs;
+mod deploys;
 mod disks;
 mod extra_copies;
 mod files;

@@ -8,6 +8,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use overlay::wording::DATA_DIR;
 use thiserror::Error;
 
 use super::FileFolder;
@@ -38,7 +39,7 @@ pub struct Restore {
 #[non_exhaustive]
 pub enum RestoreError {
     /// The directory holds a file of this name. It is unchanged.
-    #[error("is not empty (it has {0}): stop its member and move the directory away, or choose another --data-dir")]
+    #[error("is not empty (it has {0}): stop its member and move the directory away, or choose another {DATA_DIR}")]
     Used(String),
     /// The directory cannot be created, locked or written.
     #[error(transparent)]

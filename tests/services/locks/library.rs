@@ -48,7 +48,7 @@ fn a_data_directory_keeps_its_kind_of_state_machine() {
     let kv = |name| Kv::start(program::example("kv"), trio.home.path(), name, trio.ports[0], &trio.ports[..1], 1);
     let (alice, _) = solo(&trio, &[]);
     assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
-    fails(kv("alice").process(), 1, "runs with --locks");
+    fails(kv("alice").process(), 1, "runs with Builder::locks");
     let bob = kv("bob");
     assert_eq!(["set k 1", "set k 2"].map(|request| bob.ask(request)), ["ok"; 2]);
     drop(bob);

@@ -24,14 +24,18 @@ const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long an obstacle lasts before it is reported. Members that start together would report several in a row.
 const REPORT_AFTER: Duration = Duration::from_millis(400);
 
+/// The same for a list that is too long or too short to found a group. That is normal for a new replica in a deploy, so
+/// the group gets time to answer, and a name gets looked up once more.
+const REPORT_COUNT_AFTER: Duration = Duration::from_secs(3);
+
 /// The most addresses behind one name that are dialled.
 const MAX_RESOLVED: usize = 32;
 
 /// Keeps the group informed about the `addresses`, and reports what it waits for, until this is dropped. A member that
-/// `may_found` dials each machine behind a name.
+/// `dials_all` dials each machine behind a name: a founder needs them all, and the first may be as new as a joiner.
 pub(crate) async fn follow(
     addresses: &[Address],
-    may_found: bool,
+    dials_all: bool,
     (mesh, driver): (&Mesh, &Handle),
     report: &(dyn Fn(&Obstacle, &str) + Send + Sync),
 ) -> Infallible {
@@ -39,7 +43,7 @@ pub(crate) async fn follow(
     let mut extra = ExtraSeeds(mesh, BTreeSet::new());
     let (mut resolve_at, mut seen, mut reported) = (Instant::now(), (None, Instant::now()), None);
     loop {
-        if may_found && resolve_at <= Instant::now() {
+        if dials_all && resolve_at <= Instant::now() {
             join_all(machines.iter_mut().map(|(name, known)| resolve(name, known))).await;
             machines.values().flatten().map(|socket| Address::from(*socket)).for_each(|at| extra.add(at, addresses));
             resolve_at = Instant::now() + RESOLVE_INTERVAL;
@@ -51,19 +55,21 @@ pub(crate) async fn follow(
             cx.member.group().obstacle().map(|obstacle| (explain(&obstacle, &machines, &cx), obstacle))
         });
         let Ok(obstacle) = looked.await else { return pending().await };
+        let is_count = matches!(obstacle, Some((_, Obstacle::Count { .. })));
+        let patience = if is_count { REPORT_COUNT_AFTER } else { REPORT_AFTER };
         if obstacle != seen.0 {
             seen = (obstacle, Instant::now());
-        } else if obstacle != reported && REPORT_AFTER <= seen.1.elapsed() {
+        } else if obstacle != reported && patience <= seen.1.elapsed() {
             obstacle.iter().for_each(|(text, obstacle)| report(obstacle, text));
             reported = obstacle;
         }
-        runtime::sleep(if may_found { SAMPLE_INTERVAL } else { JOINING_INTERVAL }).await;
+        runtime::sleep(if dials_all { SAMPLE_INTERVAL } else { JOINING_INTERVAL }).await;
     }
 }
 
-/// Describes an obstacle. For absent founders it adds where their names lead, and what has become of the last dial.
+/// Describes an obstacle. For absent members it adds where their names lead, and what has become of the last dial.
 fn explain(obstacle: &Obstacle, machines: &BTreeMap<Address, Vec<SocketAddr>>, cx: &Context<'_>) -> String {
-    let Obstacle::Absent(absent) = obstacle else { return obstacle.to_string() };
+    let (Obstacle::Absent(absent) | Obstacle::NoGroup(absent)) = obstacle else { return obstacle.to_string() };
     let cause = |(name, sockets): (&Address, &Vec<SocketAddr>)| {
         let error = cx.monitor.seed_error(name).filter(|_| absent.contains(name))?;
         let sockets: Vec<_> = sockets.iter().map(SocketAddr::to_string).filter(|at| at != name.as_str()).collect();

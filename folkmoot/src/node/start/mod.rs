@@ -3,6 +3,7 @@
 mod expiry;
 mod founding;
 mod ports;
+mod predecessors;
 pub(super) mod seeds;
 
 use std::net::SocketAddr;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
+use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, join, select};
 use group::{Memory, Settings};
@@ -99,6 +101,7 @@ async fn start_holding(
 ) -> Result<(Node, Events), BuildError> {
     config.validate().map_err(StartError::from)?;
     let mut setup = extras.setup(config)?;
+    predecessors::await_their_end(config).await;
     let listener = config.gateway.map(|port| PlainListener::bind(SocketAddr::from((config.gateway_bind, port))));
     let listener = listener.transpose().map_err(StartError::Gateway)?;
     let (saved, blobs) = open(held, config, extras).await.map_err(StartError::from)?;
@@ -145,14 +148,16 @@ async fn start_holding(
     let is_unattended = extras.is_unattended() && extras.paging.owner.is_none();
     let readers = Readers::new(readers, config.timeout / 5, is_unattended);
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
-    runtime::spawn_on_event_loop(
-        Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)),
-    );
+    let handle = Handle(calls.downgrade());
+    let ports = [mesh.port()].into_iter().chain(gateway.map(|address| address.port())).collect();
+    let lifetime = predecessors::register(config, ports, handle.clone());
+    let driver = Driver::new(member, inputs, outputs, config.clone());
+    runtime::spawn_on_event_loop(driver.run(join(gateway_end, tickets_end)).map(|()| drop(lifetime)));
 
-    let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
+    let report = |obstacle: &_, why: &_| extras.report(obstacle, why);
     expiry::start(extras, handle.clone(), &shared.files);
-    let Either::Left((admitted, _)) =
-        select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;
+    let following = founding::follow(&config.leaders, may_found || extras.joins_only, (&mesh, &handle), &report);
+    let Either::Left((admitted, _)) = select(admitted, pin!(following)).await;
     let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
     // The name may differ from the requested one, if two groups met meanwhile.
     let name = admitted_with.iter().find(|member| member.id == me.id).map_or(&config.name, |me| &me.name).clone();
@@ -169,6 +174,7 @@ fn start_layers(extras: &Extras, mesh: &Mesh, blobs: BlobStore, users: &Users) -
         guests: Arc::default(),
         rooms: Arc::default(),
         delays_exit: Arc::default(),
+        seat_deadline: Arc::default(),
     };
     Layers {
         shared,

@@ -7,6 +7,7 @@ use chat::file::{MAX_FILE_BYTES, size};
 use chat::{FileId, Full};
 use group::{Ended, SayError};
 use history::MessageId;
+use overlay::wording::{DATA_DIR, FILE_QUOTA};
 use thiserror::Error;
 
 /// The reasons why a file was not sent or fetched.
@@ -18,8 +19,8 @@ pub enum FileError {
     TooLarge(u64),
     /// The file does not fit into what is left of this member's quota.
     #[error(
-        "a file of {} does not fit: {} of {} are free at this member: retract files that @files lists, or raise --file-quota{}",
-        size(*wanted), size(*free), size(*quota), if *has_disk { "" } else { " or add --data-dir" }
+        "a file of {} does not fit: {} of {} are free at this member: retract files that @files lists, or raise {FILE_QUOTA}{}",
+        size(*wanted), size(*free), size(*quota), if *has_disk { String::new() } else { format!(" or add {DATA_DIR}") }
     )]
     Quota {
         /// The size of the file.

@@ -194,11 +194,14 @@ impl Engine {
 
     /// Serves a request, if this peer leads.
     pub(super) fn serve(&mut self, from: PeerId, id: u64, request: &Request) {
-        if self.members.election().is_leader()
-            && let fence = self.layers.fence(&self.members, &self.cx)
-            && let Some(response) =
-                requests::serve((from, id), request, fence, &mut self.replies, &mut self.members, &mut self.cx)
-        {
+        if !self.members.election().is_leader() {
+            return;
+        }
+        // A leader that is handing over starts no request of a program. Its sender asks the successor instead.
+        let is_handing_over = self.layers.handover.is_pending() || self.membership.is_leaving();
+        let fence = if is_handing_over { None } else { self.layers.fence(&self.members, &self.cx) };
+        let response = requests::serve((from, id), request, fence, &mut self.replies, &mut self.members, &mut self.cx);
+        if let Some(response) = response {
             self.drain_members();
             self.respond(from, id, response);
         }

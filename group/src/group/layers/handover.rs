@@ -1,4 +1,5 @@
-//! The one way in which a leader gives up the lead: it ends its lease, confirms the release, and only then hands over.
+//! The one way in which a leader gives up the lead: it ends its lease, confirms the release, lets running requests finish,
+//! and only then hands over.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -11,6 +12,10 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::group::membership::Membership;
 use crate::message::Message;
+
+/// How long a handover waits for running requests, unless the stopping time is longer. The successor would run any
+/// request again that has no answer by then.
+const REQUEST_GRACE: Duration = Duration::from_secs(1);
 
 /// The reasons for a handover.
 #[derive(Clone, Debug)]
@@ -58,11 +63,28 @@ pub(crate) struct Handover {
     pending: Option<(Cause, Instant)>,
     /// The leader that appointed this member, and the members who may not take the lead from it by their rank.
     appointed: Option<(PeerId, BTreeSet<PeerId>)>,
+    /// How long the application's work may take to stop.
+    stopping: Duration,
+    has_running_requests: bool,
+    /// The end of the pending handover's wait for running requests. `None` once that wait is over.
+    requests_until: Option<Instant>,
 }
 
 impl Handover {
+    pub(crate) fn allow_for_stopping(&mut self, stopping: Duration) {
+        self.stopping = stopping;
+    }
+
+    /// Notes whether any request of a program is running at this member.
+    pub(crate) fn handle_requests(&mut self, are_running: bool) {
+        self.has_running_requests = are_running;
+    }
+
     /// Begins a handover. Only a person's wish replaces another cause, and nothing replaces a departure.
-    pub(crate) fn begin(&mut self, cause: Cause, until: Instant) {
+    pub(crate) fn begin(&mut self, cause: Cause, until: Instant, now: Instant) {
+        if self.pending.is_none() {
+            self.requests_until = Some(now + self.stopping.max(REQUEST_GRACE));
+        }
         match (&self.pending, &cause) {
             (Some((Cause::Leave, _)), _) | (Some(_), Cause::Outranked(..) | Cause::Deferred(_)) => {}
             _ => self.pending = Some((cause, until)),
@@ -102,7 +124,7 @@ impl Handover {
     }
 
     /// Returns the cause once the handover may go ahead. It waits for guards until they expire, and then for as long as
-    /// `patience` for the confirmation of the release.
+    /// `patience` for the confirmation of the release. Meanwhile it waits for running requests.
     pub(super) fn poll(
         &mut self,
         (is_guarded, is_noting): (bool, bool),
@@ -115,10 +137,21 @@ impl Handover {
             *by = me;
         }
         self.appointed.take_if(|(by, _)| leader != Some(*by));
+        let is_late = self.requests_until.is_some_and(|until| until <= now);
+        if is_late || !self.has_running_requests || self.pending.is_none() {
+            self.requests_until = None;
+        }
         if let Some((_, until)) = self.pending.as_mut().filter(|_| is_guarded) {
             *until = now + patience;
             return None;
         }
+        if self.requests_until.is_some() {
+            return None;
+        }
         self.pending.take_if(|(_, until)| !is_noting || *until <= now).map(|(cause, _)| cause)
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.requests_until
     }
 }

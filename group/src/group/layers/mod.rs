@@ -18,7 +18,7 @@ mod versions;
 use std::time::{Duration, Instant};
 
 use election::Willingness;
-use history::{Ballot, FlowMessage, LogMessage};
+use history::{Ballot, Earliest as _, FlowMessage, LogMessage};
 use overlay::{FANOUT, MAX_PATIENCE, PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
@@ -268,7 +268,7 @@ impl Layers {
 
     /// Gives up the lead, if this peer has it, once its lease is released.
     pub(super) fn begin_handover(&mut self, cause: Cause, now: Instant) {
-        self.handover.begin(cause, now + self.release_timeout());
+        self.handover.begin(cause, now + self.release_timeout(), now);
     }
 
     /// Returns how long a handover waits for the confirmation of the release. Behind a congested leader's backlog that
@@ -365,6 +365,6 @@ impl Layers {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.recovery.poll_timeout().into_iter().chain(self.leasing.poll_timeout()).min()
+        self.recovery.poll_timeout().earliest(self.leasing.poll_timeout()).earliest(self.handover.poll_timeout())
     }
 }

@@ -49,6 +49,8 @@ pub(super) struct Joining {
     is_waiting: bool,
     /// True if it was a member before. Then it goes on alone rather than not at all.
     returns: bool,
+    /// True if it never founds a group, and has no deadline.
+    joins_only: bool,
     /// The last error of each address, if there was one.
     attempts: BTreeMap<Address, Option<DialError>>,
     /// The reached peers that are in no group either, with their priorities.
@@ -69,7 +71,7 @@ pub(super) struct Joining {
 }
 
 impl Joining {
-    pub(super) fn new(settings: &Settings, now: Instant) -> Self {
+    pub(super) fn new(settings: &Settings, joins_only: bool, now: Instant) -> Self {
         Self {
             me: settings.me.id,
             priority: settings.me.priority,
@@ -79,6 +81,7 @@ impl Joining {
             progress: 0,
             is_waiting: false,
             returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
+            joins_only,
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             newcomers: BTreeMap::new(),
             members: BTreeMap::new(),
@@ -92,6 +95,10 @@ impl Joining {
 
     pub(super) fn roster(&self) -> Option<&Roster> {
         self.roster.as_ref()
+    }
+
+    pub(super) fn reaches_a_member(&self) -> bool {
+        !self.members.is_empty()
     }
 
     pub(super) fn version(&self) -> Option<RosterVersion> {
@@ -216,7 +223,8 @@ impl Joining {
         self.ask_at += pause;
         // Nor does the time in which the group is busy with others. That ends, because the group's size is limited.
         let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
-        if self.progress < progress || self.is_overdue(now) && self.may_be_receiving(now) {
+        let needs_longer = self.is_overdue(now) && (self.joins_only || self.may_be_receiving(now));
+        if self.progress < progress || needs_longer {
             self.progress = self.progress.max(progress);
             self.deadline = now + (self.deadline - self.began);
             self.began = now;
@@ -256,6 +264,9 @@ impl Joining {
     /// Returns the moment at which this peer founds the group, if nothing changes. For a while it has reached only
     /// newcomers, and none ranks higher.
     fn founds_at(&self) -> Option<Instant> {
+        if self.joins_only {
+            return None;
+        }
         let outranks =
             |(peer, priority): (&PeerId, &u16)| (self.priority, Reverse(self.me)) > (*priority, Reverse(*peer));
         let since = self.alone_since.filter(|_| self.newcomers.iter().all(outranks))?;
@@ -321,7 +332,7 @@ mod tests {
             memory: Default::default(),
             disk: None,
         };
-        let mut joining = Joining::new(&settings, start);
+        let mut joining = Joining::new(&settings, false, start);
         let epoch = election::Epoch { counter: 1, leader: peer(0) };
         joining.handle_roster(Roster::new(epoch, Timestamp::from_millis(0), Default::default()), start);
         let gives_up = |at: &u32| {

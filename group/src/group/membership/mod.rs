@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use election::{Epoch, Rank};
 use overlay::{Address, DialError, FANOUT, PeerId, PeerInfo};
-use tracing::{info, warn};
+use tracing::info;
 
 use self::applicants::Applicants;
 use self::exchange::Exchange;
@@ -27,8 +27,8 @@ use crate::roster::{Change, Roster, RosterVersion};
 /// The longest wait of a leaving leader for its successor, in answer timeouts: the yield, the claim, and as much again.
 const SUCCESSION: u32 = 2;
 
-/// The longest wait for the log to go on without a leaving voter. With the rest, a departure takes less than two
-/// seconds.
+/// The longest wait for the log to go on without a leaving voter, unless the voters are fixed. With the rest, a departure
+/// takes less than two seconds.
 const VOTER_REMOVAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The stages of a membership.
@@ -55,21 +55,18 @@ pub(super) struct Membership {
     rejoin_at: Option<Instant>,
     /// True if this peer leaves because somebody removes it.
     is_unwanted: bool,
-    /// True if it began to leave as the only fixed voter, with a spare to take its seat.
-    passes_sole_seat: bool,
 }
 
 impl Membership {
-    pub(super) fn new(settings: &Settings, now: Instant) -> Self {
+    pub(super) fn new(settings: &Settings, joins_only: bool, now: Instant) -> Self {
         Self {
             heartbeat: settings.heartbeat,
             timeout: settings.timeout,
-            stage: Stage::Joining(Box::new(Joining::new(settings, now))),
+            stage: Stage::Joining(Box::new(Joining::new(settings, joins_only, now))),
             exchange: Exchange::new(settings, now),
             applicants: Applicants::default(),
             rejoin_at: None,
             is_unwanted: false,
-            passes_sole_seat: false,
         }
     }
 
@@ -265,6 +262,11 @@ impl Membership {
         matches!(self.stage, Stage::Joining(_))
     }
 
+    /// Returns true if this peer is a newcomer, and reaches no member of a group.
+    pub(super) fn seeks_a_group(&self) -> bool {
+        matches!(&self.stage, Stage::Joining(joining) if !joining.reaches_a_member())
+    }
+
     /// Returns true if a newcomer's time to join is over.
     pub(super) fn is_overdue(&self, now: Instant) -> bool {
         matches!(&self.stage, Stage::Joining(joining) if joining.is_overdue(now))
@@ -436,11 +438,11 @@ impl Membership {
     pub(super) fn leave(&mut self, members: &mut Members, cx: &mut Context) -> bool {
         let is_member = matches!(self.stage, Stage::Member);
         if is_member {
-            let log = cx.timeline.history().log();
-            self.passes_sole_seat =
-                log.fixed_voters() == Some(1) && log.voters().contains(&members.me().id) && !log.spares().is_empty();
+            // With fixed voters, the log knows whether a spare is worth waiting for, and ends the wait itself.
+            let has_fixed_voters = cx.timeline.history().log().fixed_voters().is_some();
+            let patience = if has_fixed_voters { history::SEAT_TIMEOUT + self.timeout } else { VOTER_REMOVAL_TIMEOUT };
             cx.timeline.history_mut().leave(cx.now.instant);
-            self.stage = Stage::Leaving(cx.now.instant + VOTER_REMOVAL_TIMEOUT);
+            self.stage = Stage::Leaving(cx.now.instant + patience);
         } else if let Stage::Joining(_) = self.stage {
             self.end(Output::Depart, members, cx);
         }
@@ -459,12 +461,6 @@ impl Membership {
     pub(super) fn hand_over(&mut self, has_left_log: bool, members: &mut Members, now: Instant) -> bool {
         let is_alone = members.partners().is_empty();
         let is_late = matches!(self.stage, Stage::Leaving(until) if until <= now);
-        if is_late && self.passes_sole_seat {
-            warn!(
-                "no spare has taken this sole voter's seat in time: check `folkmoot status` at a spare, and if it has \
-                 no quorum, start this member again with its data directory, or run `folkmoot takeover`"
-            );
-        }
         let is_due = is_late || matches!(self.stage, Stage::Leaving(_) if has_left_log || is_alone);
         if is_due {
             let is_awaited = members.election().is_leader() && !is_alone;

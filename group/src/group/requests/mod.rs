@@ -29,6 +29,10 @@ const MAX_PENDING: usize = 1024;
 /// The pause before a peer asks a leader without a quorum again.
 const RESEND_INTERVAL: Duration = Duration::from_millis(250);
 
+/// How long a peer waits for a former leader's answer to a program's request before it asks the new leader. A leader
+/// answers before it hands over, but the news of its successor travels over another link, and may arrive first.
+const LATE_ANSWER: Duration = Duration::from_millis(250);
+
 #[derive(Clone, Debug)]
 struct Pending {
     request: Request,
@@ -38,8 +42,12 @@ struct Pending {
     receivers: BTreeSet<PeerId>,
     /// The time at which the peer asks a leader again that could not do it.
     again_at: Option<Instant>,
-    /// True if a leader could not do it without a quorum.
+    /// True if the leader that was asked last could not do it without a quorum.
     put_off: bool,
+    /// The leader in reach that may be running this request of a program.
+    running_at: Option<PeerId>,
+    /// The end of the wait for that leader's answer, once it has a successor.
+    held_until: Option<Instant>,
     /// True if the user has asked for yet another name. Repeated, this request might undo that one.
     is_superseded: bool,
 }
@@ -73,31 +81,43 @@ impl Requests {
             receivers: BTreeSet::new(),
             again_at: None,
             put_off: false,
+            running_at: None,
+            held_until: None,
             is_superseded: false,
         };
         self.pending.insert(id, pending);
     }
 
     /// Returns the requests that this leader has not received yet.
-    pub(super) fn for_leader(&mut self, leader: PeerId) -> Vec<(u64, Request)> {
-        if self.pending.is_empty() {
-            return Vec::new();
+    pub(super) fn for_leader(&mut self, leader: PeerId, now: Instant) -> Vec<(u64, Request)> {
+        let mut due = Vec::new();
+        for (id, pending) in &mut self.pending {
+            let may_ask = !pending.is_superseded || pending.receivers.is_empty();
+            if pending.asked == Some(leader) || !may_ask {
+                continue;
+            }
+            if pending.running_at.is_some_and(|former| former != leader) {
+                pending.held_until.get_or_insert(now + LATE_ANSWER);
+                continue;
+            }
+            pending.asked = Some(leader);
+            pending.receivers.insert(leader);
+            if let Request::Named { .. } = pending.request {
+                pending.running_at = Some(leader);
+                pending.held_until = None;
+                pending.again_at = None;
+                pending.put_off = false;
+            }
+            due.push((*id, pending.request.clone()));
         }
-        let may_ask = |pending: &Pending| !pending.is_superseded || pending.receivers.is_empty();
-        let unasked = self.pending.iter_mut().filter(|(_, pending)| pending.asked != Some(leader) && may_ask(pending));
-        unasked
-            .map(|(id, pending)| {
-                pending.asked = Some(leader);
-                pending.receivers.insert(leader);
-                (*id, pending.request.clone())
-            })
-            .collect()
+        due
     }
 
     /// Handles the loss of a peer. If it comes back as the leader, it gets its requests again.
     pub(super) fn handle_lost(&mut self, peer: PeerId) {
-        for pending in self.pending.values_mut().filter(|pending| pending.asked == Some(peer)) {
-            pending.asked = None;
+        for pending in self.pending.values_mut() {
+            pending.asked.take_if(|asked| *asked == peer);
+            pending.running_at.take_if(|leader| *leader == peer);
         }
     }
 
@@ -112,8 +132,14 @@ impl Requests {
         let pending = self.pending.get_mut(&id).filter(|pending| pending.receivers.contains(&from));
         let Some(pending) = pending else { return };
         if let Response::Done(Err(Unserved::NoQuorum)) = response {
-            // The leader cannot do it without a quorum.
-            (pending.again_at, pending.put_off) = (Some(cx.now.instant + RESEND_INTERVAL), true);
+            // The leader has no quorum or is handing over, and has not begun the request.
+            pending.running_at.take_if(|leader| *leader == from);
+            pending.put_off = pending.running_at.is_none();
+            // The answer to a question just before the deadline would come too late to show that nothing was done.
+            let again_at = cx.now.instant + RESEND_INTERVAL;
+            if again_at + RESEND_INTERVAL < pending.deadline {
+                pending.again_at = Some(again_at);
+            }
             return;
         }
         let Some(Pending { request, .. }) = self.pending.remove(&id) else { return };
@@ -147,6 +173,9 @@ impl Requests {
             if pending.again_at.take_if(|at| *at <= now).is_some() {
                 pending.asked = None;
             }
+            if pending.held_until.take_if(|until| *until <= now).is_some() {
+                pending.running_at = None;
+            }
         }
         let late = self.pending.iter().filter(|(_, pending)| pending.deadline <= now).map(|(id, _)| *id);
         for id in late.collect::<Vec<_>>() {
@@ -160,7 +189,8 @@ impl Requests {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.pending.values().flat_map(|pending| pending.again_at.into_iter().chain([pending.deadline])).min()
+        let dues = self.pending.values().flat_map(|it| [it.again_at, it.held_until, Some(it.deadline)]);
+        dues.flatten().min()
     }
 }
 

@@ -92,6 +92,11 @@ impl Replies {
         }
     }
 
+    /// Returns true while a program's request has begun here, and has no answer yet.
+    pub(crate) fn is_any_running(&self) -> bool {
+        self.running > 0
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.known.len()
     }

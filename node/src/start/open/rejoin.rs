@@ -65,7 +65,7 @@ pub(super) async fn examine(
     } else {
         check_is_new(&secret, secret_file, &config.group)?;
         if let Some(settings) = &wanted.discovery {
-            Search::run(settings, &mut config).await?;
+            Search::run(settings, &mut config, false).await?;
         }
     }
     // Without a history there is nothing to recognise the group by, and nothing to disclose.

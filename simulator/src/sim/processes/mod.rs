@@ -239,6 +239,7 @@ impl Processes {
         setup.serves_devices = self.serves_devices;
         setup.is_pager = workload.pager.is_some();
         setup.paging = self.paging.clone().filter(|_| setup.is_pager).unwrap_or_default();
+        setup.service.joins_only = workload.joins_only;
         setup.repairs_files = self.repairs_files;
         setup.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {

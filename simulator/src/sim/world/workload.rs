@@ -141,6 +141,11 @@ impl World {
         self.command(host, |client| client.ask());
     }
 
+    /// Sends a request to the leader's program.
+    pub fn request(&mut self, host: HostId) {
+        self.command(host, |client| client.request());
+    }
+
     /// Puts a proposal to the group.
     pub fn propose(&mut self, host: HostId) {
         self.command(host, |client| client.propose());
