@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 mod decision_log;
+mod deploys;
 mod disks;
 mod doctor;
 mod examples;

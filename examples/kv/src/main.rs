@@ -1,4 +1,4 @@
-//! A replicated key-value store with compare-and-set, on tokio. `docs/guide/services.md` shows how to run it.
+//! A replicated key-value store with compare-and-set, on tokio. `docs/guide/replicated-state.md` shows how to run it.
 //!
 //! A client sends lines, and gets one line for each, in order: `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, or
 //! `peek KEY` for a read that may be stale. `-` stands for no value. Lines that are sent together run concurrently.
@@ -8,9 +8,10 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, BufRead as _, Read, Write};
+use std::pin::pin;
 use std::time::Duration;
 
-use folkmoot::{Config, Entry, Keep, Node, Replicated, StateMachine, Tag};
+use folkmoot::{Config, Entry, Keep, Name, Node, Replicated, StateMachine, Tag};
 use futures::{StreamExt as _, stream};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -105,7 +106,7 @@ fn setting(name: &str) -> Result<Option<u64>, String> {
 async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let [name, data_dir, member, clients, founders @ ..] = arguments else { return Err(USAGE.into()) };
     let member: std::net::SocketAddr = member.parse()?;
-    let mut config = Config::new(name.parse()?);
+    let mut config = Config::new(Name::from_host_name(name)?);
     (config.bind, config.port, config.data_dir) = (member.ip(), member.port(), Some(data_dir.into()));
     config.leaders = founders.iter().map(|founder| founder.parse()).collect::<Result<_, _>>()?;
     config.priority = setting("KV_PRIORITY")?.unwrap_or(0).try_into()?;
@@ -117,12 +118,22 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind(clients).await?;
     let builder = Node::builder(config)
         .voters(setting("KV_VOTERS")?.map_or(Ok(founders.len()), usize::try_from)?)
+        .join_only(std::env::var("FOLKMOOT_JOIN_ONLY").is_ok_and(|value| value == "1"))
         .keep(Keep::Bytes(setting("KV_KEEP_MIB")?.unwrap_or(100) << 20))
         .tag(Tag::new("kv", &listener.local_addr()?.to_string())?);
-    let (node, mut events, store) = builder.start_with(Store::default()).await?;
+    let mut stop = pin!(stop_signal()?);
+    let (node, mut events, store) = tokio::select! {
+        started = builder.start_with(Store::default()) => started?,
+        () = &mut stop => return Ok(()),
+    };
     println!("serving on {}", listener.local_addr()?);
     loop {
         tokio::select! {
+            () = &mut stop => {
+                // This hands over the lead, and a voter's seat if there is a spare. Returning alone would be a crash.
+                node.leave().await;
+                return Ok(());
+            }
             accepted = listener.accept() => match accepted {
                 Ok((client, _)) => drop(tokio::spawn(serve(client, node.clone(), store.clone()))),
                 // Descriptors may be free again in a moment.
@@ -137,6 +148,26 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
             },
         }
     }
+}
+
+/// Listens for SIGTERM, by which a platform stops a replica, and for Ctrl-C. The future resolves at the first of them.
+#[cfg(unix)]
+fn stop_signal() -> io::Result<impl Future<Output = ()>> {
+    use tokio::signal::unix::{SignalKind, signal};
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    Ok(async move {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+        }
+    })
+}
+
+#[cfg(windows)]
+fn stop_signal() -> io::Result<impl Future<Output = ()>> {
+    let mut interrupt = tokio::signal::windows::ctrl_c()?;
+    Ok(async move { _ = interrupt.recv().await })
 }
 
 #[tokio::main(flavor = "current_thread")]

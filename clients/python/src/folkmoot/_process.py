@@ -18,8 +18,8 @@ from ._node import Node, serve
 
 Option: TypeAlias = str | float | bool | os.PathLike[str] | Collection[str] | Mapping[str, str] | None
 
-# A member leaves within 2 s of the end of its input.
-LEAVING_SECONDS = 5
+# A voter takes up to 8 s to hand its seat over, and a slow disk can hold a member up for another 10 s.
+LEAVING_SECONDS = 20
 
 # The path of a socket has at most 103 bytes, including the names that `start` adds.
 MAX_FOLDER_BYTES = 75
