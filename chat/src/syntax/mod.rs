@@ -8,6 +8,8 @@
 //! This is plain text so that older members and gateway clients can read and type it, and so that nothing can separate it
 //! from its message. Front ends get the result as [`Parts`], and never parse it themselves.
 
+#[cfg(test)]
+mod golden;
 mod headline;
 mod identity;
 mod instance;
