@@ -39,7 +39,7 @@ async fn main() -> ExitCode {
 /// Takes part in the group until the process is asked to stop.
 async fn serve(config: Config) -> Result<(), Box<dyn Error>> {
     let mut stop = pin!(stop_signal()?);
-    let joins_only = std::env::var("FOLKMOOT_JOIN_ONLY").is_ok_and(|value| value == "1");
+    let joins_only = std::env::var("FOLKMOOT_JOIN_ONLY").is_ok_and(|value| !["", "0", "false"].contains(&&*value));
     let (node, _) = tokio::select! {
         started = Node::builder(config).voters(3).join_only(joins_only).start() => started?,
         () = &mut stop => return Ok(()),

@@ -118,7 +118,7 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind(clients).await?;
     let builder = Node::builder(config)
         .voters(setting("KV_VOTERS")?.map_or(Ok(founders.len()), usize::try_from)?)
-        .join_only(std::env::var("FOLKMOOT_JOIN_ONLY").is_ok_and(|value| value == "1"))
+        .join_only(std::env::var("FOLKMOOT_JOIN_ONLY").is_ok_and(|value| !["", "0", "false"].contains(&&*value)))
         .keep(Keep::Bytes(setting("KV_KEEP_MIB")?.unwrap_or(100) << 20))
         .tag(Tag::new("kv", &listener.local_addr()?.to_string())?);
     let mut stop = pin!(stop_signal()?);

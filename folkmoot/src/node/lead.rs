@@ -77,7 +77,7 @@ impl Node {
     /// Lets a spare take this member's seat while its work is still stopping. [`leave`](Self::leave) must follow.
     #[doc(hidden)]
     pub async fn give_up_seat(&self) -> Result<(), Ended> {
-        self.call(|cx| cx.member.group_mut().give_up_seat(cx.now)).await
+        self.call(|cx| cx.member.give_up_seat(cx.now)).await
     }
 
     /// Returns how much longer this leaving member may wait for a spare to take its seat, if it has found one.

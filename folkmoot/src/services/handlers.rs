@@ -90,10 +90,12 @@ const MAX_UNREAD: usize = 1024;
 
 const NO_ANSWER: &str = "it ended without an answer";
 
+type PendingAnswer = BoxFuture<'static, Result<Bytes, String>>;
+
 /// A function that carries out requests.
 #[derive(Clone)]
 pub(crate) struct Handler {
-    does: Arc<dyn Fn(RequestId, Job) -> BoxFuture<'static, Result<Bytes, String>> + Send + Sync>,
+    does: Arc<dyn Fn(RequestId, Job) -> PendingAnswer + Send + Sync>,
     /// True if it is the program's code, which must not run on the thread that sends the heartbeats.
     may_block: bool,
 }
@@ -156,7 +158,10 @@ impl Handler {
         let sender = std::sync::Mutex::new(sender);
         let pass_on = Self::new(move |id, job| {
             let (reply, answer) = oneshot::channel();
-            let _ = sender.lock().map(|mut sender| sender.try_send(Request { id, job, reply }));
+            // If the stream is full or gone, the request is dropped, and so fails.
+            if let Ok(mut sender) = sender.lock() {
+                let _ = sender.try_send(Request { id, job, reply });
+            }
             answer.map(|answer| answer.unwrap_or_else(|_| Err(NO_ANSWER.into())))
         });
         (Self { may_block: false, ..pass_on }, Requests(requests))

@@ -2,6 +2,8 @@
 //!
 //! `SIM_SEED`, `SIM_SEEDS` and `SIM_FRESH` choose the seeds, as for the other random schedules.
 
+#![cfg(test)]
+
 use std::time::Duration;
 
 use group::service::Obstacle;
