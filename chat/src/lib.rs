@@ -102,5 +102,7 @@ pub use crate::uploads::FileLimits;
 pub mod alerting {
     pub use crate::id::AlertId;
     pub use crate::label::strip as strip_label;
-    pub use crate::syntax::{Calls, Description, Identity, Report, Reported, layout, spell_out_ok};
+    pub use crate::syntax::{
+        Calls, Description, Gist, Identity, Neighbours, Report, Reported, ShownAlert, Urgency, layout, spell_out_ok,
+    };
 }

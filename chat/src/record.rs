@@ -34,6 +34,9 @@ impl Record {
     /// The table of alerts, and the position in the log that it covers.
     #[doc(hidden)]
     pub const ALERT: &str = "alert";
+    /// What is known about an alert beyond that. Version 0.1.4 ignores it.
+    #[doc(hidden)]
+    pub const ALERT_EXTRA: &str = "alert extra";
     /// The calls for the person who runs the member. Version 0.1.3 ignores them, and so shows no pager their private text.
     #[doc(hidden)]
     pub const OWN_CALL: &str = "own call";
@@ -50,7 +53,7 @@ impl Record {
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
-        ![Self::PERSON, Self::MARKS, Self::CLAIM, Self::ALERT].contains(&&*self.kind)
+        ![Self::PERSON, Self::MARKS, Self::CLAIM, Self::ALERT, Self::ALERT_EXTRA].contains(&&*self.kind)
     }
 
     /// Returns true for a row that a leaving member waits for, even on a slow disk. Without it, a once-key could be used

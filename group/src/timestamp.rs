@@ -23,6 +23,12 @@ impl Timestamp {
         self.0
     }
 
+    /// Reads a time in the form in which it is shown.
+    #[doc(hidden)]
+    pub fn parse(text: &str) -> Option<Self> {
+        humantime::parse_rfc3339(text).ok().map(Self::from)
+    }
+
     /// Returns the time since `earlier`, or zero if that is later.
     #[doc(hidden)]
     pub const fn saturating_since(self, earlier: Self) -> Duration {

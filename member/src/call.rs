@@ -63,6 +63,12 @@ pub struct PageDetails {
     pub private: Option<Private>,
     /// A line for each alert that it is about.
     pub summary: Option<String>,
+    /// The same for a phone, with the meaning of each alert first. It is absent if no alert has a header.
+    pub brief: Option<String>,
+    /// The message of its most urgent alert, to which its link leads.
+    pub opens: Option<MessageId>,
+    /// True if all the alerts that it is about are resolved.
+    pub is_resolved: bool,
     /// True if a later call was paged first.
     pub is_late: bool,
     /// The round, if it only repeats alerts.
@@ -146,6 +152,7 @@ impl Call {
     /// Leaves only the id, the time and the sender. After a restore, a lapsed account may be one that was removed.
     pub(crate) fn redact(&mut self) {
         self.details.summary = None;
+        self.details.brief = None;
         if let Some(content) = &mut self.content {
             content.text = LINK_ENDED.into();
             content.annotation = Annotation::default();

@@ -3,15 +3,20 @@
 use group::Name;
 use serde::Serialize;
 
+use super::gist::{Gist, Neighbours, Urgency};
 use super::layout;
 use super::mark::AlertState;
 use super::outline::{Found, Outline, words_of};
+use super::shorten::shorten;
 use crate::alerts::series_of;
 use crate::annotation::Annotation;
 use crate::id::AlertId;
 
 /// The longest headline, in characters.
 pub(super) const MAX_CHARS: usize = 160;
+
+/// The most alerts of one message that are shown with their meaning.
+const MAX_SHOWN: usize = 20;
 
 /// The summary of a hook's message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -32,6 +37,25 @@ pub struct Headline {
     #[doc(hidden)]
     #[serde(skip)]
     pub firing: Vec<AlertId>,
+    /// Its alerts that have a header, the firing and the most urgent ones first.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<ShownAlert>,
+    /// The line above those, such as `2 firing, 1 resolved`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heading: Option<String>,
+}
+
+/// One alert of a message, as a card shows it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct ShownAlert {
+    id: String,
+    state: AlertState,
+    urgency: Urgency,
+    /// Its meaning, with only the labels that tell it from the others in its message.
+    #[serde(flatten)]
+    pub gist: Gist,
 }
 
 impl Headline {
@@ -47,7 +71,10 @@ impl Headline {
         let words = if given.is_none() && may_be_script { words_of(&outline.lines) } else { String::new() };
         let instance = (!words.is_empty()).then(|| digest(words.trim_end().as_bytes()));
         let text = focused_text(&outline, &annotation.untaken).unwrap_or(text);
-        Self { state, text, series, instance, firing: firing(&outline).map(|alert| alert.identities[0].id).collect() }
+        let firing = firing(&outline).map(|alert| alert.identities[0].id).collect();
+        let alerts = shown_alerts(&outline);
+        let heading = if alerts.is_empty() { None } else { heading_of(&outline) };
+        Self { state, text, series, instance, firing, alerts, heading }
     }
 
     /// Returns true if two messages are about the same alert, so that the later one says whether it still fires.
@@ -88,19 +115,40 @@ fn focused_text(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String> {
     (!subjects.is_empty()).then(|| shorten(&(heading + &subjects.join("; ")), MAX_CHARS))
 }
 
+/// Returns the alerts of a message with their meaning. If any has no header, the message is shown by its headline instead.
+fn shown_alerts(outline: &Outline<'_>) -> Vec<ShownAlert> {
+    let mut alerts = Vec::new();
+    for (found, section) in outline.sections() {
+        let Some(gist) = Gist::read(section) else { return Vec::new() };
+        alerts.push((found, gist));
+    }
+    alerts.sort_by_cached_key(|(found, gist)| (found.state == AlertState::Resolved, gist.urgency()));
+    let neighbours = Neighbours::new(alerts.iter().map(|(_, gist)| gist));
+    let show = |(found, gist): &(&Found, Gist)| ShownAlert {
+        id: found.identities[0].id.to_string(),
+        state: found.state,
+        urgency: gist.urgency(),
+        gist: neighbours.tell_apart(gist),
+    };
+    alerts.iter().take(MAX_SHOWN).map(show).collect()
+}
+
+/// Returns the title above the first alert, with the count of the group if that stands on a line of its own.
+fn heading_of(outline: &Outline<'_>) -> Option<String> {
+    let above = &outline.lines[..outline.alerts.first()?.line];
+    let shown = above.iter().filter(|line| !line.only_calls());
+    let mut parts = Vec::from_iter(shown.clone().next());
+    parts.extend(shown.skip(1).find(|line| layout::firing_count(line.raw).is_some()));
+    let texts: Vec<_> = parts.iter().map(|line| shorten(&line.text, MAX_CHARS / 2)).collect();
+    (!texts.is_empty()).then(|| texts.join(": "))
+}
+
 fn firing<'a>(outline: &'a Outline<'_>) -> impl Iterator<Item = &'a Found> {
     outline.alerts.iter().filter(|alert| alert.state == AlertState::Firing)
 }
 
 fn digest(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex()[..16].into()
-}
-
-pub(super) fn shorten(text: &str, most: usize) -> String {
-    if text.chars().nth(most).is_none() {
-        return text.into();
-    }
-    text.chars().take(most - 1).chain(['…']).collect()
 }
 
 #[cfg(test)]

@@ -5,8 +5,13 @@
 //! The sender has left out 3 more.            the post ends no alert by omitting it
 //! **[FIRING] DiskFull** (instance=db1)       a header: the state, the name and all labels
 //! @ana db1 has 2% left
+//! [firing: since 2027-01-03T05:20:00.000Z]   when the outage began, by the sender's clock
 //! **[RESOLVED] DiskFull** (instance=db2)
 //! ```
+
+use group::Timestamp;
+
+use super::mark::AlertState;
 
 /// Begins the line which says that a group has more alerts than the post.
 pub const LEFT_OUT: &str = "The sender has left out";
@@ -28,6 +33,21 @@ pub fn firing_count(line: &str) -> Option<usize> {
     let (before, resolved) = counts.rsplit_once(" firing, ")?;
     resolved.parse::<usize>().ok()?;
     before.rsplit([' ', '*']).next()?.parse().ok()
+}
+
+/// Returns the line that says when the outage of an alert began.
+///
+/// It looks like a mark with nothing behind it. Version 0.1.4 reads only the headers of a group, so that changes no
+/// identity there. It also never shows such a line as an alert's detail, as it would any other.
+pub fn start_line(state: AlertState, start: Timestamp) -> String {
+    let word = if state == AlertState::Firing { "firing" } else { "resolved" };
+    format!("[{word}: since {start}]")
+}
+
+/// Returns the time in a [`start_line`].
+pub fn start_in(line: &str) -> Option<Timestamp> {
+    let rest = line.strip_prefix("[firing: since ").or_else(|| line.strip_prefix("[resolved: since "))?;
+    Timestamp::parse(rest.strip_suffix(']')?)
 }
 
 /// Returns true for the link that Alertmanager's Slack receiver adds, alone or behind its title.

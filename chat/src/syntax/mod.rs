@@ -8,6 +8,7 @@
 //! This is plain text so that older members and gateway clients can read and type it, and so that nothing can separate it
 //! from its message. Front ends get the result as [`Parts`], and never parse it themselves.
 
+mod gist;
 #[cfg(test)]
 mod golden;
 mod headline;
@@ -18,10 +19,12 @@ mod mark;
 mod outline;
 mod reaction;
 mod report;
+mod shorten;
 
 use group::Message;
 
-pub use self::headline::Headline;
+pub use self::gist::{Gist, Neighbours, Urgency};
+pub use self::headline::{Headline, ShownAlert};
 pub use self::identity::Identity;
 pub use self::mark::{AlertState, spell_out_ok};
 pub use self::reaction::{Reaction, ReactionError};

@@ -13,7 +13,7 @@
 //!
 //! `[RESOLVED] NAME` looks the same in several of these formats, so it ends what it would end in any of them.
 
-use group::Name;
+use group::{Name, Timestamp};
 
 use super::identity::{Identity, hash};
 use super::instance::identifying_words;
@@ -55,6 +55,18 @@ impl<'a> Outline<'a> {
     /// Returns the alert that gives the whole message its state.
     pub(super) fn main_alert(&self) -> Option<&Found> {
         self.alerts.iter().find(|alert| alert.state == AlertState::Firing).or(self.alerts.first())
+    }
+
+    /// Returns each alert with its lines, which last until the next alert.
+    pub(super) fn sections(&self) -> impl Iterator<Item = (&Found, &[Line<'a>])> {
+        let ends = self.alerts.iter().skip(1).map(|next| next.line).chain([self.lines.len()]);
+        self.alerts.iter().zip(ends).map(|(found, end)| (found, &self.lines[found.line..end]))
+    }
+
+    /// Returns the time at which the outage in an alert's lines began. Only a post with a series says that.
+    pub(super) fn start_in(&self, section: &[Line<'_>]) -> Option<Timestamp> {
+        self.series?;
+        section.iter().find_map(|line| layout::start_in(line.raw))
     }
 
     /// Returns the identity of a message that gives no state.

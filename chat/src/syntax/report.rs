@@ -1,16 +1,17 @@
 //! The alerts in a hook's message, each with what a list or a page says about it.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
-use group::{Message, Name};
+use group::{Message, Name, Timestamp};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use super::headline::{MAX_CHARS, shorten, text_of};
+use super::gist::Gist;
+use super::headline::{MAX_CHARS, text_of};
 use super::identity::Identity;
 use super::mark::{AlertState, Line};
 use super::outline::Outline;
+use super::shorten::shorten;
 use crate::alerts::series_of;
 use crate::annotation::Annotation;
 use crate::id::Person;
@@ -41,9 +42,11 @@ pub struct Reported {
     pub state: Option<AlertState>,
     /// What it says.
     pub description: Description,
+    /// When its outage began by the sender's clock, if the sender says.
+    pub started_at: Option<Timestamp>,
 }
 
-/// The gist of an alert.
+/// What an alert says.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Description {
     /// One line of plain text, without the state.
@@ -52,6 +55,9 @@ pub struct Description {
     pub detail: String,
     /// Whom it calls.
     pub calls: Calls,
+    /// Its meaning, if it has a header. Version 0.1.4 must be able to read the other fields, so this is stored apart.
+    #[serde(skip)]
+    pub gist: Option<Gist>,
 }
 
 /// The mentions in an alert. They stay words, because the people whom they match may change while it is open.
@@ -83,46 +89,69 @@ impl Reported {
 
 fn only_alert(outline: &Outline<'_>, text: &str) -> Reported {
     let found = outline.main_alert();
+    let section = outline.sections().next().map_or(&[][..], |(_, lines)| lines);
     Reported {
         identities: found.map_or_else(|| vec![outline.stateless_identity()], |found| found.identities.clone()),
         state: found.map(|found| found.state),
-        description: Description::new(text_of(outline), &outline.lines, Calls::default().with(text)),
+        description: Description::new(text_of(outline), &outline.lines, Calls::of(text), Gist::read(section)),
+        started_at: outline.start_in(section),
     }
 }
 
 fn each_alert(outline: &Outline<'_>) -> Vec<Reported> {
     let Outline { lines, alerts, .. } = outline;
-    let add_calls = |calls: Calls, range: Range<usize>| {
-        lines[range].iter().filter(|line| !line.is_code).fold(calls, |calls, line| calls.with(line.raw))
+    let add_calls = |calls: Calls, lines: &[Line<'_>]| {
+        lines.iter().filter(|line| !line.is_code).fold(calls, |calls, line| calls.with(line.raw))
     };
     // Mentions above the first alert are for all of them, and so is a script's last line if it has nothing else.
-    let mut shared = add_calls(Calls::default(), 0..alerts[0].line);
+    let mut shared = add_calls(Calls::default(), &lines[..alerts[0].line]);
     if let Some(last) = lines.last().filter(|last| last.only_calls() && outline.superseded.is_empty()) {
         shared = shared.with(last.raw);
     }
-    let ends = alerts.iter().skip(1).map(|next| next.line).chain([lines.len()]);
-    let sections = alerts.iter().zip(ends).map(|(found, end)| {
+    let mut reported = Vec::new();
+    for (found, section) in outline.sections() {
         let headline = shorten(&found.subject, MAX_CHARS);
-        let calls = add_calls(shared.clone(), found.line..end);
-        let description = Description::new(headline, &lines[found.line..end], calls);
-        Reported { identities: found.identities.clone(), state: Some(found.state), description }
-    });
-    sections.collect()
+        let calls = add_calls(shared.clone(), section);
+        reported.push(Reported {
+            identities: found.identities.clone(),
+            state: Some(found.state),
+            description: Description::new(headline, section, calls, Gist::read(section)),
+            started_at: outline.start_in(section),
+        });
+    }
+    reported
 }
 
 impl Description {
-    fn new(headline: String, lines: &[Line<'_>], calls: Calls) -> Self {
+    /// Returns true if the alert has so many labels that its headline cannot show them all.
+    pub fn is_crowded(&self) -> bool {
+        self.gist.is_some() && self.headline.ends_with('…')
+    }
+
+    fn new(headline: String, lines: &[Line<'_>], calls: Calls, gist: Option<Gist>) -> Self {
         let shown = headline.trim_end_matches('…');
         let unsaid = lines.iter().filter(|line| !headline.contains(&line.text));
         let unsaid = unsaid.map(|line| line.text.strip_prefix(shown).unwrap_or(&line.text).trim());
-        let (calling, others): (Vec<_>, Vec<_>) = unsaid.partition(|line| !Calls::default().with(line).is_empty());
+        let (calling, others): (Vec<_>, Vec<_>) = unsaid.partition(|line| !Calls::of(line).is_empty());
         let prose = others.into_iter().find(|line| !line.contains("://"));
         let detail: Vec<_> = calling.into_iter().chain(prose).collect();
-        Self { detail: shorten(&detail.join(" · "), MAX_DETAIL_CHARS), headline, calls }
+        let mut description = Self { detail: shorten(&detail.join(" · "), MAX_DETAIL_CHARS), headline, calls, gist };
+        // Otherwise the detail would be the rest of the labels.
+        if description.is_crowded()
+            && let Some(gist) = &description.gist
+        {
+            description.detail.clone_from(&gist.summary);
+        }
+        description
     }
 }
 
 impl Calls {
+    /// Returns the mentions in a text.
+    pub fn of(text: &str) -> Self {
+        Self::default().with(text)
+    }
+
     fn with(mut self, text: &str) -> Self {
         if may_mention(text) {
             let words = calling_words(text).into_iter().filter(|word| word != "@").map(|word| word.replace('`', ""));

@@ -139,6 +139,12 @@ impl Hooks<'_> {
         Ok(alerts)
     }
 
+    /// Returns those of the names whose mention would call nobody.
+    #[doc(hidden)]
+    pub async fn unknown_names(self, names: Vec<Name>) -> Result<Vec<Name>, Ended> {
+        self.0.call(|cx| cx.member.open_alerts(cx.now).unknown_names(names)).await
+    }
+
     /// Returns the name of this member's fallback for alerts, if its account was removed.
     #[doc(hidden)]
     pub async fn removed_fallback(self) -> Result<Option<Name>, Ended> {

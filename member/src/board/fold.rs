@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use chat::alerting::{AlertId, Identity, Report, Reported, strip_label};
 use chat::mention::Audience;
 use chat::{AlertState, Annotation, Chat, Person, Reaction, RoomName};
-use group::{Message, Name};
+use group::{Message, Name, Timestamp};
 use history::MessageId;
 
 use super::row::{Effect, Key, Row, Stamp, Taker};
@@ -120,31 +120,56 @@ impl Input {
         }
         let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
         let overtaking = self.newer_resolutions(&firing, table);
+        let mut is_outdated = false;
         for alert in firing {
             let mut row = self.row(&alert.identities[0], table);
-            let at = row.position_for(&self.stamp);
-            if !row.posts[at..].iter().any(|later| later.fires()) {
-                row.has_state = alert.state.is_some() || row.has_state && !row.firings().is_empty();
-                let before = std::mem::replace(&mut row.description, alert.description.clone());
-                // An update without a mention must not silence an outage.
-                if row.description.calls.is_empty() && !row.firings().is_empty() {
-                    row.description.calls = before.calls;
+            if row.is_late_retry(&self.stamp, alert.started_at, chat) {
+                // The row keeps the message, so that a pager can see that it has opened nothing.
+                row.insert(row.position_for(&self.stamp), self.stamp, Effect::Ends);
+                is_outdated = true;
+            } else {
+                self.fire(alert, room, &mut row);
+                for (_, end) in overtaking.iter().filter(|(ended, _)| ended.overlaps(&alert.identities[0])) {
+                    row.insert(row.position_for(end), *end, Effect::Ends);
                 }
-                row.room = room.cloned();
-            }
-            row.insert(at, self.stamp, Effect::Fires);
-            for (_, end) in overtaking.iter().filter(|(ended, _)| ended.overlaps(&alert.identities[0])) {
-                row.insert(row.position_for(end), *end, Effect::Ends);
             }
             table.put(row, chat);
         }
         // The rows above have this message by now, so it cannot end them.
-        for ended in resolved.into_iter().flat_map(|alert| &alert.identities).chain(&report.superseded) {
-            self.resolve(ended, table, chat);
+        for alert in resolved {
+            for ended in &alert.identities {
+                self.resolve(ended, alert.started_at, table, chat);
+            }
+        }
+        // An outdated post omits the alerts that have begun since, which says nothing about them.
+        if !is_outdated {
+            for ended in &report.superseded {
+                self.resolve(ended, None, table, chat);
+            }
         }
     }
 
-    fn resolve(&self, ended: &Identity, table: &mut Table, chat: &Chat) {
+    /// Adds this message to the row of one of its firing alerts.
+    fn fire(&self, alert: &Reported, room: Option<&RoomName>, row: &mut Row) {
+        let at = row.position_for(&self.stamp);
+        if !row.posts[at..].iter().any(|later| later.fires()) {
+            row.has_state = alert.state.is_some() || row.has_state && !row.firings().is_empty();
+            let before = std::mem::replace(&mut row.description, alert.description.clone());
+            // An update without a mention must not silence an outage.
+            if row.description.calls.is_empty() && !row.firings().is_empty() {
+                row.description.calls = before.calls;
+            }
+            row.room = room.cloned();
+        }
+        let is_latest = at == row.posts.len();
+        if is_latest && row.is_new_outage(alert.started_at) {
+            row.forget_outage();
+        }
+        row.insert(row.position_for(&self.stamp), self.stamp, Effect::Fires);
+        row.note_start(self.stamp.id, alert.started_at);
+    }
+
+    fn resolve(&self, ended: &Identity, started_at: Option<Timestamp>, table: &mut Table, chat: &Chat) {
         let position = |row: &Row| row.position_for(&self.stamp);
         let was_firing = |row: &&Row| row.posts[..position(row)].last().is_some_and(|post| post.fires());
         let others = table.overlapping(ended).filter(|row| row.identity != *ended).filter(was_firing);
@@ -153,6 +178,7 @@ impl Input {
         }
         let mut row = self.row(ended, table);
         row.insert(position(&row), self.stamp, Effect::Resolves);
+        row.note_start(self.stamp.id, started_at);
         table.put(row, chat);
     }
 

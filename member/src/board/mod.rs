@@ -4,6 +4,7 @@
 //! with the same history agree. The table is stored with the position that it covers, and thus outlives `--keep`.
 
 mod choice;
+mod extra;
 mod fold;
 mod follower;
 mod row;
@@ -12,7 +13,7 @@ mod table;
 mod tests;
 mod view;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Instant;
 
@@ -23,6 +24,7 @@ use overlay::decode;
 use tracing::{info, warn};
 
 pub use self::choice::Choice;
+use self::extra::Extra;
 use self::fold::Input;
 pub use self::fold::{closing_text, taking_text};
 pub use self::follower::StoredLog;
@@ -78,11 +80,12 @@ pub(crate) struct Missed {
 impl Board {
     pub(crate) fn new(records: &[Record], disk: Option<&Restored>, has_pager: bool, outbox: &mut Outbox) -> Self {
         let own = || records.iter().filter(|record| record.kind == Record::ALERT);
-        let ((bookmark, losses), rows) = restore(own()).unwrap_or_else(|| {
+        let ((bookmark, losses), mut rows) = restore(own()).unwrap_or_else(|| {
             warn!("the stored list of alerts cannot be read, and is built again from the history");
             outbox.push_back(Output::Store(own().map(|record| Record { value: None, ..record.clone() }).collect()));
             Default::default()
         });
+        restore_extras(records, &mut rows, outbox);
         let follower = Follower::new(bookmark, disk.is_some());
         Self {
             table: Table::restore(rows, losses),
@@ -250,4 +253,21 @@ fn restore<'a>(records: impl Iterator<Item = &'a Record>) -> Option<((Bookmark, 
         }
     }
     Some((head, rows))
+}
+
+/// Completes the rows with their newer parts. Deletes those whose rows version 0.1.4 has dropped after a rollback.
+fn restore_extras(records: &[Record], rows: &mut [Row], outbox: &mut Outbox) {
+    let mut rows: BTreeMap<Key, &mut Row> = rows.iter_mut().map(|row| (row.key(), row)).collect();
+    let mut orphans = Vec::new();
+    for record in records.iter().filter(|record| record.kind == Record::ALERT_EXTRA) {
+        let row = decode::<Key>(&record.key).ok().and_then(|key| rows.get_mut(&key));
+        let extra = record.value.as_ref().and_then(|value| decode::<Extra>(value).ok());
+        match row.zip(extra) {
+            Some((row, extra)) => extra.restore(row),
+            None => orphans.push(Record { value: None, ..record.clone() }),
+        }
+    }
+    if !orphans.is_empty() {
+        outbox.push_back(Output::Store(orphans));
+    }
 }

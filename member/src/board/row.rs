@@ -20,6 +20,13 @@ const TAKEN_FOR: Duration = Duration::from_secs(4 * 3600);
 /// How long after its last message an alert repeats, and is listed if it has no state.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(24 * 3600);
 
+/// How much later than the last firing's a start must be to mean a new outage. Two replicas of Prometheus notice the same
+/// outage up to one evaluation apart, which is a minute by default.
+const CLEARLY_LATER: Duration = Duration::from_secs(90);
+
+/// How long after the sender's resolution a firing of the same outage is taken for a retry that has come late.
+const LATE_RETRY: Duration = Duration::from_secs(60);
+
 /// An alert's scope and id.
 pub(crate) type Key = (u64, AlertId);
 
@@ -56,6 +63,9 @@ pub(crate) struct Post {
     pub(super) effect: Effect,
     /// When the outage began that it reports or ends.
     pub(crate) episode: Timestamp,
+    /// The same by the sender's clock, if the sender says. It must never be compared with a member's time.
+    #[serde(skip)]
+    pub(super) started_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -115,11 +125,44 @@ impl Row {
                 }
             }
         }
-        self.posts.insert(at, Post { stamp, effect, episode: episode.unwrap_or(stamp.sent_at) });
+        self.posts.insert(at, Post { stamp, effect, episode: episode.unwrap_or(stamp.sent_at), started_at: None });
         if self.posts.len() > MAX_POSTS {
             // People acknowledge the first message of a long outage too.
             self.posts.remove(usize::from(self.posts.iter().all(Post::fires)));
         }
+    }
+
+    /// Notes when the outage began that a message is about, by its sender's clock.
+    pub(super) fn note_start(&mut self, message: MessageId, started_at: Option<Timestamp>) {
+        if let Some(at) = self.position_of(message) {
+            self.posts[at].started_at = started_at;
+        }
+    }
+
+    /// Returns true if a firing that began at this time is another outage than the one that is open. That happens if the
+    /// sender has sent no resolution, as during a silence.
+    pub(super) fn is_new_outage(&self, started_at: Option<Timestamp>) -> bool {
+        let known = self.firings().iter().filter_map(|post| post.started_at).max();
+        started_at.zip(known).is_some_and(|(new, known)| new.saturating_since(known) > CLEARLY_LATER)
+    }
+
+    /// Forgets the open outage and its takers, so that the next firing begins another.
+    pub(super) fn forget_outage(&mut self) {
+        self.posts.truncate(self.posts.len() - self.firings().len());
+        self.takers.clear();
+    }
+
+    /// Returns true if the sender has resolved this very outage a moment before its firing arrives.
+    pub(super) fn is_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>, chat: &Chat) -> bool {
+        let earlier = &self.posts[..self.position_for(firing)];
+        let mut ends = earlier.iter().rev().take_while(|post| !post.fires());
+        ends.any(|end| {
+            let is_same_outage = started_at.is_some() && end.started_at == started_at;
+            // If the clocks of two members disagree, nobody knows how much time has passed.
+            let is_recent =
+                end.stamp.sent_at <= firing.sent_at && firing.sent_at.saturating_since(end.stamp.sent_at) <= LATE_RETRY;
+            end.effect == Effect::Resolves && is_same_outage && is_recent && !end.stamp.is_retracted(chat)
+        })
     }
 
     pub(super) fn take(&mut self, taker: Taker) {

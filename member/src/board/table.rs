@@ -8,6 +8,7 @@ use group::Timestamp;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use super::extra::Extra;
 use super::row::{FRESH_FOR, Key, Row};
 
 /// The most rows.
@@ -85,12 +86,19 @@ impl Table {
 
     /// Returns the lasting changes since the last call.
     pub(super) fn take_records(&mut self) -> Vec<Record> {
-        let unsaved = std::mem::take(&mut self.unsaved);
-        let record = |key: Key| match self.undo.get(&key).map_or_else(|| self.get(key), Option::as_ref) {
-            Some(row) => Record::put(Record::ALERT, &Some(key), row),
-            None => Record::delete(Record::ALERT, &Some(key)),
-        };
-        unsaved.into_iter().map(record).collect()
+        let mut records = Vec::new();
+        for key in std::mem::take(&mut self.unsaved) {
+            let confirmed = self.undo.get(&key).map_or_else(|| self.get(key), Option::as_ref);
+            records.push(match confirmed {
+                Some(row) => Record::put(Record::ALERT, &Some(key), row),
+                None => Record::delete(Record::ALERT, &Some(key)),
+            });
+            records.push(match confirmed.and_then(Extra::of) {
+                Some(extra) => Record::put(Record::ALERT_EXTRA, &key, &extra),
+                None => Record::delete(Record::ALERT_EXTRA, &key),
+            });
+        }
+        records
     }
 
     pub(crate) fn get(&self, key: Key) -> Option<&Row> {

@@ -1,3 +1,5 @@
+use chat::AlertState::{self, Firing, Resolved};
+use chat::alerting::layout::start_line;
 use chat::mention::Audience;
 use chat::{Alert, HookId, Person};
 use group::Timestamp;
@@ -111,6 +113,71 @@ fn an_acknowledgement_from_a_backup_covers_no_firing_after_it() {
 }
 
 #[test]
+fn a_clearly_later_start_begins_an_outage_that_nobody_has_taken() {
+    // The sender's clock is years ahead of the members'. Its replicas notice one outage up to a minute apart.
+    for (start, open) in [(0, "A ana"), (60, "A ana"), (-600, "A ana"), (600, "A")] {
+        let mut log = Log::new();
+        let first = log.post(1, "group", &since(Firing, 0));
+        log.reply(2, "ana", first, "[+] ack");
+        log.post(20, "group", &since(Firing, start));
+        assert_eq!(log.open(), [open], "{start} s later");
+        log.reply(21, "ben", first, "[+] ack");
+        assert_eq!(log.open()[0].contains("ben"), open != "A", "{start} s later");
+    }
+}
+
+#[test]
+fn a_post_without_a_start_continues_the_outage() {
+    let mut log = Log::new();
+    let first = log.post(1, "group", "**[FIRING] A**");
+    log.reply(2, "ana", first, "[+] ack");
+    log.post(3, "group", &since(Firing, 0));
+    log.post(4, "group", "**[FIRING] A**");
+    assert_eq!(log.open(), ["A ana"]);
+    log.post(5, "group", &since(Firing, 600));
+    assert_eq!(log.open(), ["A"]);
+}
+
+#[test]
+fn a_firing_is_ignored_only_just_after_the_sender_has_resolved_the_same_start() {
+    let omission = "**[RESOLVED] B**";
+    for (end, minute, start, is_open) in [
+        (&*since(Resolved, 0), 3, 0, false),
+        (&*since(Resolved, 0), 4, 0, true),
+        (&*since(Resolved, 0), 3, 1, true),
+        ("**[RESOLVED] A**", 3, 0, true),
+        (omission, 3, 0, true),
+    ] {
+        let mut log = Log::new();
+        log.post(1, "group", &since(Firing, 0));
+        log.post(2, "group", end);
+        assert_eq!(log.open(), [""; 0], "{end}");
+        log.post(minute, "group", &since(Firing, start));
+        assert_eq!(log.open() == ["A"], is_open, "{end}, then at minute {minute} with a start {start} s later");
+    }
+}
+
+#[test]
+fn a_firing_reopens_an_alert_that_a_person_has_closed() {
+    let mut log = Log::new();
+    let first = log.post(1, "group", &since(Firing, 0));
+    let id = log.table.iter().find(|row| row.is_open(&log.chat)).unwrap().identity.id;
+    log.reply(2, "ana", first, &closing_text(id, "A"));
+    assert_eq!(log.open(), [""; 0]);
+    log.post(2, "group", &since(Firing, 0));
+    assert_eq!(log.open(), ["A"]);
+}
+
+#[test]
+fn a_late_retry_ends_no_alert_that_has_begun_since() {
+    let mut log = Log::new();
+    log.post(1, "group", &since(Firing, 0));
+    log.post(2, "group", &format!("**1 firing, 1 resolved**\n**[FIRING] B**\n{}", since(Resolved, 0)));
+    log.post(3, "group", &since(Firing, 0));
+    assert_eq!(log.open(), ["B"]);
+}
+
+#[test]
 fn a_removed_member_has_no_alerts() {
     let mut log = Log::new();
     let both = log.post(1, "group", BOTH);
@@ -216,6 +283,12 @@ fn the_fallback_takes_neither_a_newer_alert_of_the_same_message_nor_any_after_a_
     assert_eq!(log.ack(3, "dee", &["B (x=1)"]), "only B (x=1)");
     log.post(4, "group", "**[FIRING] A** (x=1)\n@ana");
     assert_eq!(log.ack(5, "dee", &["B (x=1)"]), "nothing, because B (x=1) has ended");
+}
+
+/// Returns a post about the alert `A`, whose outage began so many seconds after a fixed time.
+fn since(state: AlertState, seconds: i64) -> String {
+    let start = Timestamp::from_millis(1_800_000_000_000_u64.saturating_add_signed(seconds * 1000));
+    format!("**{} A**\n{}", state.mark(), start_line(state, start))
 }
 
 struct Log {

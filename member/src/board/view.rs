@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use chat::alerting::{AlertId, Calls};
+use chat::alerting::{AlertId, Calls, Gist, Neighbours};
 use chat::mention::Audience;
 use chat::{Annotation, Chat, Person, RoomName};
 use group::{Group, Message, Name, Timestamp};
@@ -41,6 +41,9 @@ pub struct OpenAlert {
     pub headline: String,
     /// What it says beyond that.
     pub detail: String,
+    /// Its meaning, if it has a header. In a [list](View::list), it has only the labels that tell it from the others.
+    #[doc(hidden)]
+    pub gist: Option<Gist>,
     /// Its latest message.
     pub message: MessageId,
     /// When it began to fire.
@@ -60,6 +63,7 @@ impl OpenAlert {
             room: row.room.clone(),
             headline: row.description.headline.clone(),
             detail: row.description.detail.clone(),
+            gist: row.description.gist.clone(),
             message: row.latest().stamp.id,
             since: first.stamp.sent_at.min(first.episode),
             calls: row.description.calls.names(audience),
@@ -73,6 +77,10 @@ impl<'a> View<'a> {
     pub fn list(self) -> Vec<OpenAlert> {
         let everybody = self.everybody();
         let mut alerts: Vec<_> = self.listed().map(|row| OpenAlert::of(row, &everybody, self.chat)).collect();
+        let neighbours = Neighbours::new(self.gists());
+        for gist in alerts.iter_mut().filter_map(|alert| alert.gist.as_mut()) {
+            *gist = neighbours.tell_apart(gist);
+        }
         alerts.sort_by_key(|alert| (!alert.taken_by.is_empty(), Reverse((alert.since, alert.message))));
         alerts
     }
@@ -121,6 +129,19 @@ impl<'a> View<'a> {
         let everybody = self.everybody();
         let lost = calling.filter(|row| self.reach_nobody(&row.description.calls, &everybody));
         lost.map(|row| OpenAlert::of(row, &everybody, self.chat)).collect()
+    }
+
+    /// Returns those of the names whose mention calls nobody.
+    #[doc(hidden)]
+    pub fn unknown_names(self, mut names: Vec<Name>) -> Vec<Name> {
+        let everybody = self.everybody();
+        names.retain(|name| self.reach_nobody(&Calls::of(&format!("@{name}")), &everybody));
+        names
+    }
+
+    /// Returns the meanings of the listed alerts, each with all its labels.
+    pub(crate) fn gists(self) -> impl Iterator<Item = &'a Gist> {
+        self.listed().filter_map(|row| row.description.gist.as_ref())
     }
 
     /// Returns true if an alert has found no room in the list within the last day.

@@ -14,6 +14,7 @@ mod pager;
 mod rounds;
 mod seen;
 mod sent;
+mod text;
 mod turns;
 
 use std::collections::BTreeSet;

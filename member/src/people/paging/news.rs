@@ -11,14 +11,9 @@ use super::callees::Recipients;
 use super::calls::{Calls, Open, Subject};
 use super::rounds::Rounds;
 use super::sent::{Sent, Source};
+use super::text::{PageText, rank};
 use crate::board::{Row, View};
 use crate::call::{Call, CallId};
-
-/// The most bytes in the lines of one page. It only counts any further alerts.
-const MAX_TEXT_BYTES: usize = 60_000;
-
-/// From this many alerts on, a page has only their headlines, so that a phone shows more of them.
-const BRIEF_FROM: usize = 4;
 
 /// Writes the pages of one person.
 pub(super) struct Editor<'a> {
@@ -77,7 +72,9 @@ impl<'a> Editor<'a> {
         items.retain(|item| seen.insert(item.id));
         items.reverse();
         items.sort_by_key(|item| (item.state == Some(AlertState::Resolved), item.round.is_some()));
-        let summary = summarise(&items);
+        let alerts = items.iter().map(|item| (item.state, item.description)).collect();
+        let text = PageText::new(alerts, self.view.gists());
+        let summary = text.summary();
         let mut call = first.call.clone();
         if let Some((message, mut annotation)) = call.message().filter(|_| is_bundle || call.id.is_derived()) {
             let row = if let Subject::Repeat(key, _) = first.subject { self.view.table.get(key) } else { None };
@@ -91,6 +88,10 @@ impl<'a> Editor<'a> {
         }
         call.details.repeat = items.iter().map(|item| item.round).min().flatten();
         call.details.summary = Some(summary);
+        call.details.brief = text.brief();
+        let most_urgent = items.iter().min_by_key(|item| rank((item.state, item.description)));
+        call.details.opens = most_urgent.map(|item| item.source.message);
+        call.details.is_resolved = items.iter().all(|item| item.state == Some(AlertState::Resolved));
         call
     }
 
@@ -112,13 +113,16 @@ impl<'a> Editor<'a> {
             return true;
         }
         if self.rounds.is_none() {
-            return !rows.any(|(row, at)| self.has_heard_otherwise(row, at));
+            // The table ignores a firing that is only a late retry.
+            let is_ignored = |row: &Row, at: usize| alert.is_open() && !row.posts[at].fires();
+            return !rows.any(|(row, at)| is_ignored(row, at) || self.has_heard_otherwise(row, at));
         }
         if !alert.is_open() {
             return rows.any(|(row, at)| !row.latest().fires() && self.was_told(row, at));
         }
         rows.any(|(row, at)| {
-            let is_current = row.is_open(chat) && row.posts[at].episode == row.latest().episode;
+            let post = &row.posts[at];
+            let is_current = row.is_open(chat) && post.fires() && post.episode == row.latest().episode;
             let is_among = |calls| self.recipients.called_by(calls).contains(&self.person);
             let is_new_callee = || is_among(&row.description.calls) && !is_among(&row.calls_when_taken);
             let is_relieved = row.is_taken(chat) && !is_new_callee();
@@ -205,23 +209,4 @@ fn rows_of<'a>(alert: &'a Reported, message: MessageId, view: View<'a>) -> impl 
     let ended =
         alert.identities.iter().filter(|_| !alert.is_open()).flat_map(|identity| view.table.overlapping(identity));
     opened.into_iter().chain(ended).filter_map(move |row| Some((row, row.position_of(message)?)))
-}
-
-fn summarise(items: &[Item<'_>]) -> String {
-    let mut lines = Vec::from_iter((items.len() > 1).then(|| format!("{} alerts", items.len())));
-    let mut bytes = 0;
-    for (told, Item { state, description: Description { headline, detail, .. }, .. }) in items.iter().enumerate() {
-        if bytes > MAX_TEXT_BYTES {
-            lines.push(format!("and {} more", items.len() - told));
-            break;
-        }
-        let mut line = state.map_or_else(|| headline.clone(), |state| format!("{} {headline}", state.mark()));
-        let is_ambiguous = || items.iter().filter(|other| other.description.headline == *headline).nth(1).is_some();
-        if !detail.is_empty() && (items.len() < BRIEF_FROM || is_ambiguous()) {
-            line = format!("{line}: {detail}");
-        }
-        bytes += line.len() + 1;
-        lines.push(line);
-    }
-    lines.join("\n")
 }
