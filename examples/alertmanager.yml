@@ -20,11 +20,12 @@ route:
 # Each receiver lists all members, so that an alert arrives whichever of them dies. The chat drops the copies.
 receivers:
   # Alertmanager's own format needs no template: the chat shows the labels, annotations and links.
+  # `mention` names the people whom each alert calls. For another team, add a route with a receiver of its own.
   - name: folkmoot
     webhook_configs:
-      - url: http://192.168.1.11:8080/hooks/TOKEN
-      - url: http://192.168.1.12:8080/hooks/TOKEN
-      - url: http://192.168.1.13:8080/hooks/TOKEN
+      - url: http://192.168.1.11:8080/hooks/TOKEN?mention=ben,ana
+      - url: http://192.168.1.12:8080/hooks/TOKEN?mention=ben,ana
+      - url: http://192.168.1.13:8080/hooks/TOKEN?mention=ben,ana
 
   # Slack's format lets you keep the templates that you have. They must be the same for each member.
   - name: folkmoot-slack

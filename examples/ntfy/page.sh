@@ -33,13 +33,18 @@ text=$(printf %s "$event" | jq -r '
   def mark(field; word): if field then "(\(word)) " else "" end;
   def fits: utf8bytelength <= 4000;
   mark(.test; "test") + mark(.late; "late") + mark(.repeat; "repeat \(.repeat)")
-  + "\(.from): \(.summary // .text // "(a private message)")"
+  + "\(.from): \(.brief // .summary // .text // "(a private message)")"
   | if fits then . else (.[:4000] | until(fits; .[:-10])) + "…" end')
+
+# A tap opens the message, and a recovery wakes nobody. curl leaves out a header without a value.
+link=$(printf %s "$event" | jq -r '.url // ""')
+priority=$(printf %s "$event" | jq -r 'if .resolved then "low" else "high" end')
 
 # The URL is a password, so it stays off the command line.
 answer=$(
   printf %s "$text" | curl --fail --silent --show-error --globoff --max-time 10 \
-    --header 'Title: Folkmoot' --header 'Priority: high' --data-binary @- --config /dev/fd/3 3<<END
+    --header 'Title: Folkmoot' --header "Priority: $priority" --header "Click: $link" \
+    --data-binary @- --config /dev/fd/3 3<<END
 url = "$topic"
 END
 )

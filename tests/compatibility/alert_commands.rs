@@ -127,6 +127,43 @@ fn an_alert_that_fires_at_one_version_is_taken_and_ended_at_the_other() {
     }
 }
 
+#[test]
+fn a_group_with_starts_and_mentions_fires_at_one_version_and_ends_at_the_other() {
+    for release in V0_1_4.and_later() {
+        let mut mesh = Cluster::empty();
+        start(&mut mesh, "old", &release.node());
+        start(&mut mesh, "new", program::node());
+        until_voters(&mesh, 2);
+        let [old, new] = ["old", "new"].map(|name| mesh.peer(name));
+        let hook = Hook::create(old, "prom");
+        let post = |peer: &Peer, status: &str, start: &str, hosts: &[&str]| {
+            let alert = |host: &&str| {
+                let labels = json!({"alertname": "DiskFull", "instance": host, "severity": "critical"});
+                json!({"status": status, "labels": labels, "startsAt": start})
+            };
+            let body = json!({"groupKey": "g", "status": status, "alerts": hosts.iter().map(alert).collect::<Value>()});
+            let route = format!("POST /hooks/{}?mention=old", hook.token());
+            assert_eq!(Visitor::owner(peer).request(&route, &[], &body.to_string()).status, 200);
+        };
+        let until_listed = |count: usize| {
+            eventually(&format!("both list {count} alerts"), || [old, new].iter().all(|it| alerts(it).len() == count));
+        };
+        for hosts in [&["db1"][..], &["db2", "db3"]] {
+            for (first, second, start) in [(old, new, "2020-01-01T00:00:00Z"), (new, old, "2020-01-02T00:00:00Z")] {
+                post(first, "firing", start, hosts);
+                until_listed(hosts.len());
+                let calls = if first.name() == "new" { json!(["old"]) } else { json!([]) };
+                for (at_old, at_new) in alerts(old).iter().zip(&alerts(new)) {
+                    assert_eq!((&at_old["id"], &at_old["calls"]), (&at_new["id"], &calls));
+                    assert!(!at_old["detail"].to_string().contains("2020"), "{at_old}");
+                }
+                post(second, "resolved", start, hosts);
+                until_listed(0);
+            }
+        }
+    }
+}
+
 fn start(mesh: &mut Cluster, name: &str, version: &Path) {
     let launch = if mesh.live().is_empty() { mesh.launch(name) } else { mesh.through_first(name) };
     mesh.start(launch.using(version).with("--web", 0)).ready();

@@ -13,12 +13,16 @@ use mesh_tests::places::{eventually, eventually_within, until_voters};
 use mesh_tests::{Cluster, Event, PATIENCE, Peer, Process, ports, program};
 use serde_json::{Value, json};
 
+use crate::crew::account;
+use crate::paging::{pagers, pages};
 use crate::{has, mesh};
 
 pub(crate) const PROGRAM: &str = "prometheus-alertmanager";
 
 /// The hook of each receiver, and what the example has in the place of its token.
 const HOOKS: [(&str, &str); 2] = [("alerts", "/TOKEN"), ("alerts-slack", "/SLACK_TOKEN")];
+
+const MENTION: &str = "?mention=ben,ana";
 
 #[test]
 fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed() {
@@ -27,7 +31,7 @@ fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed
     }
     let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), mesh(&["alice", "bob", "carol"]));
     until_voters(&mesh, 3);
-    let _alertmanager = start(&mesh, home.path(), port, "5m");
+    let _alertmanager = start(&mesh, home.path(), port, "5m", "");
     // The others pass their copies to the member with the lowest id.
     let poster = mesh.peers().iter().min_by_key(|peer| peer.id()).unwrap();
     fire(port, 0..50);
@@ -45,7 +49,7 @@ fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed
             (
                 own,
                 "**[FIRING] DiskFull** (instance=db7, severity=critical)\nDisk 7 is full\n\
-                 Source: http://graph.example/7",
+                 [firing: since 2020-01-01T00:00:00.000Z]\nSource: http://graph.example/7",
             ),
             (slack, "**[FIRING:1] DiskFull db7 (critical)**\n@all Disk 7 is full\n"),
         ] {
@@ -61,7 +65,7 @@ fn each_alert_of_a_slack_group_has_its_own_severity_and_status() {
     }
     let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), mesh(&["alice", "bob", "carol"]));
     until_voters(&mesh, 3);
-    let _alertmanager = start(&mesh, home.path(), port, "1s");
+    let _alertmanager = start(&mesh, home.path(), port, "1s", "");
     let [warning, mut critical] = ["warning", "critical"].map(|severity| {
 json!({"labels": {"alertname": "DiskFull", "severity": severity}, "annotations": {"summary": severity}})
 });
@@ -73,10 +77,42 @@ json!({"labels": {"alertname": "DiskFull", "severity": severity}, "annotations":
     eventually("its end is shown", || is_shown("Resolved: critical"));
 }
 
-/// Starts Alertmanager with a new hook for each receiver.
-pub(crate) fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str) -> Process {
+#[test]
+fn the_example_pages_the_people_that_its_route_mentions_once_and_tells_them_of_the_recovery() {
+    if !has(PROGRAM, PROGRAM) {
+        return;
+    }
+    let (home, port, crew) = (tempfile::tempdir().unwrap(), ports::free(), pagers(&["alice", "bob", "carol"]));
+    for name in ["ana", "ben", "cy"] {
+        account(crew.peer("alice"), name);
+    }
+    let _alertmanager = start(&crew.mesh, home.path(), port, "1s", MENTION);
+    // The receiver in Slack's format calls everyone for a critical alert, and nobody for this one.
+    let labels = json!({"alertname": "Lag", "instance": "db1", "severity": "warning"});
+    let mut lag = json!({"labels": labels, "annotations": {"summary": "It is behind."}});
+    let until_paged = |line: &str| {
+        let people = || {
+            let about = pages(&crew).into_iter().filter(|page| page["call"]["brief"].to_string().contains(line));
+            let mut people: Vec<_> = about.map(|page| page["person"].as_str().unwrap().to_owned()).collect();
+            people.sort();
+            people
+        };
+        eventually_within(3 * PATIENCE, line, || people().len() >= 2);
+        assert_eq!(people(), ["ana", "ben"], "{line}");
+    };
+    report(port, &json!([lag]));
+    until_paged("[FIRING] warning Lag (instance=db1): It is behind.");
+    lag["endsAt"] = json!("2020-01-01T00:00:00Z");
+    report(port, &json!([lag]));
+    until_paged("[RESOLVED] warning Lag (instance=db1): It is behind.");
+    assert_eq!(pages(&crew).len(), 4);
+}
+
+/// Starts Alertmanager with a new hook for each receiver. `mention` replaces the example's [`MENTION`].
+pub(crate) fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str, mention: &str) -> Process {
     let example = fs::read_to_string(program::root().join("examples/alertmanager.yml")).unwrap();
     let mut config = example
+        .replace(MENTION, mention)
         .replace("group_wait: 10s", "group_wait: 0s")
         .replace("group_interval: 5m", &format!("group_interval: {group_interval}"));
     for (name, placeholder) in HOOKS {
@@ -103,6 +139,7 @@ pub(crate) fn fire(port: u16, disks: Range<u32>) {
         json!({
             "labels": {"alertname": "DiskFull", "instance": format!("db{disk}"), "severity": "critical"},
             "annotations": {"summary": summary(disk)},
+            "startsAt": "2020-01-01T00:00:00Z",
             "generatorURL": format!("http://graph.example/{disk}"),
         })
     };

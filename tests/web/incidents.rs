@@ -25,7 +25,7 @@ fn three_browsers_agree_on_rooms_alerts_reactions_and_edits_through_a_killed_lea
     let mut mesh = mesh(&["alice", "bob", "carol"]);
     until_voters(&mesh, 3);
     create(mesh.peer("alice"), &["alerts", "db", "web"]);
-    let _alertmanager = start(&mesh, home.path(), port, "5m");
+    let _alertmanager = start(&mesh, home.path(), port, "5m", "");
     for hook in ["alerts", "alerts-slack"] {
         must(mesh.peer("alice"), json!({"do": "hook", "move": hook, "room": "alerts"}));
     }

@@ -87,6 +87,19 @@ fn a_page_prefers_the_summary_and_says_if_it_is_late_or_a_repeat() {
 }
 
 #[test]
+fn a_page_opens_its_link_and_a_recovery_is_quiet() {
+    let Some((_crew, ntfy)) = start("") else { return };
+    let url = "https://chat.example/?message=a:1";
+    let event =
+        json!({"from": "prom[hook]", "summary": "long", "brief": "[RESOLVED] Disk", "resolved": true, "url": url});
+    assert_eq!(page(&format!("ana {}", ntfy.url("first")), "ana", &event).code, 0);
+    eventually("the page arrives", || !ntfy.pushed("first").is_empty());
+    let pushed = ntfy.pushed("first").remove(0);
+    assert_eq!(pushed["message"], "prom[hook]: [RESOLVED] Disk");
+    assert_eq!((&pushed["click"], &pushed["priority"]), (&json!(url), &json!(2)));
+}
+
+#[test]
 fn a_malformed_line_is_refused_by_its_number_and_stops_nobody_else() {
     let Some((_crew, ntfy)) = start("") else { return };
     let (secret, event) = (ntfy.url("hunter2"), json!({"from": "alice", "text": "hello"}));
@@ -182,13 +195,16 @@ impl Ntfy {
         format!("http://127.0.0.1:{}/{topic}", self.port)
     }
 
+    fn pushed(&self, topic: &str) -> Vec<Value> {
+        let answer = exchange(self.port, format!("GET /{topic}/json?poll=1 HTTP/1.0\r\n\r\n").as_bytes());
+        answer.body.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    }
+
     /// Waits until a topic has so many messages, and returns their texts, sorted.
     fn until_pushed(&self, topic: &str, count: usize) -> Vec<String> {
-        let poll = || exchange(self.port, format!("GET /{topic}/json?poll=1 HTTP/1.0\r\n\r\n").as_bytes()).body;
-        eventually_within(3 * PATIENCE, "the pages arrive", || poll().lines().count() >= count);
+        eventually_within(3 * PATIENCE, "the pages arrive", || self.pushed(topic).len() >= count);
         let mut texts = Vec::new();
-        for line in poll().lines() {
-            let pushed: Value = serde_json::from_str(line).unwrap();
+        for pushed in self.pushed(topic) {
             assert!(pushed["priority"] == 4 && pushed["attachment"].is_null(), "{pushed}");
             texts.push(pushed["message"].as_str().unwrap().to_owned());
         }

@@ -21,7 +21,7 @@ pub(super) struct Taker<'a> {
 enum Subject {
     Message(MessageId),
     /// One or more alerts of a message, but not the others that an acknowledgement of it would take.
-    Alerts(OpenAlert, Vec<OpenAlert>),
+    Alerts(Box<OpenAlert>, Vec<OpenAlert>),
 }
 
 impl Taker<'_> {
@@ -31,7 +31,7 @@ impl Taker<'_> {
         let (mut untaken, _) = in_room(self.node, self.room).await?;
         let mut acked = match self.choose().await? {
             Subject::Message(id) => self.take_message(id, key).await?,
-            Subject::Alerts(first, others) => self.take_singly(first, others, key).await?,
+            Subject::Alerts(first, others) => self.take_singly(*first, others, key).await?,
         };
         untaken.retain(|alert| alert.taken_by.is_empty() && !acked.taken.contains(&alert.id.to_string()));
         acked.is_whole &= untaken.is_empty();
@@ -117,7 +117,7 @@ impl Taker<'_> {
         let none_open = format!("there is no open alert{place}");
         match self.node.hooks().alert_to_take(self.speaker.id(), is_wanted).await? {
             Choice::Message(id) => Ok(Subject::Message(id)),
-            Choice::Alerts(mut alerts) if !alerts.is_empty() => Ok(Subject::Alerts(alerts.remove(0), alerts)),
+            Choice::Alerts(mut alerts) if !alerts.is_empty() => Ok(Subject::Alerts(Box::new(alerts.remove(0)), alerts)),
             Choice::Alerts(_) | Choice::Nothing => Err(CommandError::NothingToTake(none_open)),
             Choice::Ended(headline) => {
                 let (open, _) = in_room(self.node, self.room).await?;

@@ -7,6 +7,7 @@ use folkmoot::{AccountError, Name, Node, runtime};
 use serde_json::{Value, json};
 
 use super::error::CommandError;
+use crate::display::permalink;
 
 /// How a command fails that the member lacks.
 pub(crate) const NOT_SET: &str = "is not set at this member";
@@ -31,7 +32,7 @@ pub(super) async fn send(node: &Node, given: &str) -> Result<Name, CommandError>
         None => return Err(AccountError::NoAccount(given.into()).into()),
     };
     // A script that drops repeated ids must let each test through.
-    let event = Value::from_iter([
+    let mut event = Value::from_iter([
         ("event", json!("message")),
         ("at", json!(now().wall.to_string())),
         ("id", json!(format!("{}:{}", node.id(), now().wall.as_millis()))),
@@ -41,6 +42,9 @@ pub(super) async fn send(node: &Node, given: &str) -> Result<Name, CommandError>
         ("sent_at", json!(now().wall.to_string())),
         ("test", json!(true)),
     ]);
+    if let Some(url) = permalink::to(None) {
+        event["url"] = url.into();
+    }
     let run = move || RUNNER.get().map_or_else(|| Some(NOT_SET.into()), |run| run(account.as_ref(), event.to_string()));
     match runtime::spawn_blocking(run).await.unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
         None => Ok(name),

@@ -7,6 +7,14 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, SpanRelativeTo};
 
+/// Reads another program's time, such as `2027-01-03T07:20:00+02:00`. Returns `None` for one before 1970, since Go
+/// programs write the year 1 for a time that they do not know.
+pub(crate) fn parse_with_offset(text: &str) -> Option<Timestamp> {
+    let time: jiff::Timestamp = text.parse().ok()?;
+    let millis = u64::try_from(time.as_millisecond()).ok()?;
+    (millis > 0).then(|| Timestamp::from_millis(millis))
+}
+
 /// A clock that shows the time of day in one time zone.
 #[derive(Clone, Debug)]
 pub(crate) struct Clock(TimeZone);

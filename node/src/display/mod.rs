@@ -4,4 +4,5 @@ pub(crate) mod announcement;
 pub(crate) mod clock;
 pub(crate) mod concerns;
 pub(crate) mod links;
+pub(crate) mod permalink;
 pub(crate) mod qr;

@@ -6,9 +6,10 @@ use member::{Call, PageDetails};
 use serde_json::json;
 
 use crate::command::json::{EventLines, Object, line};
+use crate::display::permalink;
 
 pub(super) fn of(call: &Call, node: &Node) -> String {
-    let PageDetails { is_for_owner, private, summary, is_late, repeat, .. } = &call.details;
+    let PageDetails { is_for_owner, private, summary, brief, opens, is_resolved, is_late, repeat, .. } = &call.details;
     let mut event: String = match (call.message(), private) {
         (Some((message, annotation)), _) => {
             let owner = is_for_owner.then(|| Callee::new(node.id(), call.to.clone(), |_| false));
@@ -17,7 +18,15 @@ pub(super) fn of(call: &Call, node: &Node) -> String {
         (None, Some(private)) => line("private", private),
         (None, None) => line("private", Object([("from", json!(call.from)), ("to", json!(call.to))])),
     };
-    let additions = [("summary", json!(summary)), ("late", json!(is_late.then_some(true))), ("repeat", json!(repeat))];
+    let linked = opens.or(call.message().map(|(message, _)| message.id));
+    let additions = [
+        ("summary", json!(summary)),
+        ("late", json!(is_late.then_some(true))),
+        ("repeat", json!(repeat)),
+        ("brief", json!(brief)),
+        ("resolved", json!(is_resolved.then_some(true))),
+        ("url", json!(permalink::to(linked))),
+    ];
     // They go before the closing brace, so that the other fields keep their order.
     for (field, value) in additions.into_iter().filter(|(_, value)| !value.is_null()) {
         event.insert_str(event.len() - 1, &format!(",\"{field}\":{value}"));

@@ -56,6 +56,9 @@ fn interval(text: &str) -> Result<Duration, String> {
 }
 
 fn account(text: &str) -> Result<Name, String> {
+    if text.contains(',') {
+        return Err(format!("`{}` names several accounts, but there is only one fallback: choose one", quote(text)));
+    }
     text.trim_start_matches('@')
         .parse()
         .map_err(|why| format!("`{}` is not the name of an account: {why}", quote(text)))

@@ -22,7 +22,7 @@ use crate::admission::following::{follow, follow_list};
 use crate::admission::{former_secrets, joining, knock};
 use crate::control::{self, Control};
 use crate::discovery::Search;
-use crate::display::concerns;
+use crate::display::{concerns, permalink};
 use crate::logs::diagnostics;
 use crate::notify::Pager;
 use crate::platform::process::{hangups, is_managed, report_ready};
@@ -74,6 +74,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let socket = control::open(&place)?;
     let page = wanted.page.map(listen_for_page).transpose()?;
     let web_port = page.as_ref().map(Page::port);
+    if let Some(address) = page.as_ref().and_then(Page::public_address) {
+        permalink::set_public_page(address);
+    }
     let consul = wanted.consul.map(listen_for_consul).transpose()?;
     let consul_address = consul.as_ref().map(|consul| consul.address);
     // A one-time invitation is used up here, after all that may fail before.

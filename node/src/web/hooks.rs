@@ -17,7 +17,7 @@ use transport::runtime;
 use super::answer::{self, Content};
 use super::guard;
 use super::tally::{Share, Tally};
-use crate::webhook::{self, Hints, Rendered, Unreadable};
+use crate::webhook::{self, Hints, Mentions, Rendered, Unreadable};
 
 /// The longest body, in bytes. It has room for a group of many thousand alerts.
 const MAX_BODY_BYTES: usize = 8 << 20;
@@ -78,11 +78,15 @@ async fn post(
     let read = runtime::timeout(BODY_TIMEOUT, read(body, pending)).await;
     let (body, share) = read.ok_or_else(|| busy("the body did not arrive in time"))??;
     let (is_large, is_json) = (body.len() > LARGE_BODY_BYTES, guard::declares_json(&head.headers));
-    let hints = Hints { title: title_of(head), key: parameter(head, "key"), state: parameter(head, "state") };
-    let complaint = hints.complaint();
+    let mut hints = hints_of(head);
+    if !hints.mentions.names.is_empty() {
+        // An alert must not wait for this, since it only leads to a notice.
+        let unknown = runtime::timeout(LOOKUP_TIMEOUT, node.hooks().unknown_names(hints.mentions.names.clone())).await;
+        hints.mentions.unknown = unknown.and_then(Result::ok).unwrap_or_default();
+    }
     let alert = move || {
-        let Rendered { text, series, content } = webhook::render(&hints, &body, is_json)?;
-        Ok(Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()))
+        let Rendered { text, series, content, complaint } = webhook::render(hints, &body, is_json)?;
+        Ok((Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()), complaint))
     };
     let alert: Result<_, Unreadable> = if is_large {
         let turn = RENDERING.lock().await;
@@ -96,8 +100,21 @@ async fn post(
         alert()
     };
     drop(share);
-    node.hooks().post(alert?).await?;
+    let (alert, complaint) = alert?;
+    node.hooks().post(alert).await?;
     Ok(complaint)
+}
+
+/// Returns what the URL and the headers say about an alert.
+fn hints_of(head: &Parts) -> Hints {
+    let mentions: Vec<_> = parameters(head).filter(|(name, _)| name == "mention").map(|(_, names)| names).collect();
+    Hints {
+        title: title_of(head),
+        key: parameter(head, "key"),
+        state: parameter(head, "state"),
+        status: parameters(head).find(|(name, _)| Hints::STATUS_NAMES.contains(&name.as_str())),
+        mentions: Mentions::parse(&mentions.join(",")),
+    }
 }
 
 /// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
@@ -109,8 +126,11 @@ fn title_of(head: &Parts) -> String {
 }
 
 fn parameter(head: &Parts, wanted: &str) -> String {
-    let mut query = head.uri.query().unwrap_or_default().split('&').filter_map(webhook::decode_field);
-    query.find(|(name, _)| name == wanted).map(|(_, value)| value).unwrap_or_default()
+    parameters(head).find(|(name, _)| name == wanted).map(|(_, value)| value).unwrap_or_default()
+}
+
+fn parameters(head: &Parts) -> impl Iterator<Item = (String, String)> {
+    head.uri.query().unwrap_or_default().split('&').filter_map(webhook::decode_field)
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {

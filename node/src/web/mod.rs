@@ -50,6 +50,7 @@ use self::tls::Tls;
 pub(crate) use self::tls::check_certificate;
 #[cfg(any(test, fuzzing))]
 pub use self::tls::pem::fuzz as fuzz_pem;
+use crate::display::links::Links;
 use crate::display::links::set_links;
 use crate::process::exit::Failure;
 use crate::settings::PageSettings;
@@ -85,6 +86,27 @@ impl Page {
         waiting::serve(&self.listener, self.tls.as_ref(), &self.guard(), why).await;
     }
 
+    /// Returns the address at which people sign in, unless only this machine can reach it.
+    pub(crate) fn public_address(&self) -> Option<String> {
+        let PageSettings { address, url, shared_name, .. } = &self.settings;
+        let is_public = url.is_some() || shared_name.is_some() || !address.ip().is_loopback();
+        // Only the owner's link has the token.
+        is_public.then(|| self.links(Token([0; 16])).bookmark)
+    }
+
+    fn links(&self, owner: Token) -> Links {
+        let PageSettings { advertised, url, shared_name, .. } = &self.settings;
+        let mut links = address::links(owner, self.listener.local(), advertised.as_deref(), self.tls.as_ref());
+        if let Some(url) = url {
+            links.page = format!("{}{}/", url.origin, url.prefix);
+        }
+        links.bookmark = match (links.page.parse::<PublicUrl>(), shared_name) {
+            (Ok(own), Some(name)) => own.with_host(name),
+            _ => links.page.clone(),
+        };
+        links
+    }
+
     fn guard(&self) -> guard::Guard {
         let PageSettings { advertised, url, shared_name, .. } = &self.settings;
         guard::Guard::new(advertised.iter().map(|host| host.to_lowercase()).collect(), url.clone(), self.tls.clone())
@@ -98,18 +120,11 @@ impl Page {
     /// The system gives no thread.
     pub(crate) async fn serve(self, node: &Node) -> Result<(), Failure> {
         let guard = self.guard();
-        let PageSettings { advertised, url, shared_name, data_dir, .. } = self.settings;
-        let (kept, lobby) = (address::kept_tokens(data_dir.as_deref()), node.lobby());
+        let (kept, lobby) = (address::kept_tokens(self.settings.data_dir.as_deref()), node.lobby());
         let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
-        let mut links = address::links(owner, self.listener.local(), advertised.as_deref(), self.tls.as_ref());
-        if let Some(url) = &url {
-            links.page = format!("{}{}/", url.origin, url.prefix);
-        }
+        let links = self.links(owner);
         let own = links.page.parse::<PublicUrl>().ok();
-        links.bookmark = own
-            .as_ref()
-            .zip(shared_name.as_ref())
-            .map_or_else(|| links.page.clone(), |(own, name)| own.with_host(name));
+        let PageSettings { url, shared_name, data_dir, .. } = self.settings;
         if let Some(name) = shared_name.filter(|name| self.tls.as_ref().is_some_and(|tls| !tls.covers(name))) {
             tracing::warn!(target: LOG_TARGET, "the certificate is not valid for --web-name {name}, so browsers will refuse people's links: add that name to it");
         }

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use chat::alerting::layout::{LEFT_OUT, SHORTENED, through_parentheses};
+use chat::alerting::layout::{LEFT_OUT, SHORTENED, start_line, through_parentheses};
 use chat::markup::without_colours;
+use folkmoot::AlertState;
 use serde_json::Value;
 
 use super::credentials::{HIDDEN, hide_query_secrets, is_secret, without_logins};
 use super::draft::{Draft, MAX_ALERT_BYTES, labelled, lost_calls, says_more};
 use super::fields::{add_rest, children, discard, list, take, take_link, text};
+use crate::display::clock::parse_with_offset;
 
 /// The links of an alert, with their labels.
 const LINKS: [(&str, &str); 4] =
@@ -28,6 +30,8 @@ const MAX_LABEL_CHARS: usize = 4096;
 struct Alert {
     is_resolved: bool,
     header: String,
+    /// The line of the detailed text that says when the outage began.
+    start: Option<String>,
     brief: String,
     detailed: String,
 }
@@ -40,14 +44,15 @@ pub(super) fn is_group(json: &Value) -> bool {
 }
 
 /// Adds a group of alerts, the firing ones first. If they are too many for all details, each gets one line.
-/// Returns the lines that structure the group.
-pub(super) fn add(group: &mut Value, draft: &mut Draft) -> Vec<String> {
+/// Returns the lines that structure the group. `has_starts` says that those should include when each outage began.
+pub(super) fn add(group: &mut Value, has_starts: bool, draft: &mut Draft) -> Vec<String> {
     let mut structure = Vec::new();
     let (title, common) = (take(group, "title"), take(group, "status"));
     let message = custom_lines(&take(group, "message"), list(&group["alerts"]));
     discard_repeats(group);
     discard(group, &GROUP_BOOKKEEPING);
-    let mut alerts: Vec<_> = children(group, "alerts").into_iter().map(|alert| read(alert, &common)).collect();
+    let mut alerts: Vec<_> =
+        children(group, "alerts").into_iter().map(|alert| read(alert, &common, has_starts)).collect();
     alerts.sort_by_key(|alert| alert.is_resolved);
     if let [only] = alerts.as_slice() {
         if says_more(&title.replace("[FIRING:1]", "[FIRING]"), &only.brief) {
@@ -61,15 +66,23 @@ pub(super) fn add(group: &mut Value, draft: &mut Draft) -> Vec<String> {
     }
     draft.line(&message);
     if let Ok(count @ 1..) = take(group, "truncatedAlerts").parse::<u64>() {
-        draft.line(&format!("{LEFT_OUT} {count} more."));
-        structure.push(draft.last_line());
+        // A group has this status only if none of its alerts fires, so the post may end those that it omits.
+        if common.eq_ignore_ascii_case("resolved") && alerts.iter().all(|alert| alert.is_resolved) {
+            draft.line(&format!("The sender lists only some, and {count} more are resolved too."));
+        } else {
+            draft.line(&format!("{LEFT_OUT} {count} more."));
+            structure.push(draft.last_line());
+        }
     }
     let mut details = Draft::default();
     alerts.iter().for_each(|alert| details.line(&alert.detailed));
     if draft.len() + details.len() < MAX_ALERT_BYTES {
         draft.line(details.as_str());
         draft.line(&take_link(group, "externalURL", ""));
-        structure.extend(alerts.into_iter().map(|alert| alert.header));
+        for alert in alerts {
+            structure.push(alert.header);
+            structure.extend(alert.start);
+        }
         return structure;
     }
     draft.line(&format!("{SHORTENED}{}", lost_calls(details.as_str(), "")));
@@ -127,7 +140,7 @@ fn custom_lines(message: &str, alerts: &[Value]) -> String {
 }
 
 /// `alert` must be an object.
-fn read(alert: &mut Value, common: &str) -> Alert {
+fn read(alert: &mut Value, common: &str, has_start: bool) -> Alert {
     let status = status(alert, common);
     let header = take_header(alert, &status);
     let prose = PROSE.map(|name| take(&mut alert["annotations"], name));
@@ -145,11 +158,16 @@ fn read(alert: &mut Value, common: &str) -> Alert {
     for field in ["annotations", "values"] {
         take_pairs(&mut alert[field], ": ").iter().for_each(|pair| draft.line(pair));
     }
+    let is_resolved = status == "RESOLVED";
+    let state = if is_resolved { AlertState::Resolved } else { AlertState::Firing };
+    let started_at = if has_start { alert["startsAt"].as_str().and_then(parse_with_offset) } else { None };
+    let start = started_at.map(|time| start_line(state, time));
+    draft.line(start.as_deref().unwrap_or_default());
     let links = LINKS.map(|(label, field)| take_link(alert, field, label));
     draft.line(&links.into_iter().filter(|link| !link.is_empty()).collect::<Vec<_>>().join(" · "));
     discard(alert, &ALERT_BOOKKEEPING);
     add_rest(alert, &mut draft);
-    Alert { is_resolved: status == "RESOLVED", header, brief, detailed: draft.finish().unwrap_or_default() }
+    Alert { is_resolved, header, start, brief, detailed: draft.finish().unwrap_or_default() }
 }
 
 /// Returns the one line that identifies an alert. If that cannot show the labels as they are, it has the fingerprint too.

@@ -1,7 +1,9 @@
 //! The text of an alert while it is put together.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use chat::alerting::Report;
 use chat::alerting::layout::QUOTE;
 use chat::markup::without_colours;
 use folkmoot::mention::calling_words;
@@ -40,7 +42,7 @@ impl Draft {
 
     /// Adds a text on a line of its own, unless it is blank.
     pub(super) fn line(&mut self, text: &str) {
-        let text = replace_calls(&without_logins(&without_colours(text)));
+        let text = replace_calls(&without_logins(&without_colours(&with_line_feeds(text))));
         let text = text.trim_start_matches(['\r', '\n']).trim_end();
         if text.is_empty() {
             return;
@@ -54,6 +56,19 @@ impl Draft {
             self.open_fence = number.is_multiple_of(2).then_some(self.len() + last);
         }
         self.text += text;
+    }
+
+    /// Puts a line without fences in front of the one with this number, which counts from 0.
+    pub(super) fn insert_line(&mut self, number: usize, line: &str) {
+        let offset = self.text.split_inclusive('\n').take(number).map(str::len).sum();
+        self.text.insert_str(offset, &format!("{line}\n"));
+        self.open_fence = self.open_fence.and_then(|_| self.text.rfind("```"));
+    }
+
+    /// Returns what members would read from the text so far.
+    pub(super) fn report(&self, series: &str) -> Report {
+        let hook = "hook".parse().expect("it is a name");
+        Report::parse(self.kept(), &hook, Some(series.as_bytes()).filter(|series| !series.is_empty()))
     }
 
     /// Adds a line unless the text has just said the same.
@@ -112,6 +127,15 @@ impl Draft {
         let calls = lost_calls(&whole, kept);
         Some(format!("{kept}{fence}\n… shortened: {} more bytes are not shown{calls}", rest.len()))
     }
+}
+
+/// Replaces each bare carriage return, which ends a line for its sender but not for the parser.
+fn with_line_feeds(text: &str) -> Cow<'_, str> {
+    if !text.contains('\r') {
+        return text.into();
+    }
+    let lines: Vec<_> = text.split("\r\n").map(|line| line.replace('\r', "\n")).collect();
+    lines.join("\r\n").into()
 }
 
 /// Returns the calls of a text that a shorter one lacks, each after a blank. Those of everyone come first.

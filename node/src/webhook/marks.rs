@@ -2,14 +2,19 @@
 //!
 //! A text that is read correctly stays as it is. Otherwise the true mark goes first, and stray ones are quoted.
 
-use chat::alerting::{Report, layout, spell_out_ok};
+use chat::alerting::{layout, spell_out_ok};
 use folkmoot::AlertState;
 use folkmoot::text::quote;
 
 use super::draft::Draft;
+use super::kuma;
+use super::mentions::Mentions;
 
 /// The longest key, in bytes. A longer one counts too, but its sender is told.
 const MAX_KEY_BYTES: usize = 256;
+
+/// Values of a field such as `status` that probably mean a recovery, though not surely enough to end an alert.
+const SOUNDS_RESOLVED: [&str; 9] = ["ok", "up", "success", "recovered", "closed", "fixed", "true", "yes", "1"];
 
 /// What a sender says beside the body. Each part may be empty.
 #[derive(Default)]
@@ -18,6 +23,9 @@ pub(crate) struct Hints {
     /// The identity of the alert.
     pub(crate) key: String,
     pub(crate) state: String,
+    /// The name and the value of a parameter or field that may be meant as the state, such as `status=resolved`.
+    pub(crate) status: Option<(String, String)>,
+    pub(crate) mentions: Mentions,
 }
 
 /// What a body says about its alerts.
@@ -29,8 +37,11 @@ pub(super) enum Known {
 }
 
 impl Hints {
+    /// The names under which senders give a state by mistake.
+    pub(crate) const STATUS_NAMES: [&str; 4] = ["status", "state", "State", "resolved"];
+
     /// Returns what is wrong with them. No alert is dropped for that.
-    pub(crate) fn complaint(&self) -> Option<String> {
+    pub(super) fn complaint(&self) -> Option<String> {
         let is_known = ["", "firing", "resolved"].iter().any(|known| self.state.trim().eq_ignore_ascii_case(known));
         let state = (!is_known).then(|| {
             let state = quote(&self.state).replace(['`', '\n'], " ");
@@ -41,9 +52,30 @@ impl Hints {
         state.into_iter().chain(key).reduce(|first, second| format!("{first}; {second}"))
     }
 
+    /// Returns true if nothing but [`status`](Self::status) can keep a post from counting as firing.
+    pub(super) fn lacks_state(&self, series: &str, draft: &Draft) -> bool {
+        !self.key.is_empty() && self.state.trim().is_empty() && series.is_empty() && state_of(draft, "").is_none()
+    }
+
+    /// Returns a complaint if the sender seems to report a recovery in a way that is not understood.
+    pub(super) fn doubt_status(&self) -> Option<String> {
+        let (name, value) = self.status.as_ref()?;
+        let may_be_resolved = SOUNDS_RESOLVED.iter().any(|word| value.eq_ignore_ascii_case(word));
+        may_be_resolved.then(|| {
+            format!("`{name}={value}` is unknown, so this counts as firing: give state=resolved to end an alert")
+        })
+    }
+
     /// Corrects a text, and returns its series.
     pub(super) fn apply(&self, known: Known, series: String, draft: &mut Draft) -> String {
         let state = self.state.trim();
+        if matches!(known, Known::Nothing)
+            && self.key.is_empty()
+            && let Some(readable) = kuma::with_plain_name(draft.as_str())
+        {
+            *draft = Draft::default();
+            draft.line(&readable);
+        }
         let may_resolve =
             matches!(known, Known::Nothing) && (state.is_empty() || state.eq_ignore_ascii_case("resolved"));
         if may_resolve && let Some(resolution) = spell_out_ok(draft.as_str()) {
@@ -52,7 +84,7 @@ impl Hints {
         }
         let given = match state {
             "" if self.key.is_empty() || !series.is_empty() => None,
-            "" => state_of(draft, "").or(Some(AlertState::Firing)),
+            "" => state_of(draft, "").or(Some(self.state_by_status())),
             state if state.eq_ignore_ascii_case("resolved") => Some(AlertState::Resolved),
             _ => Some(AlertState::Firing),
         };
@@ -67,6 +99,12 @@ impl Hints {
             _ => {}
         }
         series
+    }
+
+    /// Alertmanager and Grafana call the state `status`, so people do too.
+    fn state_by_status(&self) -> AlertState {
+        let is_resolved = self.status.as_ref().is_some_and(|(_, value)| value.eq_ignore_ascii_case("resolved"));
+        if is_resolved { AlertState::Resolved } else { AlertState::Firing }
     }
 }
 
@@ -102,7 +140,9 @@ fn quote_strays(structure: &[String], has_series: bool, draft: &mut Draft) {
         }
         let state = AlertState::of_line(line);
         let is_alert = if has_series { layout::is_header(line) } else { state.is_some() };
-        let is_note = line.starts_with(layout::LEFT_OUT) || layout::firing_count(line).is_some();
+        let is_note = line.starts_with(layout::LEFT_OUT)
+            || layout::firing_count(line).is_some()
+            || layout::start_in(line).is_some();
         // Older members take any firing mark for the state of the whole message.
         passed > 0 && is_alert
             || is_note
@@ -113,7 +153,6 @@ fn quote_strays(structure: &[String], has_series: bool, draft: &mut Draft) {
 
 /// Returns the state that members would read from a text.
 fn state_of(draft: &Draft, series: &str) -> Option<AlertState> {
-    let hook = "hook".parse().expect("it is a name");
-    let report = Report::parse(draft.kept(), &hook, Some(series.as_bytes()).filter(|series| !series.is_empty()));
+    let report = draft.report(series);
     report.alerts.iter().filter_map(|alert| alert.state).max_by_key(|state| *state == AlertState::Firing)
 }

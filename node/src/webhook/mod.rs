@@ -5,26 +5,29 @@
 
 mod alertmanager;
 mod calls;
+mod copies;
 mod credentials;
 mod draft;
 mod envelope;
 mod fields;
+mod kuma;
 mod marks;
+mod mentions;
 #[cfg(any(test, fuzzing))]
 mod round_trip;
 mod slack;
 mod tree;
 
-use folkmoot::AlertState;
+use chat::alerting::layout::is_header;
 use serde_json::Value;
 use thiserror::Error;
 
-use self::credentials::hide_query_secrets;
-use self::draft::{Draft, labelled};
+use self::draft::{Draft, labelled, lost_calls};
 pub(crate) use self::envelope::{decode, decode_field};
 use self::fields::{add_rest, children, discard, take, take_link, text};
 pub(crate) use self::marks::Hints;
 use self::marks::Known;
+pub(crate) use self::mentions::Mentions;
 
 /// An alert, ready to be posted.
 #[derive(PartialEq, Eq, Debug)]
@@ -34,6 +37,16 @@ pub(crate) struct Rendered {
     pub(crate) series: String,
     /// The title and the body without its envelope and its time of sending, which are the same in each copy.
     pub(crate) content: String,
+    /// What the sender should correct, if anything. No alert is dropped for that.
+    pub(crate) complaint: Option<String>,
+}
+
+/// What JSON says beside its text.
+struct Found {
+    series: String,
+    known: Known,
+    /// The mentions in a group's own fields, each after a blank. They are meant for all its alerts.
+    shared_calls: String,
 }
 
 /// The reasons why a body is no alert.
@@ -48,91 +61,76 @@ pub(crate) enum Unreadable {
 }
 
 /// Renders a body. `is_json` says that the sender has declared it so.
-pub(crate) fn render(hints: &Hints, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
+pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
     let mut content = envelope::open(&envelope::decode(body))?;
     let mut draft = Draft::default();
     draft.heading(&hints.title);
-    let (series, known) = match envelope::parse(&content) {
+    let status_in_url = hints.status.clone();
+    let Found { series, known, shared_calls } = match envelope::parse(&content) {
         Some(Ok(mut json)) => {
-            // Other bodies stay as they are, so that members of all versions agree on their copies.
-            if slack::remove_timestamps(&mut json) {
-                content = json.to_string();
-            }
-            add_json(json, &mut draft)
+            content = copies::without_time_of_sending(&mut json).unwrap_or(content);
+            hints.status = hints.status.or_else(|| status_in(&json));
+            add_json(json, &hints, &mut draft)
         }
         Some(Err(error)) if is_json => return Err(Unreadable::Json(error.to_string())),
         _ => {
             draft.line(&content);
-            (String::new(), Known::Nothing)
+            Found { series: String::new(), known: Known::Nothing, shared_calls: String::new() }
         }
     };
+    let lacks_state = hints.lacks_state(&series, &draft);
     let series = hints.apply(known, series, &mut draft);
-    let content =
-        [&hints.title, &hints.state, &hints.key].into_iter().fold(content, |content, hint| labelled(hint, &content));
-    let text = draft.finish().ok_or(Unreadable::Empty)?;
-    let note = hints.complaint().map(|complaint| format!("\nNote: {complaint}")).unwrap_or_default();
-    Ok(Rendered { text: text + &note, series, content })
+    let mentions = hints.mentions.words();
+    mentions::call_for_all(&(shared_calls + &mentions), &series, &mut draft);
+
+    // Posts that differ in any of these are no copies of each other.
+    let status = status_in_url.filter(|_| lacks_state).map(|(_, value)| value).unwrap_or_default();
+    for hint in [&hints.title, &hints.state, &hints.key, &status, &mentions] {
+        content = labelled(hint, &content);
+    }
+
+    let mut text = draft.finish().ok_or(Unreadable::Empty)?;
+    let doubt = if lacks_state { hints.doubt_status() } else { None };
+    let mut complaints = Vec::from_iter(hints.complaint().into_iter().chain(doubt));
+    // Without a series every word is part of an alert's identity, and this complaint may be gone by its resolution.
+    let noted = complaints.len() + usize::from(!series.is_empty());
+    complaints.extend(hints.mentions.complaint());
+    for complaint in complaints.iter().take(noted) {
+        text += &format!("\nNote: {complaint}");
+    }
+    let complaint = (!complaints.is_empty()).then(|| complaints.join("; "));
+    Ok(Rendered { text, series, content, complaint })
 }
 
-/// Adds what JSON says, and returns its series and states. Each format takes its part, so a body may mix them.
-fn add_json(mut json: Value, draft: &mut Draft) -> (String, Known) {
-    let found = if alertmanager::is_group(&json) {
-        let structure = alertmanager::add(&mut json, draft);
-        (take(&mut json, "groupKey"), Known::Group(structure))
-    } else if is_uptime_kuma(&json) {
-        add_uptime_kuma(&mut json, draft)
+/// Returns the field of a script's JSON that may be meant as the state.
+fn status_in(json: &Value) -> Option<(String, String)> {
+    Hints::STATUS_NAMES.into_iter().find_map(|name| Some((name.to_owned(), text(json.get(name)?))))
+}
+
+/// Adds what JSON says. Each format takes its part, so a body may mix them.
+fn add_json(mut json: Value, hints: &Hints, draft: &mut Draft) -> Found {
+    let (series, known) = if alertmanager::is_group(&json) {
+        let series = take(&mut json, "groupKey");
+        // With a key, the whole post is one alert.
+        let has_starts = !series.is_empty() && hints.key.is_empty();
+        (series, Known::Group(alertmanager::add(&mut json, has_starts, draft)))
+    } else if kuma::is_heartbeat(&json) {
+        let (series, state) = kuma::add(&mut json, draft);
+        (series, state.map_or(Known::Nothing, Known::State))
     } else {
         (slack::series(&json), Known::Nothing)
     };
+    let end_of_alerts = draft.len();
     add_plain_fields(&mut json, draft);
     slack::add(&mut json, draft);
     add_rest(&mut json, draft);
-    found
-}
-
-fn is_uptime_kuma(json: &Value) -> bool {
-    let monitor = &json["monitor"];
-    monitor.get("id").is_some() && (monitor.get("interval").is_some() || json.get("heartbeat").is_some())
-}
-
-/// Returns the series and the state. The rest of `monitor` is dropped, because it may hold passwords.
-fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> (String, Known) {
-    let mut monitor = json["monitor"].take();
-    let heartbeat = if json["heartbeat"]["status"].is_u64() { json["heartbeat"].take() } else { Value::Null };
-    let (state, known) = match heartbeat["status"].as_u64() {
-        Some(0) => ("is down", Known::State(AlertState::Firing)),
-        Some(1) => ("is up", Known::State(AlertState::Resolved)),
-        _ => ("", Known::Nothing),
-    };
-    let start = draft.len();
-    draft.line(&take(json, "msg"));
-    if draft.len() == start {
-        draft.line(&format!("{} {state} {}", text(&monitor["name"]), text(&heartbeat["msg"])));
-    }
-    draft.line_once(&text(&monitor["name"]));
-    draft.line_once(&text(&heartbeat["msg"]));
-    draft.line_once(&hide_query_secrets(&monitored_address(&mut monitor)));
-    (text(&monitor["id"]), known)
-}
-
-/// A monitor that was cloned or edited keeps the fields of its former type, so only the type says which one counts.
-fn monitored_address(monitor: &mut Value) -> String {
-    let (url, host, port) = (take_link(monitor, "url", ""), take(monitor, "hostname"), take(monitor, "port"));
-    match take(monitor, "type").as_str() {
-        "" if url.is_empty() => host,
-        "" | "http" | "keyword" | "json-query" | "real-browser" => url,
-        "ping" | "tailscale-ping" | "dns" => host,
-        "port" | "steam" | "gamedig" | "radius" | "smtp" | "snmp" => {
-            if port.is_empty() {
-                host
-            } else if host.contains(':') {
-                format!("[{host}]:{port}")
-            } else {
-                format!("{host}:{port}")
-            }
+    let shared_calls = match &known {
+        Known::Group(structure) if structure.iter().filter(|line| is_header(line)).count() > 1 => {
+            lost_calls(&draft.as_str()[end_of_alerts..], "")
         }
         _ => String::new(),
-    }
+    };
+    Found { series, known, shared_calls }
 }
 
 /// Adds the fields of Grafana's legacy alerts, and those in which other senders put their text.
@@ -160,7 +158,7 @@ fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
 /// show as a URL's password.
 #[cfg(any(test, fuzzing))]
 pub fn fuzz(body: &[u8]) {
-    if let Ok(rendered) = render(&Hints::default(), body, false) {
+    if let Ok(rendered) = render(Hints::default(), body, false) {
         assert_eq!(folkmoot::text::check(&rendered.text), Ok(()));
     }
     let text = String::from_utf8_lossy(&body[..body.len().min(1 << 16)]);
@@ -173,5 +171,7 @@ pub fn fuzz(body: &[u8]) {
     assert_eq!(credentials::without_logins(&format!("pg://app:{password}@db/shop")), "pg://db/shop");
 }
 
+#[cfg(test)]
+mod outcomes;
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@ use serde_json::json;
 use super::*;
 
 fn shown(body: impl ToString) -> String {
-    render(&Hints::default(), body.to_string().as_bytes(), true).unwrap().text
+    render(Hints::default(), body.to_string().as_bytes(), true).unwrap().text
 }
 
 fn alert(status: &str, host: &str) -> Value {
@@ -17,7 +17,7 @@ fn alert(status: &str, host: &str) -> Value {
 
 #[test]
 fn an_ok_is_spelled_out_only_where_harmless_marks_would_keep_it_from_resolving() {
-    let rendered = |text: &str| render(&Hints::default(), text.as_bytes(), false).unwrap().text;
+    let rendered = |text: &str| render(Hints::default(), text.as_bytes(), false).unwrap().text;
     for (text, wanted) in [
         ("[OK] A\n[INFO] b\n[OK] step", "[RESOLVED] A\n[INFO] b\n[OK] step"),
         ("[prod] [ok] A\n[2026-01-01] [DEBUG] b", "[prod] [RESOLVED] A\n[2026-01-01] [DEBUG] b"),
@@ -46,7 +46,7 @@ fn each_alert_of_a_group_has_its_own_status_and_links() {
         "**1 firing, 1 resolved**\n**[FIRING] DiskFull** (instance=db2)\ndb2 {about}\n\
          **[RESOLVED] DiskFull** (instance=db1)\ndb1 {about}"
     );
-    let rendered = render(&Hints::default(), group.to_string().as_bytes(), true).unwrap();
+    let rendered = render(Hints::default(), group.to_string().as_bytes(), true).unwrap();
     assert_eq!((rendered.text, &*rendered.series), (wanted, "k"));
 }
 
@@ -135,7 +135,7 @@ fn every_envelope_has_the_same_content() {
     let json = r#"{"text":"a+b & c"}"#;
     let multipart = format!("--1\r\nContent-Disposition: form-data; name=\"data\"\r\n\r\n{json}\r\n--1--\r\n");
     for body in [json, &format!("payload={json}"), "payload=%7B%22text%22%3A%22a%2Bb+%26+c%22%7D", &multipart] {
-        let rendered = render(&Hints::default(), body.as_bytes(), false).unwrap();
+        let rendered = render(Hints::default(), body.as_bytes(), false).unwrap();
         assert_eq!((&*rendered.text, &*rendered.content), ("a+b & c", json), "{body}");
     }
 }
@@ -147,12 +147,12 @@ fn what_has_no_known_format_is_shown_as_it_is() {
     assert_eq!(shown(r#"{"text":"\ud83d\ude00 \\ud83d, cut \ud83d"}"#), "😀 \\ud83d, cut \u{fffd}");
     assert_eq!([shown("text=a+b%21&channel=ops"), shown("text=a+b is wrong")], ["a b!", "text=a+b is wrong"]);
     assert_eq!(shown(json!({ "job": 7 })), "job: 7");
-    assert_eq!(render(&Hints::default(), b"{oops \xff", false).unwrap().text, "{oops ÿ");
+    assert_eq!(render(Hints::default(), b"{oops \xff", false).unwrap().text, "{oops ÿ");
 }
 
 #[test]
 fn the_encodings_of_windows_are_read() {
-    let read = |body: &[u8]| render(&Hints::default(), body, true).unwrap().text;
+    let read = |body: &[u8]| render(Hints::default(), body, true).unwrap().text;
     assert_eq!(read(b"@J\xf6rg \x96 5 \x80 \x9f"), "@Jörg – 5 € Ÿ");
     for body in ["\u{feff}@Jörg 😀\r\n", "\u{feff}{\"text\":\"@Jörg 😀\"}"] {
         for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
@@ -167,7 +167,7 @@ fn terminal_colours_hide_neither_a_call_nor_a_word() {
     let coloured = "\x1b[1;31m@all\x1b[0m \x1b[KERROR\x1b(B\x1b[m [1m]";
     assert_eq!([shown(coloured), shown(json!({ "text": coloured }))], ["@all ERROR [1m]"; 2]);
     assert_eq!(shown("a\x1b[é\x1b"), "a\x1b[é\x1b");
-    assert_eq!(render(&Hints::default(), b"\x1b[0m", false), Err(Unreadable::Empty));
+    assert_eq!(render(Hints::default(), b"\x1b[0m", false), Err(Unreadable::Empty));
 }
 
 #[test]
@@ -237,8 +237,8 @@ fn text_of_any_shape_anywhere_in_any_format_is_shown_and_calls() {
 #[test]
 fn default_bodies_show_no_bookkeeping() {
     for (name, lines) in [
-        ("alertmanager-firing", 6),
-        ("grafana-unified", 8),
+        ("alertmanager-firing", 7),
+        ("grafana-unified", 9),
         ("alertmanager-slack-default", 2),
         ("kuma-ping-old", 2),
         ("kuma-slack", 7),
@@ -359,7 +359,7 @@ fn slacks_recipient_is_called_and_its_sender_is_named() {
     assert_eq!(text, "down\nchannel: @bob\nusername: db1");
     assert_eq!(shown(json!({ "channel": "#ops", "text": "down", "username": "Grafana" })), "down");
     assert_eq!(
-        render(&Hints::default(), br#"{"channel":"@bob","text":"","username":"db1"}"#, true),
+        render(Hints::default(), br#"{"channel":"@bob","text":"","username":"db1"}"#, true),
         Err(Unreadable::Empty)
     );
 }
@@ -467,10 +467,10 @@ fn an_alert_with_too_many_values_keeps_its_text_and_its_calls() {
 #[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
-        assert_eq!(render(&Hints::default(), body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
+        assert_eq!(render(Hints::default(), body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
     }
     for body in ["{oops", &"[".repeat(100_000), &r#"{"a":"#.repeat(100_000)] {
-        assert!(matches!(render(&Hints::default(), body.as_bytes(), true), Err(Unreadable::Json(_))));
+        assert!(matches!(render(Hints::default(), body.as_bytes(), true), Err(Unreadable::Json(_))));
     }
 }
 

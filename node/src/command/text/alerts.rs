@@ -1,10 +1,11 @@
 //! The replies about alerts and pages, for programs and for people.
 
+use chat::alerting::{Gist, Urgency};
 use folkmoot::text::{self, escape};
 use folkmoot::{MessageId, Name, RoomName, Timestamp};
 use member::board::OpenAlert;
 use serde::{Serialize, Serializer};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::format::{between, span, table};
 
@@ -113,7 +114,9 @@ fn short_id(alert: &OpenAlert) -> String {
 
 pub(super) fn list(alerts: &[OpenAlert], now: Timestamp) -> String {
     let mut rows = vec![["id", "age", "room", "calls", "taken by", "alert"].map(String::from)];
-    rows.extend(alerts.iter().map(|alert| row(alert, alerts, now)));
+    let mut sorted = Vec::from_iter(alerts);
+    sorted.sort_by_cached_key(|alert| (!alert.taken_by.is_empty(), urgency_of(alert)));
+    rows.extend(sorted.into_iter().map(|alert| row(alert, alerts, now)));
     if alerts.is_empty() { "no alert is open".into() } else { table(&rows) }
 }
 
@@ -127,9 +130,17 @@ fn row(alert: &OpenAlert, all: &[OpenAlert], now: Timestamp) -> [String; 6] {
         format!("#{}", room_of(alert)),
         names(alert.calls.iter().map(String::as_str).collect()),
         names(alert.taken_by.iter().map(Name::as_str).collect()),
-        if is_ambiguous { format!("{}: {}", alert.headline, alert.detail) } else { alert.headline.clone() },
+        match &alert.gist {
+            Some(gist) => gist.to_string(),
+            None if is_ambiguous => format!("{}: {}", alert.headline, alert.detail),
+            None => alert.headline.clone(),
+        },
     ];
     cells.map(|cell| escape(&cell).into())
+}
+
+fn urgency_of(alert: &OpenAlert) -> Urgency {
+    alert.gist.as_ref().map_or(Urgency::Unknown, Gist::urgency)
 }
 
 fn room_of(alert: &OpenAlert) -> &str {
@@ -138,7 +149,7 @@ fn room_of(alert: &OpenAlert) -> &str {
 
 pub(super) fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(alerts.iter().map(|alert| {
-        json!({
+        let mut fields = json!({
             "id": alert.id.to_string(),
             "hook": alert.hook.as_str().trim_end_matches("[hook]"),
             "room": room_of(alert),
@@ -149,6 +160,11 @@ pub(super) fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> R
             "since": alert.since.to_string(),
             "calls": alert.calls,
             "taken_by": alert.taken_by,
-        })
+        });
+        if let (Value::Object(fields), Value::Object(gist)) = (&mut fields, json!(alert.gist)) {
+            fields.extend(gist);
+            fields.insert("urgency".into(), json!(urgency_of(alert)));
+        }
+        fields
     }))
 }

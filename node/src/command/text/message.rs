@@ -2,6 +2,7 @@
 
 use std::iter::once;
 
+use chat::alerting::Gist;
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, Timestamp, mention};
@@ -83,6 +84,19 @@ struct Alert {
     #[serde(default, deserialize_with = "known_state")]
     state: Option<AlertState>,
     headline: String,
+    #[serde(default)]
+    alerts: Vec<Gist>,
+}
+
+impl Alert {
+    /// Returns the line to which the alert folds. If labels have crowded out its meaning, that is the most urgent gist.
+    fn folded(&self) -> String {
+        match self.alerts.as_slice() {
+            [only] if self.headline.ends_with('…') => only.to_string(),
+            [first, ..] if self.headline.ends_with('…') => format!("{first} (and more)"),
+            _ => self.headline.clone(),
+        }
+    }
 }
 
 impl View {
@@ -104,7 +118,11 @@ impl Row {
             label: parts.label.into(),
             reaction: parts.reaction.map(|reaction| Reaction { with: reaction.with, on: reaction.is_on }),
             replaces: annotation.replaces.iter().map(ToString::to_string).collect(),
-            alert: parts.alert.map(|alert| Alert { state: alert.state, headline: alert.text }),
+            alert: parts.alert.map(|alert| Alert {
+                state: alert.state,
+                headline: alert.text,
+                alerts: alert.alerts.into_iter().map(|shown| shown.gist).collect(),
+            }),
             condensed: None,
             local_time: None,
         }
@@ -147,7 +165,7 @@ impl Row {
                 };
                 let call =
                     self.folded_calls(alert).fold(String::new(), |calls, line| calls + "\n" + &cut(line, MAX_CALL));
-                Body { state: alert.state, ..Body::new(format!("{}{more}{call}", alert.headline)) }
+                Body { state: alert.state, ..Body::new(format!("{}{more}{call}", alert.folded())) }
             }
             _ => self.with_file(self.unlabelled(), view.ids),
         }
@@ -223,7 +241,7 @@ impl Row {
 
     /// Returns the first line for each mention below an alert's headline. Whoever it calls should see why their terminal rings.
     fn folded_calls(&self, alert: &Alert) -> impl Iterator<Item = &str> {
-        let mut shown = mention::calling_words(&alert.headline);
+        let mut shown = mention::calling_words(&alert.folded());
         let calls_another = move |line: &&str| {
             let before = shown.len();
             shown.extend(mention::calling_words(line));

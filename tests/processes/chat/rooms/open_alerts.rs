@@ -272,6 +272,7 @@ fn a_mistaken_paging_option_is_refused_by_name() {
         (with("--notify"), "--notify-repeat", "often"),
         (with("--notify"), "--notify-fallback", "ana"),
         (with("--notify-person"), "--notify-fallback", "ana and ben"),
+        (with("--notify-person"), "--notify-fallback", "ana,ben"),
     ] {
         let outcome = launch.with(option, value).run();
         assert!(outcome.code == 2 && outcome.stderr.concat().contains(option), "{option} {value}: {outcome:?}");

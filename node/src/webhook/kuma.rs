@@ -1,0 +1,83 @@
+//! The formats of Uptime Kuma: that of its webhook, and the text that it posts to Slack.
+
+use folkmoot::AlertState;
+use serde_json::Value;
+
+use super::credentials::hide_query_secrets;
+use super::draft::Draft;
+use super::fields::{take, take_link, text};
+
+/// What follows the monitor's name in a line such as `[shop] [🔴 Down] timeout`.
+const STATES: [&str; 2] = ["] [🔴 Down]", "] [✅ Up]"];
+
+pub(super) fn is_heartbeat(json: &Value) -> bool {
+    let monitor = &json["monitor"];
+    monitor.get("id").is_some() && (monitor.get("interval").is_some() || json.get("heartbeat").is_some())
+}
+
+/// Returns the series and the state. The rest of `monitor` is dropped, because it may hold passwords.
+pub(super) fn add(json: &mut Value, draft: &mut Draft) -> (String, Option<AlertState>) {
+    let mut monitor = json["monitor"].take();
+    let heartbeat = if json["heartbeat"]["status"].is_u64() { json["heartbeat"].take() } else { Value::Null };
+    let (words, state) = match heartbeat["status"].as_u64() {
+        Some(0) => ("is down", Some(AlertState::Firing)),
+        Some(1) => ("is up", Some(AlertState::Resolved)),
+        _ => ("", None),
+    };
+    let start = draft.len();
+    draft.line(&take(json, "msg"));
+    if draft.len() == start {
+        draft.line(&format!("{} {words} {}", text(&monitor["name"]), text(&heartbeat["msg"])));
+    }
+    draft.line_once(&text(&monitor["name"]));
+    draft.line_once(&text(&heartbeat["msg"]));
+    draft.line_once(&hide_query_secrets(&monitored_address(&mut monitor)));
+    (text(&monitor["id"]), state)
+}
+
+/// A monitor that was cloned or edited keeps the fields of its former type, so only the type says which one counts.
+fn monitored_address(monitor: &mut Value) -> String {
+    let (url, host, port) = (take_link(monitor, "url", ""), take(monitor, "hostname"), take(monitor, "port"));
+    match take(monitor, "type").as_str() {
+        "" if url.is_empty() => host,
+        "" | "http" | "keyword" | "json-query" | "real-browser" => url,
+        "ping" | "tailscale-ping" | "dns" => host,
+        "port" | "steam" | "gamedig" | "radius" | "smtp" | "snmp" => {
+            if port.is_empty() {
+                host
+            } else if host.contains(':') {
+                format!("[{host}]:{port}")
+            } else {
+                format!("{host}:{port}")
+            }
+        }
+        _ => String::new(),
+    }
+}
+
+/// Returns a text with another spelling of the monitor's name, if the parser would take that name for marks. A monitor
+/// called `[prod] API` would otherwise have no state, and its recovery would open an alert.
+pub(super) fn with_plain_name(text: &str) -> Option<String> {
+    let name = text.lines().find_map(monitor_in)?;
+    let mut plain = name.replace('[', "(").replace(']', ")");
+    if AlertState::of_line(&format!("[{plain}]")).is_some() {
+        plain.insert_str(0, "monitor ");
+    }
+    // A line such as `[prod] [shop] [🔴 Down]` has a tag of the sender's own, and is read correctly.
+    let is_tagged = name.find(']').is_some_and(|closing| !name[..closing].contains('['));
+    if plain == name || is_tagged {
+        return None;
+    }
+    let respell = |line: &str| match monitor_in(line) {
+        Some(found) if found == name => line.replacen(name, &plain, 1),
+        _ if line.trim().trim_matches('*') == name => plain.clone(),
+        _ => line.to_owned(),
+    };
+    Some(text.lines().map(respell).collect::<Vec<_>>().join("\n"))
+}
+
+/// Returns the name of the monitor whose state a line gives.
+fn monitor_in(line: &str) -> Option<&str> {
+    let rest = line.trim_start().strip_prefix('[')?;
+    STATES.iter().find_map(|state| Some(rest.split_once(state)?.0))
+}

@@ -1,0 +1,149 @@
+//! Tests of what members make of a rendered post: which alerts it has, whom they call, and which posts are its copies.
+
+use chat::alerting::{Calls, Report};
+use chat::mention::Audience;
+use folkmoot::AlertState::{Firing, Resolved};
+use folkmoot::Timestamp;
+use serde_json::{Value, json};
+
+use super::{Hints, Mentions, Rendered, render};
+
+const START: &str = "2027-01-03T05:20:00.000Z";
+
+#[test]
+fn a_mention_in_the_url_calls_for_every_alert_and_changes_no_identity() {
+    let slack = json!({"attachments": [{"title": "[FIRING:2] DiskFull", "text": "db1\ndb2"}]});
+    for body in [
+        group("firing", &["db1"]).to_string(),
+        group("firing", &["db1", "db2", "db3"]).to_string(),
+        slack.to_string(),
+        "[FIRING] Backup\nof db1".into(),
+        "[FIRING] Backup\n[FIRING] Mail".into(),
+        "```\n[FIRING] Backup\n```".into(),
+        "[FIRING] Backup\n```\nan open fence".into(),
+        "the disk is full".into(),
+    ] {
+        let (plain, calling) = (post(Hints::default(), &body), post(mentioning("ben,@ana"), &body));
+        assert_ne!(plain.content, calling.content, "they are no copies: {body}");
+        assert_eq!(calling.content, post(mentioning("ana,ben"), &body).content, "{body}");
+        let (plain, calling) = (report(&plain), report(&calling));
+        assert_eq!(plain.alerts.len(), calling.alerts.len(), "{body}");
+        for (plain, calling) in plain.alerts.iter().zip(&calling.alerts) {
+            assert_eq!((&plain.identities, plain.state), (&calling.identities, calling.state), "{body}");
+            assert_eq!(calling.description.calls, Calls::of("@ben @ana"), "{body}");
+        }
+    }
+}
+
+#[test]
+fn a_mention_in_a_groups_own_field_calls_for_every_alert() {
+    let mut body = group("firing", &["db1", "db2"]);
+    body["routeLabels"] = json!({"oncall": "@ben"});
+    for alert in report(&post(Hints::default(), &body.to_string())).alerts {
+        let people = Audience::default().with_reserved(["ben".parse().unwrap()].into());
+        assert_eq!(Vec::from_iter(alert.description.calls.names(&people)), ["ben"]);
+    }
+}
+
+#[test]
+fn a_mention_that_cannot_be_used_gives_a_complaint_and_keeps_the_others() {
+    let too_many: Vec<_> = (0..17).map(|number| format!("p{number}")).collect();
+    for (given, rejected) in [("p0,a`b", "`a b`"), (&*too_many.join(","), "`p16`")] {
+        let rendered = post(mentioning(given), "[FIRING] Backup");
+        assert!(rendered.text.contains("@p0"), "{rendered:?}");
+        assert!(rendered.complaint.as_ref().is_some_and(|it| it.starts_with(rejected)), "{rendered:?}");
+    }
+}
+
+#[test]
+fn only_a_post_with_a_group_key_says_when_its_outages_began() {
+    let mut body = group("firing", &["db1"]);
+    let alert = report(&post(Hints::default(), &body.to_string())).alerts.remove(0);
+    assert_eq!(alert.started_at, Timestamp::parse(START));
+    assert_eq!(alert.description.detail, "db1 is full");
+
+    body["alerts"][0]["startsAt"] = json!("0001-01-01T00:00:00Z");
+    assert!(!post(Hints::default(), &body.to_string()).text.contains("since"));
+    body = group("firing", &["db1"]);
+    body["groupKey"].take();
+    assert!(!post(Hints::default(), &body.to_string()).text.contains("since"));
+}
+
+#[test]
+fn a_truncated_post_ends_the_alerts_that_it_omits_only_if_its_group_is_resolved() {
+    for (status, ends_the_others) in [("resolved", true), ("firing", false)] {
+        let mut body = group("resolved", &["db1"]);
+        body["status"] = json!(status);
+        body["truncatedAlerts"] = json!(2);
+        let superseded = report(&post(Hints::default(), &body.to_string())).superseded;
+        assert_eq!(!superseded.is_empty(), ends_the_others, "{status}");
+    }
+}
+
+#[test]
+fn grafanas_copies_may_differ_in_the_end_of_a_range_but_alertmanagers_are_hashed_as_they_came() {
+    let body = |version: &str, from: u64, to: u64| {
+        let mut body = group("firing", &["db1"]);
+        body["version"] = json!(version);
+        body["alerts"][0]["panelURL"] = json!(format!("http://grafana/d/hosts?from={from}&to={to}&viewPanel=2"));
+        body.to_string()
+    };
+    let content = |body: String| post(Hints::default(), &body).content;
+    let time = 1_798_950_000_000;
+    assert_eq!(content(body("1", time, time + 1)), content(body("1", time, time + 2)));
+    assert_ne!(content(body("1", time, time + 1)), content(body("1", time + 1, time + 1)));
+    assert_eq!(content(body("4", time, time + 1)), body("4", time, time + 1));
+}
+
+#[test]
+fn a_recovery_from_uptime_kuma_ends_its_alert_whatever_the_monitor_is_called() {
+    for name in ["shop", "[prod] API", "API [eu]", "OK", "firing"] {
+        let [down, up] = ["[🔴 Down] timeout", "[✅ Up] 200 - OK"].map(|state| {
+            let body = json!({"text": format!("[{name}] {state}")});
+            report(&post(Hints::default(), &body.to_string())).alerts.remove(0)
+        });
+        assert_eq!((down.state, up.state), (Some(Firing), Some(Resolved)), "{name}");
+        assert!(up.identities.iter().any(|ended| ended.overlaps(&down.identities[0])), "{name}");
+    }
+}
+
+#[test]
+fn a_status_beside_a_key_resolves_or_gives_a_complaint() {
+    for (status, state, is_doubted) in [("Resolved", Resolved, false), ("ok", Firing, true), ("down", Firing, false)] {
+        let in_url = Hints { key: "k".into(), status: Some(("status".into(), status.into())), ..Hints::default() };
+        let in_body = json!({"text": "the disk", "status": status}).to_string();
+        for rendered in [post(in_url, "the disk"), post(Hints { key: "k".into(), ..Hints::default() }, &in_body)] {
+            assert_eq!(report(&rendered).alerts[0].state, Some(state), "{rendered:?}");
+            assert_eq!(rendered.complaint.is_some(), is_doubted, "{rendered:?}");
+        }
+    }
+}
+
+#[test]
+fn a_bare_carriage_return_ends_a_line() {
+    let alerts = report(&post(Hints::default(), "[FIRING] Backup\r[RESOLVED] Mail\r")).alerts;
+    let found: Vec<_> = alerts.iter().map(|alert| (alert.state, &*alert.description.headline)).collect();
+    assert_eq!(found, [(Some(Firing), "Backup"), (Some(Resolved), "Mail")]);
+}
+
+fn group(status: &str, hosts: &[&str]) -> Value {
+    let alert = |host: &&str| {
+        let labels = json!({"alertname": "DiskFull", "instance": host});
+        let annotations = json!({"summary": format!("{host} is full")});
+        json!({"status": status, "labels": labels, "annotations": annotations, "startsAt": START})
+    };
+    json!({"groupKey": "g", "status": status, "alerts": hosts.iter().map(alert).collect::<Value>()})
+}
+
+fn mentioning(names: &str) -> Hints {
+    Hints { mentions: Mentions::parse(names), ..Hints::default() }
+}
+
+fn post(hints: Hints, body: &str) -> Rendered {
+    render(hints, body.as_bytes(), false).unwrap()
+}
+
+fn report(rendered: &Rendered) -> Report {
+    let series = Some(rendered.series.as_bytes()).filter(|series| !series.is_empty());
+    Report::parse(&rendered.text, &"hook".parse().unwrap(), series)
+}
