@@ -3,6 +3,7 @@
 /** @import { ListedAlert } from './api.js' */
 import { act, memberTime, reason } from './api.js';
 import { $, ask, button, closeOnBackdrop, find, make, setChildren } from './dom.js';
+import { gistText, rankOf, summaryOf, titleOf } from './gist.js';
 import { me } from './group.js';
 import { lookUp } from './message.js';
 import { leaveFor } from './search.js';
@@ -28,7 +29,8 @@ let limit = STEP;
  * @param {boolean} isComplete
  */
 export function showAlerts(latest, isCurrent, failure, isComplete) {
-  alerts = latest;
+  // Among equally urgent alerts, the member's order stays, which has the newest first.
+  alerts = [...latest].sort((one, other) => Number(one.state !== 'open') - Number(other.state !== 'open') || rankOf(one) - rankOf(other));
   const open = alerts.filter(({ state }) => state === 'open').length, taken = alerts.length - open;
   let [count, summary] = isCurrent ? ['0', 'No alert is open.'] : ['…', 'Loading…'];
   if (alerts.length) [count, summary] = [open ? `${capped(open)} open` : `${capped(taken)} taken`, `${open} open, ${taken} taken`];
@@ -53,7 +55,9 @@ function detailsOf({ room, hook, since, calls }) {
 
 function display() {
   const query = filter.value.trim().toLowerCase(), focused = document.activeElement;
-  const found = alerts.filter(alert => !query || `${alert.headline} ${stateOf(alert)} ${detailsOf(alert)}`.toLowerCase().includes(query));
+  /** @type {(alert: ListedAlert) => string} */
+  const textOf = alert => `${alert.headline} ${alert.detail} ${gistText(alert)} ${stateOf(alert)} ${detailsOf(alert)}`.toLowerCase();
+  const found = alerts.filter(alert => !query || textOf(alert).includes(query));
   rows = new Map(found.slice(0, limit).map(alert => {
     const key = JSON.stringify(alert), row = rows.get(key) ?? rowOf(alert);
     row.querySelector('small')?.replaceChildren(detailsOf(alert));
@@ -68,7 +72,10 @@ function display() {
 
 /** @param {ListedAlert} alert */
 function rowOf(alert) {
-  const { id, state, message } = alert, headline = visible(alert.headline) || 'Alert';
+  const { id, state, message, urgency = 'unknown' } = alert;
+  // An alert without labels has only a headline and a detail.
+  const gist = alert.name === undefined ? { name: alert.headline, summary: alert.detail } : alert;
+  const headline = gistText({ ...gist, summary: '' }) || 'Alert';
   /** @type {(label: string, run: () => Promise<unknown>, className?: string) => HTMLElement} */
   const action = (label, run, className) => Object.assign(
     button(label, () => run().catch(error => ask('That did not work', [make('p', {}, reason(error))])), className),
@@ -79,12 +86,14 @@ function rowOf(alert) {
     await leaveFor(message);
   };
   const close = async () => (await ask('Close this alert for everybody?', [headline], 'Close alert')) && act({ do: 'alerts', close: id });
-  return make('li', { className: state === 'open' ? 'firing' : '' },
-    make('p', {}, make('span', { className: 'state' }, stateOf(alert)), ' ', make('bdi', {}, headline), make('small')),
+  const row = make('li', { className: state === 'open' ? 'firing' : '' },
+    make('p', {}, make('span', { className: 'state' }, stateOf(alert)), ' ', ...titleOf(gist), summaryOf(gist), make('small')),
     make('p', { className: 'buttons' },
       state === 'open' ? action('Take', () => act({ do: 'alerts', take: id }), '') : '',
       action('Show', show),
       me.isOwner || me.account ? action('Close', close) : ''));
+  row.dataset.urgency = urgency;
+  return row;
 }
 
 $('#open-alerts').addEventListener('click', () => {

@@ -14,10 +14,17 @@ import { parseJson } from './storage.js';
  *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
  *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`. Members before 0.1.3 send no `mentions`.
  */
-/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string }} Alert */
 /**
- * @typedef {{ id: string, hook: string, room: string, state: 'open' | 'taken', headline: string, message: string, since: string,
- *   calls: string[], taken_by: string[] }} ListedAlert
+ * @typedef {{ urgency: 'high' | 'unknown' | 'medium' | 'low', severity: string | null, name: string, place_label: string | null,
+ *   place: string | null, summary: string, labels: string[] }} Gist What an alert with labels means. Older members send none.
+ */
+/**
+ * @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string, heading?: string,
+ *   alerts?: (Gist & { id: string, state: 'firing' | 'resolved' })[] }} Alert
+ */
+/**
+ * @typedef {{ id: string, hook: string, room: string, state: 'open' | 'taken', headline: string, detail: string, message: string,
+ *   since: string, calls: string[], taken_by: string[] } & Partial<Gist>} ListedAlert
  */
 /** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
 /** @typedef {{ entries: Message[], more: boolean, truncated?: boolean }} Page */

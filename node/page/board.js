@@ -5,6 +5,7 @@ import { showAlerts } from './alertlist.js';
 import { act, reason } from './api.js';
 import { sleep } from './clock.js';
 import { $ } from './dom.js';
+import { gistText, showEnded } from './gist.js';
 import { me, members } from './group.js';
 import { lineIds, lines } from './lines.js';
 import { showState } from './message.js';
@@ -69,6 +70,12 @@ async function refresh() {
   isAsking = false;
 }
 
+/**
+ * Names an alert by its headline, unless that is so full of labels that it was cut.
+ * @param {ListedAlert} alert
+ */
+const nameOf = alert => (alert.name && alert.headline.endsWith('…') ? gistText({ ...alert, summary: '' }) : visible(alert.headline));
+
 /** @param {string} id */
 function describe(id) {
   const line = lines.get(id), firing = line?.message.firing;
@@ -82,8 +89,9 @@ function describe(id) {
   const isTaken = !open.length && !isUnknown, hasAck = reactionsTo(message).get(ACK)?.length;
   const takers = list([...new Set(listed.flatMap(({ taken_by }) => taken_by))]);
   let remark = isTaken && takers && !hasAck ? ` Taken earlier by ${takers}` : '';
-  if (open.length && hasAck) remark = ` Still open: ${visible(open[0].headline)}${open.length > 1 ? ` and ${open.length - 1} more` : ''}`;
+  if (open.length && hasAck) remark = ` Still open: ${nameOf(open[0])}${open.length > 1 ? ` and ${open.length - 1} more` : ''}`;
   showTaken(element, isTaken);
+  showEnded(element, isUnknown ? [] : firing.filter(each => !listed.some(alert => alert.id === each)));
   if (message.alert?.state === 'firing') showState(element, listed.length || isUnknown ? 'firing' : 'ended', remark);
 }
 

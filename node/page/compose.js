@@ -261,12 +261,26 @@ text.addEventListener('input', () => edit({ text: text.value }));
 text.addEventListener('keydown', event => {
   if (event.isComposing || event.keyCode === COMPOSING || event.shiftKey) return;
   if (completes(event.key)) event.preventDefault();
+  else if (event.key === 'Enter' && isInCode() && !event.ctrlKey && !event.metaKey) return;
   else if (event.key === 'Enter') submit();
   else if (event.key === 'Escape' && tab.draft.editing) endEditing();
   else if (event.key === 'Escape') edit({ replyTo: null });
   else if (event.key === 'ArrowUp' && !text.value && tab.draft.to) $('#whispers').focus();
   else if (event.key === 'ArrowUp' && !text.value) [...$('#log').getElementsByTagName('li')].findLast(isLine)?.focus();
   if (event.key === 'Enter') event.preventDefault();
+});
+
+/** Returns true if the caret stands behind a fence that opens a block of code. */
+const isInCode = () => text.value.slice(0, text.selectionStart).split('```').length % 2 === 0;
+
+// Typing or pasting anywhere goes to the message box. The browser then puts the character where the focus is.
+document.addEventListener('keydown', event => {
+  const isPaste = (event.ctrlKey || event.metaKey) && event.key === 'v';
+  // Windows reports AltGr as Ctrl with Alt. A space presses a button, or scrolls.
+  const isShortcut = event.metaKey || (event.ctrlKey && !event.getModifierState('AltGraph'));
+  const isCharacter = !isShortcut && (/^\S$/u.test(event.key) || event.key === 'Dead');
+  const isInField = event.target instanceof Element && event.target.matches('input, textarea, select');
+  if ((isCharacter || isPaste) && !isInField && !document.querySelector('dialog[open]')) text.focus();
 });
 
 /** @param {Element} element */

@@ -136,15 +136,16 @@ export async function modal(dialog) {
  * @param {string} title
  * @param {Child[]} content
  * @param {string} [yes]
+ * @param {{ enterAgrees?: boolean }} [options] Otherwise Enter cancels, which suits a question about deleting something.
  */
-export async function ask(title, content, yes = '') {
+export async function ask(title, content, yes = '', { enterAgrees = false } = {}) {
   const dialog = find(HTMLDialogElement, '#ask');
   // A question that comes late, such as after reading a file, must not share the answer to an open one.
   while (dialog.open) await closing(dialog);
   $('#ask h2').textContent = title;
   $('#ask div').replaceChildren(...content);
   $('#ask .buttons .quiet').textContent = yes ? 'Cancel' : 'Close';
-  Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes });
+  Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes, autofocus: enterAgrees });
   return (await modal(dialog)) === 'yes';
 }
 

@@ -11,8 +11,18 @@ const TOKEN = /(\*+|_+|\n)/;
 /** What cannot stand in front of an opening mark, behind one, and behind a closing one. */
 const BEFORE_OPENING = /[\p{L}\p{N}/\\.=)\]}|!%°'’′^-]/u, BEHIND_OPENING = /[\s.,/)]/, BEHIND_CLOSING = /[\p{L}\p{N}]/u;
 
-/** @type {WeakMap<Node, string>} The mark that each element stands for. */
+/** @type {WeakMap<Node, [string, string]>} The marks that stood in front of an element and behind it. */
 const marks = new WeakMap();
+
+/**
+ * Lets a copy of an element have the marks that it stands for, such as the dash of a list.
+ * @param {HTMLElement} element
+ * @param {string} opening
+ */
+export function keepMarks(element, opening, closing = '') {
+  marks.set(element, [opening, closing]);
+  return element;
+}
 
 /**
  * Turns pairs of marks within one line into elements. Nodes stay as they are, and count as words.
@@ -36,7 +46,7 @@ export function emphasised(children) {
     for (const [mark, place] of open) if (place >= start) open.delete(mark);
     let content = result.splice(start).slice(1);
     for (const style of STYLES.get(token) ?? []) content = [fill(make(style), content)];
-    if (content[0] instanceof Node) marks.set(content[0], token);
+    if (content[0] instanceof Node) marks.set(content[0], [token, token]);
     return result.push(content[0]);
   });
   return result;
@@ -49,15 +59,16 @@ export function emphasised(children) {
  */
 const edge = (token, end) => (typeof token === 'string' ? token.at(end) ?? ' ' : token ? 'x' : ' ');
 
-// Italics may be a pattern, as in `rm *old*`, so a copy gets back the marks of those that it holds in full.
+// Italics may be a pattern, as in `rm *old*`, so a copy gets back the marks of those that it holds in full. The same goes
+// for the lines of lists and quotes, and for links with a text.
 document.addEventListener('copy', event => {
   const selection = getSelection();
   if (!selection?.rangeCount || document.activeElement?.matches('input, textarea')) return;
   const range = selection.getRangeAt(0);
-  const italics = [...document.querySelectorAll('em')].filter(each => marks.has(each) && covers(range, each));
-  if (!italics.length) return;
-  const added = italics.flatMap(each => {
-    const opening = new Text(marks.get(each)), closing = new Text(opening.data);
+  const marked = [...document.querySelectorAll('em, p li, blockquote > div, a')].filter(each => marks.has(each) && covers(range, each));
+  if (!marked.length) return;
+  const added = marked.flatMap(each => {
+    const [opening, closing] = (marks.get(each) ?? []).map(mark => new Text(mark));
     if (each.contains(range.startContainer)) range.setStartBefore(each);
     if (each.contains(range.endContainer)) range.setEndAfter(each);
     each.prepend(opening);

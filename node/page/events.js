@@ -16,6 +16,7 @@ import { amend, announce, answer, catchUp, hear, refresh, retract } from './log.
 import { citedIds, isRetracted, offerTakedown, recheck, requote } from './message.js';
 import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
+import { openLinkedMessage } from './permalink.js';
 import { progress, travel } from './picture.js';
 import { resetProposals, updateProposal } from './proposals.js';
 import { noteQuorum, noteVoters } from './quorum.js';
@@ -76,6 +77,7 @@ async function begin(page, known) {
   outbox.resume(page.entries);
   const cited = citedIds();
   await catchUp(page, known);
+  await openLinkedMessage();
   // No event tells of what was retracted during the break.
   for (const id of cited) if (!lineOf(id)) recheck(id);
   // The tab may have kept unread private lines through a reload or a move.

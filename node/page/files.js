@@ -44,7 +44,7 @@ async function offer(files) {
   // The page may move while the question is open.
   tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
   save();
-  const agrees = await ask(`Send to ${audienceOf(room)}?`, [await preview(prepared), ...describe(prepared)], 'Send');
+  const agrees = await ask(`Send to ${audienceOf(room)}?`, [await preview(prepared), ...describe(prepared)], 'Send', { enterAgrees: true });
   if (!agrees) return files.forEach(({ name }) => forget(name));
   if (tab.draft.replyTo === replyTo) cancelReply();
   for (const { file } of prepared) await send(file, replyTo, room);

@@ -3,7 +3,8 @@
 /** @import { Child } from './dom.js' */
 /** @import { Piece } from './syntax.js' */
 import { button, fill, make } from './dom.js';
-import { emphasised } from './emphasis.js';
+import { emphasised, keepMarks } from './emphasis.js';
+import { structured } from './structure.js';
 import { broadcasts, parse, refined } from './syntax.js';
 
 /** The most characters of a URL that are shown. Its host is always shown in full. */
@@ -18,6 +19,13 @@ const MAX_EXCERPT = 200;
  * @param {string[]} [own] the reader's names
  */
 export const rendered = (pieces, own) => fill(new DocumentFragment(), emphasised(pieces.map(piece => toChild(piece, own))));
+
+/**
+ * Renders the pieces of a message, which may also have lists and quotes.
+ * @param {Piece[]} pieces
+ * @param {string[]} [own] the reader's names
+ */
+export const formatted = (pieces, own) => fill(new DocumentFragment(), structured(pieces, part => rendered(part, own)));
 
 /**
  * Renders a text that calls nobody, such as the topic.
@@ -36,7 +44,11 @@ export const excerpt = text =>
  * Only prose can have emphasis, so all else becomes a node.
  * @param {Piece} piece
  */
-const toPlain = ({ kind, text }) => (kind === 'prose' ? text : new Text(kind === 'block' ? `\n${text}\n` : text));
+function toPlain({ kind, text, name }) {
+  if (kind === 'prose') return text;
+  if (kind === 'block') return new Text(`\n${text}\n`);
+  return new Text(kind === 'link' ? name ?? text : text);
+}
 
 /**
  * @param {Piece} piece
@@ -45,7 +57,7 @@ const toPlain = ({ kind, text }) => (kind === 'prose' ? text : new Text(kind ===
  */
 function toChild({ kind, text, name }, own) {
   if (kind === 'prose') return text;
-  if (kind === 'link') return link(text);
+  if (kind === 'link') return name === undefined ? link(text) : namedLink(name, text);
   if (kind === 'inline') return copyable(make('code', {}, text), kind);
   if (kind === 'block') return copyable(make('code', { tabIndex: 0 }, text), kind, name);
   return make('mark', { className: kind === 'everyone' || own?.includes(name ?? '') ? 'me' : '' }, text);
@@ -69,6 +81,23 @@ function link(href) {
   anchor.title = href;
   anchor.replaceChildren(whole.slice(0, end), whole.length > end ? make('span', { className: 'rest' }, whole.slice(end)) : '');
   return anchor;
+}
+
+/**
+ * The words of a link can claim anything, so its real host follows them. The host is in ASCII, and has no user name.
+ * @param {string} words
+ * @param {string} href
+ */
+function namedLink(words, href) {
+  let url;
+  try {
+    url = new URL(href);
+  } catch {
+    return `[${words}](${href})`;
+  }
+  const anchor = make('a', { href, title: href, target: '_blank', rel: 'noopener noreferrer' }, make('bdi', {}, words));
+  const host = make('bdi', { className: 'host', dir: 'ltr' }, ` (${url.host})`);
+  return make('span', {}, keepMarks(anchor, '[', `](${href})`), host);
 }
 
 /**

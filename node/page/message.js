@@ -5,8 +5,9 @@ import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
 import { authorOf, callingLines, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
+import { gistsOf, titleOf } from './gist.js';
 import { mayModerate, members, personOf } from './group.js';
-import { excerpt, rendered } from './markup.js';
+import { excerpt, formatted } from './markup.js';
 import { ACK, reactionRow } from './reactions.js';
 import { bodyOf, hasRooms, roomOf } from './rooms.js';
 import { visible, when } from './text.js';
@@ -36,7 +37,7 @@ const elementsOf = (id, attribute = 'data-id') => document.querySelectorAll(`[${
 
 /**
  * Calls a handler whenever the button for an action is clicked on any message.
- * @param {'reply' | 'retract' | 'takedown' | 'jump' | 'context' | 'edit' | 'react' | 'toggle'} name
+ * @param {'reply' | 'retract' | 'takedown' | 'jump' | 'context' | 'edit' | 'react' | 'toggle' | 'link'} name
  * @param {(message: Message, pressed: HTMLButtonElement) => unknown} handler
  */
 export function onAction(name, handler) {
@@ -69,6 +70,7 @@ export function render(message, { own = isOwn(message), isResult = false } = {})
   line.classList.toggle('hook', Boolean(hook));
   line.classList.toggle('calls', !own && mentionsMe(message));
   if (alert?.state) showState(line, alert.state);
+  if (alert?.alerts) line.dataset.urgency = alert.alerts[0].urgency;
   shown.set(line, message);
   if (!to) place(line, message.index);
   offerTakedown(line);
@@ -90,6 +92,7 @@ function actionsOn({ to, file, alert }, own) {
   const buttons = [action('reply', 'Reply'), action('react', 'React')];
   // A firing alert has this button in plain sight.
   if (alert && !alert.state) buttons.push(action('toggle', 'Ack', ACK));
+  buttons.push(action('link', 'Copy link'));
   if (own && !file) buttons.push(action('edit', 'Edit'));
   if (own) buttons.push(action('retract', 'Retract'));
   else if (mayModerate()) buttons.push(action('takedown', 'Take down'));
@@ -105,10 +108,11 @@ function contentOf(message, isResult) {
   const reactions = to || isResult ? '' : reactionRow(message);
   if (file) return [attachment(file), reactions];
   const body = bodyOf(message);
-  const paragraph = make('p', { dir: 'auto' }, rendered(piecesOf(message), ownNames()));
+  const paragraph = make('p', { dir: 'auto' }, formatted(piecesOf(message), ownNames()));
   const isBrief = !alert?.state && !body.trim().includes('\n') && body.length <= 2 * ROW;
   if (!alert || isBrief || isResult) return [...foldable(paragraph, message), reactions];
-  return [make('div', { className: 'alert' }, headline(alert, paragraph), reactions), paragraph, calling(message, alert.headline)];
+  const card = make('div', { className: 'alert' }, headline(alert, paragraph), reactions, gistsOf(alert));
+  return [card, paragraph, calling(message, alert.alerts ? card.textContent : alert.headline)];
 }
 
 /**
@@ -117,8 +121,13 @@ function contentOf(message, isResult) {
  * @param {string} inSight
  */
 function calling(message, inSight) {
-  const lines = callingLines(message).filter(line => !inSight.includes(line));
+  // A hook puts stars around its title, and a headline lacks the mark of the state.
+  const unstarred = callingLines(message).map(line => line.replace(/^\*\*(.+?)\*\*/, '$1'));
+  const lines = unstarred.filter(line => !inSight.includes(line.replace(/^\[(FIRING|RESOLVED)\] /, '')));
   if (lines.length > MAX_ROWS) lines.push(`and ${lines.splice(MAX_ROWS).length} more for you`);
+  // The hook's note about a mistake, such as a mention of nobody, must not be folded away. Its sender may show it nowhere.
+  const last = bodyOf(message).slice(bodyOf(message).lastIndexOf('\n') + 1);
+  if (message.alert && last.startsWith('Note: ') && !inSight.includes(excerpt(last))) lines.push(excerpt(last));
   return lines.length ? make('div', { className: 'calling', dir: 'auto' }, lines.join('\n')) : '';
 }
 
@@ -141,15 +150,22 @@ export function showState(line, state, remark = '') {
  * @param {Alert} alert
  * @param {HTMLElement} paragraph
  */
-function headline({ state, headline: text }, paragraph) {
+function headline({ state, headline: text, heading, alerts }, paragraph) {
   const folder = button('', () => {
     paragraph.dispatchEvent(new Event('unfold', { bubbles: true }));
     folder.setAttribute('aria-expanded', String(!paragraph.toggleAttribute('hidden')));
-    if (!paragraph.hidden) folder.closest('li')?.scrollIntoView({ block: 'nearest' });
+    if (!paragraph.hidden) folder.closest('.line')?.scrollIntoView({ block: 'nearest' });
   }, 'headline');
   if (state) folder.append(make('span', { className: 'state' }), ' ');
-  const [name, ...labels] = visible(text).split(/(?= \()/);
-  folder.append(make('bdi', {}, name || 'Alert', make('small', {}, ...labels)), make('small', { className: 'remark' }));
+  if (!alerts) {
+    const [name, ...labels] = visible(text).split(/(?= \()/);
+    folder.append(make('bdi', {}, name || 'Alert', make('small', {}, ...labels)));
+  } else if (alerts.length > 1) {
+    folder.append(make('bdi', {}, visible(heading ?? 'Several alerts')));
+  } else {
+    folder.append(...titleOf(alerts[0]), heading ? make('small', {}, ' ', make('bdi', {}, visible(heading))) : '');
+  }
+  folder.append(make('small', { className: 'remark' }));
   folder.setAttribute('aria-expanded', 'false');
   paragraph.hidden = true;
   return folder;
@@ -181,7 +197,7 @@ function foldable(paragraph, message) {
     if (fold()) folder.scrollIntoView({ block: 'nearest' });
   }, 'quiet fold');
   fold();
-  return [paragraph, calling(message, lines[0].slice(0, ROW)), folder];
+  return [paragraph, calling(message, lines[0].slice(0, ROW).replaceAll('**', '')), folder];
 }
 
 /**

@@ -4,6 +4,7 @@ import { $ } from './dom.js';
 import { open } from './drafts.js';
 import { THIS_PAGE } from './identity.js';
 import { onNotificationClick } from './notifications.js';
+import { messageIn } from './permalink.js';
 import { MAIN, onRooms, openRoom } from './rooms.js';
 
 /** The most characters of a room's name. */
@@ -26,8 +27,9 @@ const address = () => (openRoom === MAIN ? THIS_PAGE : linkTo(openRoom));
 export function followAddress() {
   const follow = () => addressed() !== openRoom && open(null, addressed());
   if (roomIn(location)) follow();
-  history.replaceState(null, '', address() + location.hash);
-  onRooms(() => addressed() !== openRoom && history.pushState(null, '', address()));
+  // The link to a message stays in the address until it has been opened.
+  if (!messageIn(location)) history.replaceState(null, '', address() + location.hash);
+  onRooms(() => addressed() !== openRoom && !messageIn(location) && history.pushState(null, '', address()));
   addEventListener('popstate', follow);
 }
 

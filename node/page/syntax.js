@@ -6,7 +6,7 @@ import { visible } from './text.js';
 
 /**
  * @typedef {{ kind: 'prose' | 'inline' | 'block' | 'link' | 'person' | 'everyone', text: string, name?: string }} Piece
- *   `name` is the person who is mentioned, or the language of a block.
+ *   `name` is the person who is mentioned, the language of a block, or the words that stand for a link.
  */
 /** @typedef {{ name: string | null, start: number, end: number }} Mark One mention in a text. Without a name, it calls everyone. */
 
@@ -24,6 +24,9 @@ const INLINE = /`([^`\n]+)`/;
 
 /** A quote ends a link, unless its query holds JSON, as Grafana's does. */
 const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\0\p{Cf}]*|(?![，。、；：！？]@)[^\s<>"\0\p{Cf}])+)/u;
+
+/** `[text](url)`. The URL may have parentheses of its own, in pairs. */
+const NAMED_LINK = /\[([^[\]\n\0]{1,200})\]\((https?:\/\/(?:[^\s<>"()\0\p{Cf}]|\([^\s<>"()\0\p{Cf}]{0,200}\)){1,2000})\)/u;
 
 /** Slack's calls, which no person's name can shadow. */
 const BROADCAST = /<!(channel|here)>/;
@@ -61,7 +64,7 @@ export function parse(text, marks = []) {
   let next = 0;
   /** @param {Piece} piece */
   const fillSlots = piece => piece.text.split(SLOT).flatMap((part, at) => [...(at ? [mentions[next++]] : []), { ...piece, text: part }]);
-  return [inlineCode, links].reduce(refined, blocks(slotted + shown(done))).flatMap(fillSlots);
+  return [inlineCode, namedLinks, links].reduce(refined, blocks(slotted + shown(done))).flatMap(fillSlots);
 }
 
 /**
@@ -109,6 +112,17 @@ const inlineCode = text => text.split(INLINE).map((part, at) => (at % 2 ? { kind
  */
 export const broadcasts = text =>
   text.split(BROADCAST).map((part, at) => (at % 2 ? { kind: 'everyone', text: part === 'here' ? '@here' : '@all' } : prose(part)));
+
+/**
+ * @param {string} text
+ * @returns {Piece[]}
+ */
+function namedLinks(text) {
+  const parts = text.split(NAMED_LINK);
+  const pieces = [prose(parts[0])];
+  for (let at = 1; at < parts.length; at += 3) pieces.push({ kind: 'link', name: parts[at], text: parts[at + 1] }, prose(parts[at + 2]));
+  return pieces;
+}
 
 /**
  * @param {string} text

@@ -41,11 +41,12 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
         "messages" "narrow" "page";
         "account" "alertlist" "alerts" "api" "attachment" "attention" "board" "calls" "clock" "complete" "compose"
         "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis" "events" "files" "forms"
-        "group" "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message" "navigation"
-        "notifications" "notifier" "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe"
-        "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu"
-        "rooms" "roster" "safekeeping" "search" "session" "signin" "signout" "sound" "start" "stash" "storage"
-        "syntax" "text" "ticker" "timeline" "topic" "unread" "unsent" "whispers"
+        "gist" "group" "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message"
+        "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo" "picker" "picture"
+        "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal"
+        "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session" "signin" "signout" "sound"
+        "start" "stash" "storage" "structure" "syntax" "text" "ticker" "timeline" "topic" "unread" "unsent"
+        "whispers"
     )
 });
 

@@ -1,0 +1,112 @@
+//! The link to a message, from a pager or from the page.
+
+#![cfg(test)]
+
+use std::fs;
+
+use mesh_tests::PATIENCE;
+use mesh_tests::browser::Browser;
+use mesh_tests::http::{Hook, Visitor};
+use mesh_tests::places::{eventually, eventually_within, place_of};
+use serde_json::{Value, json};
+
+use crate::browsing::{DESK, PHONE, open};
+use crate::crew::Crew;
+use crate::gists::{alert, post};
+use crate::mesh;
+use crate::paging::{as_pager, pages};
+use crate::rooms::{create, must, say_in};
+use crate::signing_in::{add, page_of, sign_in};
+use crate::working::click;
+
+#[test]
+fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
+    let crew = Crew::with(&["alice"], |launch, home| as_pager(launch, home).with("--web-name", "localhost"));
+    fs::write(crew.path("pages"), "").unwrap();
+    let alice = crew.peer("alice");
+    create(alice, &["db"]);
+    let hook = Hook::create(alice, "prom");
+    must(alice, json!({"do": "hook", "move": "prom", "room": "db"}));
+    let Some(phone) = sign_in(&page_of(alice), &add(alice, "ana"), PHONE) else { return };
+    phone.replace_tab("about:blank");
+
+    post(alice, &hook, "mention=ana", &[alert("firing", "critical", "orders")]);
+    for number in 0..150 {
+        say_in(alice, "db", &format!("line {number}"));
+    }
+    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&crew).is_empty());
+    let call = pages(&crew).remove(0)["call"].take();
+    let url = call["url"].as_str().unwrap();
+    assert_eq!(url, format!("{}?message={}", page_of(alice), call["id"].as_str().unwrap()));
+
+    phone.new_tab(url);
+    until_in_sight(&phone, "#log .firing .summary");
+    until_in_sight(&phone, "#log .firing .offer");
+    click(&phone, "#log .firing .offer");
+    eventually("ana has the alert", || alice.ask(json!({"do": "alerts"}))["alerts"][0]["taken_by"] == json!(["ana"]));
+}
+
+#[test]
+fn the_link_of_a_bundle_leads_to_its_most_urgent_alert() {
+    let crew = Crew::with(&["alice"], |launch, home| {
+        as_pager(launch, home).with("--web-name", "localhost").with("--notify-repeat", "5m")
+    });
+    fs::write(crew.path("pages"), "").unwrap();
+    let alice = crew.peer("alice");
+    add(alice, "ana");
+    for severity in ["warning", "critical", "info"] {
+        post(alice, &Hook::create(alice, severity), "mention=ana", &[alert("firing", severity, "orders")]);
+    }
+    let critical = alice.wait("the critical alert", |event| event["from"] == "critical[hook]").text("id");
+    let has_critical = |page: &Value| page["call"]["brief"].to_string().contains("critical");
+    eventually_within(9 * PATIENCE, "ana is paged", || pages(&crew).iter().any(has_critical));
+    let call = pages(&crew).into_iter().find(has_critical).unwrap()["call"].take();
+    assert_eq!(call["url"], format!("{}?message={critical}", page_of(alice)), "{call}");
+}
+
+#[test]
+fn a_copied_link_has_no_credential_and_leads_back_to_its_message() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    create(alice, &["db"]);
+    let id = alice.say("the runbook");
+    let Some(browser) = open(alice, DESK) else { return };
+    browser.shows("the runbook");
+    browser.run(
+        "navigator.clipboard.writeText = async text => { window.copied = text };
+         document.querySelector('#log [name=link]').click()",
+    );
+    browser.until("window.copied");
+    let url = browser.run("return copied").as_str().unwrap().to_owned();
+    assert!(url.ends_with(&format!(":{}/?message={id}", Visitor::owner(alice).port())), "{url}");
+
+    alice.say(&format!("see {url}"));
+    click(&browser, "#log .bubble a");
+    browser.until("document.activeElement.matches('.line') && document.activeElement.innerText.includes('runbook')");
+}
+
+#[test]
+fn a_link_to_a_deleted_or_unknown_message_gives_a_notice() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(phone) = sign_in(&page_of(alice), &add(alice, "ana"), PHONE) else { return };
+    let deleted = alice.say("a mistake");
+    place_of(alice, &deleted);
+    must(alice, json!({"do": "retract", "message": deleted}));
+    alice.say("the latest");
+    for id in [deleted.as_str(), "nonsense"] {
+        phone.replace_tab(&format!("{}?message={id}", page_of(alice)));
+        phone.shows("The link leads to a message that has been deleted");
+        phone.shows("the latest");
+    }
+}
+
+/// Waits until an element is on the screen, with nothing in front of it.
+fn until_in_sight(browser: &Browser, selector: &str) {
+    browser.until(&format!(
+        "[...document.querySelectorAll('{selector}')].some(element => {{
+           const {{ x, y, height }} = element.getBoundingClientRect();
+           return element.contains(document.elementFromPoint(x + 4, y + height / 2));
+         }})"
+    ));
+}
