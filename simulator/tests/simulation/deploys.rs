@@ -24,6 +24,12 @@ fn spares_get_the_seats_of_voters_that_leave_together() {
     play_all(&testkit::seeds("SIM", 2_000, 500), leave_together);
 }
 
+/// In this schedule, the news of the handover overtakes the leader's last heartbeat, which has the decision.
+#[test]
+fn a_leader_that_has_lost_its_seat_stays_until_the_new_voter_knows_it() {
+    play_all(&[1_799_043_054_223], leave_together);
+}
+
 #[test]
 fn a_blue_green_deploy_of_seven_voters_on_slow_disks_needs_no_takeover() {
     let (mut world, old) = loud_world(1, 7);

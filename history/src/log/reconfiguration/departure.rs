@@ -37,6 +37,8 @@ pub(crate) struct Departure<P> {
     last_progress_at: Instant,
     /// True once a caught-up spare was ready to take the seat of a leaving voter.
     has_found_spare: bool,
+    /// True if this member has led since it began to leave.
+    has_led: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -77,6 +79,7 @@ impl<P: Peer> Departure<P> {
             progress: Progress::of(replica),
             last_progress_at: now,
             has_found_spare: false,
+            has_led: false,
         }
     }
 
@@ -105,10 +108,11 @@ impl<P: Peer> Departure<P> {
         }
         let is_spare_ready = situation.seats_a_leaver() && situation.has_spare_with(self.decided_at_first);
         self.has_found_spare |= is_spare_ready;
+        self.has_led |= situation.leading.is_some();
 
         let Stage::Waiting { at_least, .. } = self.stage else { return };
         // Once the spares are seated, a leader still has to see that they know it.
-        let is_finishing = self.has_found_spare && !situation.is_config_known();
+        let is_finishing = self.has_found_spare && !self.is_config_known(situation);
         let deadline = if situation.has_quorum() && (is_spare_ready || is_finishing) {
             let stalled_at = self.last_progress_at + SEAT_STALL_TIMEOUT;
             at_least.max(stalled_at.min(self.began + SEAT_TIMEOUT))
@@ -146,14 +150,14 @@ impl<P: Peer> Departure<P> {
     fn may_go(&self, situation: &Situation<'_, P>) -> bool {
         let is_voter = situation.is_voter();
         if !situation.has_fixed_voters() {
-            return !is_voter && situation.is_config_known();
+            return !is_voter && self.is_config_known(situation);
         }
         if situation.seats_a_leaver() && situation.spares().next().is_some() {
             return false;
         }
         if is_voter {
             // Nobody can take the seat.
-            return situation.is_config_known() || !situation.has_quorum();
+            return self.is_config_known(situation) || !situation.has_quorum();
         }
         // The leader may have chosen this spare for a seat just before it heard that the spare leaves too. That
         // proposal arrives within a heartbeat, and this member then waits like any other voter.
@@ -161,7 +165,15 @@ impl<P: Peer> Departure<P> {
         if may_be_chosen && situation.clock.now < self.began + situation.clock.heartbeat {
             return false;
         }
-        situation.is_config_known()
+        self.is_config_known(situation)
+    }
+
+    /// Returns false if it is up to this member to tell the voters that their configuration is decided, and they have yet
+    /// to confirm that. If it left now, they could wait for the votes of the previous voters for ever.
+    fn is_config_known(&self, situation: &Situation<'_, P>) -> bool {
+        // A leader loses the lead along with its seat, and its last message may then arrive too late to count.
+        let is_responsible = situation.leading.is_some() || (self.has_led && self.has_found_spare);
+        !is_responsible || situation.have_voters_confirmed()
     }
 
     /// Tells the operator what it means that this member leaves before a spare has safely taken its seat.
@@ -180,7 +192,7 @@ impl<P: Peer> Departure<P> {
                      run `folkmoot takeover`"
                 );
             }
-        } else if self.has_found_spare && !situation.is_config_known() {
+        } else if self.has_found_spare && !self.is_config_known(situation) {
             warn!(
                 "this member leaves before the new voters have confirmed their seats. If `status` shows no quorum \
                  there, start this member again with its data directory, or run `folkmoot takeover`"
@@ -268,14 +280,13 @@ impl<P: Peer> Situation<'_, P> {
         self.replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::Strict, counts))
     }
 
-    /// Returns false if this member leads, and more than half of the voters have yet to learn that their configuration
-    /// is decided. If the leader left before that, they could wait for the votes of the previous voters for ever.
-    fn is_config_known(&self) -> bool {
-        let Some(leading) = self.leading else { return true };
+    /// Returns true if more than half of the voters have said that they know their configuration to be decided.
+    fn have_voters_confirmed(&self) -> bool {
         let Some((index, config)) = self.replica.prefix().config() else { return true };
         config.is_quorum(QuorumRule::Strict, |voter| {
+            let has_stored = self.leading.is_none_or(|leading| leading.acked(voter) >= index);
             let has_decided = self.peers.statuses().get(voter).is_some_and(|status| status.decided >= index);
-            voter == self.me() || (leading.acked(voter) >= index && has_decided)
+            voter == self.me() || (has_stored && has_decided)
         })
     }
 }
