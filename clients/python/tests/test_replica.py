@@ -47,7 +47,8 @@ class ReplicaTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(await asyncio.to_thread(replicas[second].wait), 0)
             self.assertFalse((self.home / second / "control").exists(), "its member has not left yet")
             await self.worker(besides=second)
-        self.assertEqual([step for step, _ in self.journal()], ["begin", "end"] * (len(self.journal()) // 2) + ["begin"])
+        steps = [step for step, _ in self.journal()]
+        self.assertEqual(steps, ["begin", "end"] * (len(steps) // 2) + ["begin"])
 
     def start(self, name, ports):
         readme = (Path(__file__).parents[1] / "README.md").read_text()
@@ -73,7 +74,7 @@ class ReplicaTest(unittest.IsolatedAsyncioTestCase):
         return [line.split() for line in (self.home / "journal").read_text().splitlines()]
 
     async def worker(self, besides=None):
-        """Waits until a replica has been working for a second, since the lead may still move just after the founding."""
+        """Waits until a replica has worked for a second, since the lead may still move just after the founding."""
         while True:
             before = self.journal()
             await asyncio.sleep(1)
