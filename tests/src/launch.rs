@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
 
-use crate::bell::{Bell, PATIENCE};
+use crate::bell::PATIENCE;
 use crate::process::Process;
 use crate::program;
 
@@ -168,9 +167,20 @@ impl Outcome {
     pub fn of(label: &str, command: &mut Command) -> Self {
         // Where lines are counted, none is wanted that was not asked for here.
         let command = command.env_remove("RUST_LOG");
-        let process = Process::start(label, command, Arc::new(Bell::default()), |_| ());
+        let process = Process::spawn(label, command);
         process.close_stdin();
         let code = process.exit_code_within(PATIENCE * 2);
         Self { code, stdout: process.stdout(), stderr: process.stderr() }
+    }
+
+    /// Returns the stdout of a run that must have succeeded. `what` names the run in the message of a failure.
+    ///
+    /// # Panics
+    ///
+    /// If the exit code is not 0.
+    #[track_caller]
+    pub fn expect_success(&self, what: &str) -> String {
+        assert_eq!(self.code, 0, "{what}: {self:?}");
+        self.stdout.join("\n")
     }
 }

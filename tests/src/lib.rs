@@ -10,6 +10,9 @@
 //! assert_eq!(mesh.agree().name, "bob");
 //! ```
 //!
+//! The cluster also owns a [`Home`]: a temporary directory for data directories and control sockets, in which shell
+//! commands run. [`Cluster::durable`] starts members that use it.
+//!
 //! These rules hold for every test:
 //!
 //! - The harness builds the program once, before the first test that runs it ([`program`]).
@@ -31,12 +34,14 @@ pub mod fates;
 pub mod firefox;
 mod heartbeats;
 pub mod help;
+mod home;
 pub mod http;
 pub mod kv;
 mod launch;
 mod network;
 mod peer;
 pub mod places;
+mod polling;
 pub mod ports;
 mod private;
 mod process;
@@ -50,9 +55,10 @@ pub mod watch;
 
 pub use bell::{Bell, PATIENCE};
 pub use cases::side_by_side;
-pub use cluster::{Cluster, unique_group};
+pub use cluster::{Cluster, Recipe, unique_group};
 pub use control::Control;
 pub use heartbeats::Heartbeats;
+pub use home::Home;
 pub use launch::{Launch, Outcome};
 pub use network::Network;
 pub use peer::{Event, Peer};

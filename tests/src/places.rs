@@ -1,19 +1,28 @@
 //! The places of lines in the history, as peers report them.
 
-use std::thread;
-use std::time::{Duration, Instant};
-
 use serde_json::{Value, json};
 
+pub use crate::cluster::until_voters;
+pub use crate::polling::{eventually, eventually_within};
 use crate::{Cluster, PATIENCE, Peer};
-
-/// The pause between two questions about a state that no event reports.
-const POLL: Duration = Duration::from_millis(50);
 
 /// Returns the place of a line, once this peer has reported it.
 pub fn place_of(peer: &Peer, id: &str) -> u64 {
     let confirmed = peer.wait(&format!("confirmed {id}"), |event| event.is("confirmed") && event["id"] == *id);
     confirmed["index"].as_u64().expect("an index is a number")
+}
+
+/// Waits until all live members have confirmed the message with this id.
+pub fn until_confirmed(mesh: &Cluster, id: &str) {
+    for peer in mesh.live() {
+        place_of(peer, id);
+    }
+}
+
+/// Has a member say something, and waits until all live members have confirmed it.
+pub fn say_confirmed(mesh: &Cluster, name: &str, text: &str) {
+    let id = mesh.peer(name).say(text);
+    until_confirmed(mesh, &id);
 }
 
 /// All the confirmed lines that a peer has.
@@ -36,12 +45,6 @@ pub fn until_merged(mesh: &Cluster, messages: usize) {
     });
 }
 
-/// Waits until so many vote, as far as each knows.
-pub fn until_voters(mesh: &Cluster, voters: u64) {
-    let knows = |peer: &&Peer| peer.ask(json!({"do": "status"}))["voters"].as_u64() == Some(voters);
-    eventually(&format!("{voters} vote"), || mesh.live().iter().all(knows));
-}
-
 /// Waits until no voter is missing any more.
 pub fn until_nobody_misses(mesh: &Cluster) {
     let misses_nobody = |peer: &&Peer| {
@@ -49,26 +52,4 @@ pub fn until_nobody_misses(mesh: &Cluster) {
         status["quorum"] == true && status["missing"] == json!([])
     };
     eventually("no voter is missing", || mesh.live().iter().all(misses_nobody));
-}
-
-/// Asks again and again, for what no event reports.
-///
-/// # Panics
-///
-/// If it is not so in time.
-pub fn eventually(what: &str, so: impl Fn() -> bool) {
-    eventually_within(PATIENCE, what, so);
-}
-
-/// Waits like [`eventually`], for something that takes longer.
-///
-/// # Panics
-///
-/// It is not so within the limit.
-pub fn eventually_within(limit: Duration, what: &str, so: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !so() {
-        assert!(began.elapsed() < limit, "not so within {limit:?}: {what}");
-        thread::sleep(POLL);
-    }
 }

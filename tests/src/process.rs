@@ -55,20 +55,29 @@ impl Process {
         bell: Arc<Bell>,
         on_line: impl FnMut(&str) + Send + 'static,
     ) -> Self {
-        let (mut process, stdout) = Self::spawn(label, command, bell);
+        let (mut process, stdout) = Self::start_piped(label, command, bell);
         process.watch(stdout, |watched| &watched.stdout, on_line);
         process
     }
 
+    /// Starts a program and keeps every line of its output. Most tests need no more than this.
+    ///
+    /// # Panics
+    ///
+    /// If it cannot be started.
+    pub fn spawn(label: &str, command: &mut Command) -> Self {
+        Self::start(label, command, Arc::default(), |_| ())
+    }
+
     /// Starts a program whose stdout nobody reads, until it is dropped by [`Process::close_stdout`].
     pub fn start_unread(label: &str, command: &mut Command) -> Self {
-        let (process, stdout) = Self::spawn(label, command, Arc::default());
+        let (process, stdout) = Self::start_piped(label, command, Arc::default());
         *lock(&process.watched.open) -= 1;
         *lock(&process.stdout) = Some(stdout);
         process
     }
 
-    fn spawn(label: &str, command: &mut Command, bell: Arc<Bell>) -> (Self, ChildStdout) {
+    fn start_piped(label: &str, command: &mut Command, bell: Arc<Bell>) -> (Self, ChildStdout) {
         for dying in DYING.take() {
             dying.bell.wait(PATIENCE, || *lock(&dying.status)).expect("a killed process ends");
         }

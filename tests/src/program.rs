@@ -34,6 +34,15 @@ pub fn clean(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
+/// Returns a [`clean`] command that runs the program under test with these arguments.
+///
+/// Use [`Home::node`](crate::Home::node) instead if the arguments have relative paths.
+pub fn command(arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Command {
+    let mut command = clean(node());
+    command.args(arguments);
+    command
+}
+
 /// Removes the variables about the running test. Build scripts would see them change, and cargo would build everything again.
 pub fn forget_package(command: &mut Command) {
     let of_the_test = |name: &String| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
