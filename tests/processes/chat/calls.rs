@@ -388,8 +388,8 @@ fn a_member_that_runs_a_job_pages_private_messages() {
     };
     mesh.start(host(&mesh, "alice")).ready();
     let member = host(&mesh, "bob").with("--notify", r#"cat >>"$PAGED""#).command();
-    let mut command = program::clean(program::node());
-    command.args(["run", "--on-leader"]).args(member.get_args()).args(["--", "sleep", "60"]).env("PAGED", &paged);
+    let mut command = program::command(["run", "--on-leader"]);
+    command.args(member.get_args()).args(["--", "sleep", "60"]).env("PAGED", &paged);
     let _bob = Process::start("bob", &mut command, Arc::default(), |_| ());
     let alice = mesh.peer("alice");
     alice.meets("bob");

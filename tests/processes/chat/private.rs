@@ -10,11 +10,11 @@ use std::time::Instant;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{PATIENCE, Peer, Process, ports};
+use mesh_tests::{Cluster, PATIENCE, Peer, Process, ports};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::Crew;
+use super::hosting::{admit_guest, start_hosts};
 
 fn deliver(from: &Peer, to: &str, text: &str) -> Value {
     let sent = from.ask(json!({"do": "msg", "to": to, "text": text}));
@@ -29,25 +29,25 @@ struct Headless {
 }
 
 impl Headless {
-    fn start(crew: &Crew) -> Self {
-        let (alice, port) = (crew.mesh.peer("alice"), ports::free());
-        let (before, launch) = (alice.events().len(), crew.launch("bob").with("--web", port).switch("--headless"));
-        let mut command = launch.with("--data-dir", crew.path("bob").display()).command();
+    fn start(mesh: &Cluster) -> Self {
+        let (alice, port) = (mesh.peer("alice"), ports::free());
+        let (before, launch) = (alice.events().len(), mesh.diskless("bob").with("--web", port).switch("--headless"));
+        let mut command = launch.with("--data-dir", mesh.path("bob").display()).command();
         let process = Process::start("bob", &mut command, Arc::default(), |_| ());
         alice.wait_after(before, PATIENCE, "bob", |event| event.is("joined"));
         let link = || {
-            let links = fs::read_to_string(crew.path("bob/web-link")).ok()?;
+            let links = fs::read_to_string(mesh.path("bob/web-link")).ok()?;
             links.lines().next().filter(|link| link.contains(&format!(":{port}/"))).map(Visitor::with_link)
         };
         eventually("bob serves his page", || link().is_some());
         Self { process, owner: link().unwrap() }
     }
 
-    fn restart(self, crew: &Crew, signal: Signal) -> Self {
+    fn restart(self, mesh: &Cluster, signal: Signal) -> Self {
         self.process.signal(signal);
         self.process.exit_code();
-        crew.mesh.agree();
-        Self::start(crew)
+        mesh.agree();
+        Self::start(mesh)
     }
 
     /// Follows the events as the page does, which promises receipts, up to the first private message.
@@ -65,34 +65,34 @@ impl Headless {
 
 #[test]
 fn a_headless_member_keeps_a_private_message_until_it_is_seen_but_never_in_a_backup_or_an_export() {
-    let crew = Crew::of(&["alice"]);
-    let (alice, bob) = (crew.mesh.peer("alice"), Headless::start(&crew));
+    let mesh = Cluster::durable(&["alice"]);
+    let (alice, bob) = (mesh.peer("alice"), Headless::start(&mesh));
     place_of(alice, &alice.say("for everybody"));
     let id = deliver(alice, "bob", "hunter2");
-    let bob = bob.restart(&crew, Signal::KILL);
+    let bob = bob.restart(&mesh, Signal::KILL);
     assert_eq!(bob.first_private()["id"], id);
     // The page had the message, but has sent no receipt.
-    let bob = bob.restart(&crew, Signal::KILL);
+    let bob = bob.restart(&mesh, Signal::KILL);
     assert_eq!(bob.first_private()["text"], "hunter2");
 
-    eventually("bob has the history", || crew.output("bob", &["export"]).contains("for everybody"));
-    crew.output("bob", &["backup", "backup.db"]);
-    let backup = String::from_utf8_lossy(&fs::read(crew.path("backup.db")).unwrap()).into_owned();
-    for copy in [backup, crew.output("bob", &["export"])] {
+    eventually("bob has the history", || mesh.output("bob", &["export"]).contains("for everybody"));
+    mesh.output("bob", &["backup", "backup.db"]);
+    let backup = String::from_utf8_lossy(&fs::read(mesh.path("backup.db")).unwrap()).into_owned();
+    for copy in [backup, mesh.output("bob", &["export"])] {
         assert!(copy.contains("for everybody") && !copy.contains("hunter2"));
     }
 
     assert_eq!(bob.owner.act(&json!({"do": "seen", "message": id}).to_string())["event"], "reply");
-    let bob = bob.restart(&crew, Signal::TERM);
+    let bob = bob.restart(&mesh, Signal::TERM);
     deliver(alice, "bob", "later");
     assert_eq!(bob.first_private()["text"], "later");
 }
 
 #[test]
 fn the_reply_to_a_private_message_is_private() {
-    let crew = Crew::of_hosts(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
-    let dora = crew.guest("bob", "dora");
+    let mesh = start_hosts(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let dora = admit_guest(&mesh, "bob", "dora");
     let mut events = dora.follow("");
     let to_bob = deliver(alice, "bob", "the password?");
     bob.ask(json!({"do": "reply", "message": to_bob, "text": "hunter2"}));

@@ -6,10 +6,10 @@ use std::fs;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually_within, place_of, until_voters};
-use mesh_tests::{Launch, Outcome, PATIENCE, Peer, ports, program};
+use mesh_tests::{Cluster, Launch, PATIENCE, Peer, ports};
 use serde_json::json;
 
-use super::Crew;
+use super::hosting::host_launch;
 use super::visiting::{file_of, upload};
 
 const NAMES: [&str; 3] = ["alice", "bob", "carol"];
@@ -17,135 +17,133 @@ const NAMES: [&str; 3] = ["alice", "bob", "carol"];
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
-    let mut crew = Crew::of(&[]);
+    let mut mesh = Cluster::durable(&[]);
     let ports = NAMES.map(|_| ports::free());
     let launches = [0, 1, 2].map(|at| {
-        let launch = crew.host(NAMES[at]).port(ports[at]).with("--voters", 3);
+        let launch = host_launch(&mesh, NAMES[at]).port(ports[at]).with("--voters", 3);
         ports.iter().map(|port| format!("127.0.0.1:{port}")).fold(launch, Launch::leader)
     });
     for launch in &launches {
-        crew.mesh.start(launch.clone().with("--keep", "1MiB"));
+        mesh.start(launch.clone().with("--keep", "1MiB"));
     }
-    until_voters(&crew.mesh, 3);
-    crew.mesh.all_linked();
-    write_until_trimmed(&crew);
-    let alice = crew.mesh.peer("alice");
+    until_voters(&mesh, 3);
+    mesh.all_linked();
+    write_until_trimmed(&mesh);
+    let alice = mesh.peer("alice");
     let sent = upload(&Visitor::owner(alice), "name=runbook", "restart it");
     place_of(alice, sent["message"].as_str().unwrap());
     // This also puts the file behind everybody's latest snapshot.
-    write_until_trimmed(&crew);
-    write_until_trimmed(&crew);
+    write_until_trimmed(&mesh);
+    write_until_trimmed(&mesh);
 
     for (name, launch) in NAMES.into_iter().zip(launches) {
-        crew.mesh.peer(name).kill();
-        fs::remove_dir_all(crew.path(name)).unwrap();
-        crew.mesh.start(launch.with("--keep", "1h").with("--file-quota", "50MiB")).ready();
+        mesh.peer(name).kill();
+        fs::remove_dir_all(mesh.path(name)).unwrap();
+        mesh.start(launch.with("--keep", "1h").with("--file-quota", "50MiB")).ready();
         // A rollout may wait for either check.
         eventually_within(6 * PATIENCE, "the new host is healthy", || {
-            Visitor::owner(crew.mesh.peer(name)).get("/ready").status == 200 || crew.run(name, &["doctor"]).code == 0
+            Visitor::owner(mesh.peer(name)).get("/ready").status == 200 || mesh.run(name, &["doctor"]).code == 0
         });
-        assert!(crew.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
+        assert!(mesh.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
     }
     for name in NAMES {
-        assert!(crew.output(name, &["export"]).contains("runbook"));
-        assert_eq!(crew.output(name, &["fetch", file_of(&sent), "--output", "-"]), "restart it");
+        assert!(mesh.output(name, &["export"]).contains("runbook"));
+        assert_eq!(mesh.output(name, &["fetch", file_of(&sent), "--output", "-"]), "restart it");
     }
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
-    let mut crew = Crew::of(&[]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.host(name).with("--voters", 1).with("--keep", "1MiB"));
-    crew.mesh.start(alice).ready();
-    write_until_trimmed(&crew);
-    crew.output("alice", &["say", "runbook"]);
-    write_until_trimmed(&crew);
-    write_until_trimmed(&crew);
-    assert!(crew.output("alice", &["backup", "backup.db"]).contains("it begins at #"));
-    crew.mesh.peer("alice").kill();
+    let mut mesh = Cluster::durable(&[]);
+    let [alice, bob] = ["alice", "bob"].map(|name| host_launch(&mesh, name).with("--voters", 1).with("--keep", "1MiB"));
+    mesh.start(alice).ready();
+    write_until_trimmed(&mesh);
+    mesh.output("alice", &["say", "runbook"]);
+    write_until_trimmed(&mesh);
+    write_until_trimmed(&mesh);
+    assert!(mesh.output("alice", &["backup", "backup.db"]).contains("it begins at #"));
+    mesh.peer("alice").kill();
 
-    let mut restore = program::clean(program::node());
-    restore.args(["restore", "backup.db", "--data-dir", "bob"]).current_dir(&crew.home);
-    let restored = Outcome::of("restore", &mut restore);
+    let restored = mesh.home().run("restore backup.db --data-dir bob");
     assert!(restored.stdout.concat().contains("history   from #"), "{restored:?}");
-    crew.mesh.start(bob).ready();
-    eventually_within(PATIENCE, "bob takes over", || crew.run("bob", &["takeover", "alice"]).code == 0);
-    write_until_trimmed(&crew);
-    assert!(crew.output("bob", &["export"]).contains("runbook"));
+    mesh.start(bob).ready();
+    eventually_within(PATIENCE, "bob takes over", || mesh.run("bob", &["takeover", "alice"]).code == 0);
+    write_until_trimmed(&mesh);
+    assert!(mesh.output("bob", &["export"]).contains("runbook"));
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_first_cut_of_a_log_without_snapshots_spares_the_latest_messages() {
-    let mut crew = Crew::of(&[]);
-    let launch = crew.host("alice").with("--voters", 1);
-    let alice = crew.mesh.start(launch.clone());
+    let mut mesh = Cluster::durable(&[]);
+    let launch = host_launch(&mesh, "alice").with("--voters", 1);
+    let alice = mesh.start(launch.clone());
     alice.ready();
     for _ in 0..200 {
         place_of(alice, &alice.say(&"filler ".repeat(1_000)));
     }
     alice.kill();
-    let alice = crew.mesh.start(launch.with("--keep", "1MiB"));
+    let alice = mesh.start(launch.with("--keep", "1MiB"));
     alice.ready();
     eventually_within(6 * PATIENCE, "the log is cut", || {
         place_of(alice, &alice.say(&"filler ".repeat(300)));
         first_index(alice) > Some(1)
     });
-    let kept = crew.output("alice", &["export"]).len();
+    let kept = mesh.output("alice", &["export"]).len();
     assert!((200_000..1_000_000).contains(&kept), "{kept} bytes are left");
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_new_host_becomes_ready_without_a_file_that_it_has_no_room_for() {
-    let mut crew = Crew::of(&[]);
-    let alice = crew.mesh.start(crew.host("alice"));
+    let mut mesh = Cluster::durable(&[]);
+    let alice = mesh.start(host_launch(&mesh, "alice"));
     alice.ready();
     upload(&Visitor::owner(alice), "name=large", &"x".repeat(200_000));
     let small = upload(&Visitor::owner(alice), "name=small", "x");
-    let launch = crew.host("bob").leader(crew.mesh.peer("alice").address()).with("--file-quota", "100KiB");
-    let bob = Visitor::owner(crew.mesh.start(launch));
+    let launch = host_launch(&mesh, "bob").leader(mesh.peer("alice").address()).with("--file-quota", "100KiB");
+    let bob = Visitor::owner(mesh.start(launch));
     eventually_within(6 * PATIENCE, "bob is ready", || bob.get("/ready").status == 200);
-    assert!(crew.path("bob").join("files").join(file_of(&small)).exists());
+    assert!(mesh.path("bob").join("files").join(file_of(&small)).exists());
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_new_host_is_not_excused_from_a_file_by_copies_in_memory() {
-    let mut crew = Crew::of(&[]);
-    let address = crew.mesh.start(crew.host("alice")).address();
+    let mut mesh = Cluster::durable(&[]);
+    let address = mesh.start(host_launch(&mesh, "alice")).address();
     for name in ["bob", "carol"] {
-        crew.mesh.start(crew.mesh.launch(name).leader(&address)).ready();
+        mesh.start(mesh.launch(name).leader(&address)).ready();
     }
-    crew.mesh.all_linked();
-    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=runbook", "steps");
+    mesh.all_linked();
+    let sent = upload(&Visitor::owner(mesh.peer("alice")), "name=runbook", "steps");
     assert_eq!(sent["copies"], 3);
-    let dave = Visitor::owner(crew.mesh.start(crew.host("dave").leader(&address)));
+    let dave = Visitor::owner(mesh.start(host_launch(&mesh, "dave").leader(&address)));
     eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
-    assert!(crew.path("dave").join("files").join(file_of(&sent)).exists());
+    assert!(mesh.path("dave").join("files").join(file_of(&sent)).exists());
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_spare_that_was_ready_waits_for_the_files_of_a_retired_host() {
-    let mut crew = Crew::of(&[]);
+    let mut mesh = Cluster::durable(&[]);
     for name in NAMES {
-        crew.mesh.start(crew.host(name).with("--voters", 1)).ready();
+        mesh.start(host_launch(&mesh, name).with("--voters", 1)).ready();
     }
-    crew.mesh.all_linked();
-    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=runbook", "steps");
-    let dave = Visitor::owner(crew.mesh.start(crew.host("dave").with("--voters", 1)));
+    mesh.all_linked();
+    let sent = upload(&Visitor::owner(mesh.peer("alice")), "name=runbook", "steps");
+    let dave = Visitor::owner(mesh.start(host_launch(&mesh, "dave").with("--voters", 1)));
     let until_ready = || eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
     until_ready();
-    crew.mesh.peer("bob").kill();
+    mesh.peer("bob").kill();
     until_ready();
-    assert!(crew.path("dave").join("files").join(file_of(&sent)).exists());
+    assert!(mesh.path("dave").join("files").join(file_of(&sent)).exists());
 }
 
 /// Writes until every member has deleted another part of its log.
-fn write_until_trimmed(crew: &Crew) {
-    let peers = crew.mesh.live();
+fn write_until_trimmed(mesh: &Cluster) {
+    let peers = mesh.live();
     let before: Vec<_> = peers.iter().map(|peer| first_index(peer)).collect();
     eventually_within(6 * PATIENCE, "all have cut their logs", || {
         place_of(peers[0], &peers[0].say(&"filler ".repeat(1_000)));

@@ -1,9 +1,8 @@
 //! The syntax of a search.
 
+use mesh_tests::Cluster;
 use mesh_tests::places::place_of;
 use serde_json::json;
-
-use super::Crew;
 
 const SAID: [(&str, &str); 4] = [
     ("alice", "10.0.3.15 is down"),
@@ -14,11 +13,11 @@ const SAID: [(&str, &str); 4] = [
 
 #[test]
 fn a_query_has_phrases_prefixes_and_authors_on_disk_and_in_memory_and_words_have_none() {
-    let mut crew = Crew::of(&["alice"]);
-    crew.mesh.start(crew.launch("bob")).ready();
+    let mut mesh = Cluster::durable(&["alice"]);
+    mesh.start(mesh.diskless("bob")).ready();
     for (name, text) in SAID {
-        let id = crew.mesh.peer(name).say(text);
-        crew.mesh.peers().iter().for_each(|peer| _ = place_of(peer, &id));
+        let id = mesh.peer(name).say(text);
+        mesh.peers().iter().for_each(|peer| _ = place_of(peer, &id));
     }
     for (field, asked, wanted) in [
         ("query", "10.0.3.15", &[0][..]),
@@ -31,7 +30,7 @@ fn a_query_has_phrases_prefixes_and_authors_on_disk_and_in_memory_and_words_have
         ("words", "from:bob", &[]),
     ] {
         let wanted: Vec<_> = wanted.iter().map(|number: &usize| SAID[*number].1).collect();
-        for peer in crew.mesh.peers() {
+        for peer in mesh.peers() {
             let reply = peer.ask(json!({"do": "search", field: asked}));
             let found: Vec<_> =
                 reply["entries"].as_array().unwrap().iter().map(|entry| entry["text"].clone()).collect();

@@ -2,28 +2,27 @@
 
 #![cfg(test)]
 
+use mesh_tests::Cluster;
 use mesh_tests::places::{place_of, until_merged};
 use serde_json::Value;
 
-use super::Crew;
-
 #[test]
 fn an_export_since_a_time_equals_a_filtered_export_although_a_merge_has_mixed_the_times() {
-    let mut crew = Crew::of(&[]);
+    let mut mesh = Cluster::durable(&[]);
     for name in ["alice", "bob"] {
-        let launch = crew.mesh.launch(name).with("--control", crew.path(&format!("{name}.sock")).display());
-        crew.mesh.start(launch.with("--data-dir", crew.path(name).display())).ready();
+        let launch = mesh.launch(name).with("--control", mesh.path(&format!("{name}.sock")).display());
+        mesh.start(launch.with("--data-dir", mesh.path(name).display())).ready();
     }
     for number in 0..6 {
-        let peer = crew.mesh.live()[number % 2];
+        let peer = mesh.live()[number % 2];
         place_of(peer, &peer.say(&number.to_string()));
     }
     // She has no disk, so she answers from memory.
-    crew.mesh.start(crew.launch("carol")).ready();
-    until_merged(&crew.mesh, 6);
+    mesh.start(mesh.diskless("carol")).ready();
+    until_merged(&mesh, 6);
     for name in ["alice", "bob", "carol"] {
         let export = |bounds: &[&str]| -> Vec<Value> {
-            let output = crew.output(name, &[&["export", "--format", "jsonl"], bounds].concat());
+            let output = mesh.output(name, &[&["export", "--format", "jsonl"], bounds].concat());
             output.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
         };
         let all = export(&[]);

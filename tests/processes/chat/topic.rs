@@ -1,15 +1,16 @@
 //! The topic of the chat.
 
+use mesh_tests::Cluster;
 use mesh_tests::places::{eventually, history, place_of};
 use serde_json::json;
 
-use super::Crew;
+use super::hosting::{admit_guest, start_host, start_hosts};
 
 #[test]
 fn a_member_sets_the_topic_for_everyone_and_a_guest_only_reads_it() {
-    let crew = Crew::of_hosts(&["alice", "bob"]);
-    let (alice, dora) = (crew.mesh.peer("alice"), crew.guest("alice", "dora"));
-    crew.output("bob", &["topic", "db1 is down"]);
+    let mesh = start_hosts(&["alice", "bob"]);
+    let (alice, dora) = (mesh.peer("alice"), admit_guest(&mesh, "alice", "dora"));
+    mesh.output("bob", &["topic", "db1 is down"]);
     let topic = alice.wait("the topic", |event| event.is("topic"));
     assert_eq!((&topic["text"], &topic["by"]), (&json!("db1 is down"), &json!("bob")));
     for command in [r#"{"do":"topic","text":"mine"}"#, r#"{"do":"type","line":"/topic mine"}"#] {
@@ -20,16 +21,16 @@ fn a_member_sets_the_topic_for_everyone_and_a_guest_only_reads_it() {
 
 #[test]
 fn the_topic_outlasts_its_message_and_a_restart_and_reaches_a_newcomer() {
-    let (mut crew, options) = (Crew::of(&[]), ["--voters=1", "--keep=1s"]);
-    let alice = crew.start_with("alice", &options);
+    let (mut mesh, options) = (Cluster::durable(&[]), ["--voters=1", "--keep=1s"]);
+    let alice = start_host(&mut mesh, "alice", &options);
     assert!(alice.ask(json!({"do": "topic", "text": "db1 is down"})).is("reply"));
     place_of(alice, &alice.hears("set the topic: db1 is down").text("id"));
     eventually("the history has dropped that message", || {
         alice.say("filler");
         history(alice).iter().all(|entry| entry["text"] == "filler")
     });
-    crew.leave("alice");
-    assert_eq!(crew.start_with("alice", &options).ask(json!({"do": "topic"}))["text"], "db1 is down");
-    let bob = crew.mesh.join("bob");
+    mesh.leave("alice");
+    assert_eq!(start_host(&mut mesh, "alice", &options).ask(json!({"do": "topic"}))["text"], "db1 is down");
+    let bob = mesh.join("bob");
     eventually("bob has the topic", || bob.ask(json!({"do": "topic"}))["text"] == "db1 is down");
 }

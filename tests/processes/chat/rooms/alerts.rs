@@ -2,14 +2,16 @@
 
 use mesh_tests::PATIENCE;
 use mesh_tests::http::Hook;
+use mesh_tests::places::until_confirmed;
 use serde_json::json;
 
-use super::{Crew, done, entries, heard, react, texts};
+use super::{done, entries, heard, react, start_with_rooms, texts};
+use crate::chat::hosting::start_hosts;
 
 #[test]
 fn a_ticket_number_that_looks_like_a_label_stays_in_the_text_and_the_headline() {
-    let crew = Crew::with_rooms(&["alice"], &["db"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_with_rooms(&["alice"], &["db"]);
+    let alice = mesh.peer("alice");
     let hook = Hook::create(alice, "tickets");
     for text in ["[#INC-12] opened", "[#INC-13] opened"] {
         assert_eq!(hook.post(alice, text).status, 200);
@@ -19,8 +21,8 @@ fn a_ticket_number_that_looks_like_a_label_stays_in_the_text_and_the_headline() 
 
 #[test]
 fn a_hook_posts_once_into_its_room_and_into_main_while_that_is_archived() {
-    let crew = Crew::with_rooms(&["alice", "bob"], &["db", "web"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let mesh = start_with_rooms(&["alice", "bob"], &["db", "web"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let hook = Hook::create(alice, "prom");
     let post = |text| {
         for receiver in [alice, bob] {
@@ -28,16 +30,16 @@ fn a_hook_posts_once_into_its_room_and_into_main_while_that_is_archived() {
         }
     };
     post("[#web] unbound");
-    crew.output("alice", &["hook", "move", "prom", "--room", "db"]);
+    mesh.output("alice", &["hook", "move", "prom", "--room", "db"]);
     assert_eq!(done(bob, json!({"do": "hook"}))["hooks"][0]["room"], "db");
     post("bound");
-    crew.output("bob", &["room", "archive", "db"]);
+    mesh.output("bob", &["room", "archive", "db"]);
     post("archived");
-    crew.output("bob", &["room", "reopen", "db"]);
+    mesh.output("bob", &["room", "reopen", "db"]);
     post("[#web] reopened");
-    crew.output("bob", &["hook", "move", "prom", "--room", "main"]);
+    mesh.output("bob", &["hook", "move", "prom", "--room", "main"]);
     post("moved back");
-    crew.confirm(&bob.hears("moved back").text("id"));
+    until_confirmed(&mesh, &bob.hears("moved back").text("id"));
     assert_eq!(texts(bob, "main"), ["(#web) unbound", "archived", "moved back"]);
     let db = texts(bob, "db");
     assert!(db.len() == 2 && db[0] == "[#db] bound" && db[1].ends_with("reopened"), "{db:?}");
@@ -47,8 +49,8 @@ fn a_hook_posts_once_into_its_room_and_into_main_while_that_is_archived() {
 
 #[test]
 fn ack_takes_the_latest_firing_alert_and_an_export_says_who_did() {
-    let crew = Crew::with_rooms(&["alice", "bob"], &["db"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let mesh = start_with_rooms(&["alice", "bob"], &["db"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     assert_eq!(bob.ask(json!({"do": "ack"}))["code"], "unknown_message");
     let [prom, cron] = ["prom", "cron"].map(|name| Hook::create(alice, name));
     done(alice, json!({"do": "hook", "move": "prom", "room": "db"}));
@@ -60,31 +62,31 @@ fn ack_takes_the_latest_firing_alert_and_an_export_says_who_did() {
     });
     assert_eq!(cron.post(alice, "backup failed").status, 200);
     let latest = bob.hears("backup failed").text("id");
-    crew.confirm(&latest);
+    until_confirmed(&mesh, &latest);
     assert_eq!(done(alice, json!({"do": "ack"}))["target"], firing);
     assert_eq!(done(alice, json!({"do": "ack", "room": "main"}))["target"], latest);
 
-    assert!(crew.output("bob", &["ack", "--room", "db"]).contains("Disk<b>Full"));
+    assert!(mesh.output("bob", &["ack", "--room", "db"]).contains("Disk<b>Full"));
     let ack = alice.wait("bob's ack", |event| event["from"] == "bob" && event["text"] == "[#db] [+] ack");
     assert_eq!(ack["reply_to"], firing);
-    crew.output("bob", &["unreact", &firing, "ack"]);
+    mesh.output("bob", &["unreact", &firing, "ack"]);
     heard(alice, &react(bob, &firing, "👀"));
     // The alert itself lies before the export.
     for format in ["markdown", "html"] {
         let export =
-            crew.output("alice", &["export", "--format", format, "--room", "db", "--since", &ack.text("sent_at")]);
+            mesh.output("alice", &["export", "--format", format, "--room", "db", "--since", &ack.text("sent_at")]);
         for part in ["bob", "took the alert: Disk&lt;b&gt;Full", "gave back the alert: Disk", "reacted with 👀"] {
             assert!(export.contains(part), "{part}: {export}");
         }
     }
     done(alice, json!({"do": "retract", "message": firing}));
-    assert!(crew.output("alice", &["export"]).contains("\ntook that message\n"));
+    assert!(mesh.output("alice", &["export"]).contains("\ntook that message\n"));
 }
 
 #[test]
 fn an_alert_is_open_until_its_own_hook_resolves_it() {
-    let crew = Crew::of_hosts(&["alice"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_hosts(&["alice"]);
+    let alice = mesh.peer("alice");
     let [prod, staging] = ["prod", "staging"].map(|name| Hook::create(alice, name));
     let post = |hook: &Hook, text| {
         assert_eq!(hook.post(alice, text).status, 200);
@@ -99,8 +101,8 @@ fn an_alert_is_open_until_its_own_hook_resolves_it() {
 
 #[test]
 fn a_scripts_alert_stays_open_when_another_host_recovers() {
-    let crew = Crew::of_hosts(&["alice"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_hosts(&["alice"]);
+    let alice = mesh.peer("alice");
     let hook = Hook::create(alice, "cron");
     let posted =
         ["[FIRING] Disk\ndb1 at 98%", "[FIRING] Disk\ndb2 at 97%", "[RESOLVED] Disk\ndb2 at 10%"].map(|text| {
@@ -112,8 +114,8 @@ fn a_scripts_alert_stays_open_when_another_host_recovers() {
 
 #[test]
 fn a_group_of_alerts_is_open_until_its_last_one_resolves() {
-    let crew = Crew::of_hosts(&["alice"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_hosts(&["alice"]);
+    let alice = mesh.peer("alice");
     let hook = Hook::create(alice, "prom");
     // Alertmanager reports each resolution once, so every message has another headline.
     for resolved in 0..=3_usize {
@@ -135,11 +137,11 @@ fn a_group_of_alerts_is_open_until_its_last_one_resolves() {
 
 #[test]
 fn the_shells_history_folds_an_alert_only_in_a_terminal() {
-    let crew = Crew::of_hosts(&["alice"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_hosts(&["alice"]);
+    let alice = mesh.peer("alice");
     assert_eq!(Hook::create(alice, "cron").post(alice, "**[FIRING] Backup**\nno space").status, 200);
     let in_terminal = |arguments: &[&str]| {
-        let mut command = crew.command("alice", arguments);
+        let mut command = mesh.shell("alice", arguments);
         command.env("TERM", "xterm").env_remove("NO_COLOR");
         rexpect::session::spawn_command(command, PATIENCE.as_millis().try_into().ok()).unwrap().exp_eof().unwrap()
     };
@@ -148,5 +150,5 @@ fn the_shells_history_folds_an_alert_only_in_a_terminal() {
     for whole in [in_terminal(&["history", "--full"]), in_terminal(&["search", "space"])] {
         assert!(whole.contains("no space") && !whole.contains("**"), "{whole}");
     }
-    assert!(crew.output("alice", &["history"]).ends_with(r"**[FIRING] Backup**\nno space"));
+    assert!(mesh.output("alice", &["history"]).ends_with(r"**[FIRING] Backup**\nno space"));
 }

@@ -2,23 +2,24 @@
 
 use mesh_tests::Cluster;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, place_of};
+use mesh_tests::places::{eventually, place_of, until_confirmed};
 use serde_json::json;
 
-use super::{Crew, done, edit, entries, heard, react, say_in, texts};
+use super::{done, edit, entries, heard, react, say_in, start_with_rooms, texts};
+use crate::chat::hosting::{admit_guest, start_hosts};
 
 #[test]
 fn a_correction_keeps_its_room_and_quote_and_any_versions_id_means_it() {
-    let crew = Crew::with_rooms(&["alice", "bob"], &["db"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let mesh = start_with_rooms(&["alice", "bob"], &["db"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let question = say_in(bob, "db", "which host?");
-    crew.confirm(&question);
+    until_confirmed(&mesh, &question);
     let first = done(alice, json!({"do": "reply", "message": question, "text": "it is db1"})).text("message");
     let index = place_of(bob, &first);
     let second = edit(alice, &first, "it is db2");
     let third = edit(alice, &first, "it is db3");
     assert_eq!(edit(alice, &first, "it is db3"), third, "repeating an edit adds no version");
-    crew.confirm(&third);
+    until_confirmed(&mesh, &third);
     bob.wait("the edit", |event| event.is("edited") && event["replaces"] == json!([first, second]));
     eventually("one version remains", || texts(bob, "db") == ["[#db] which host?", "[#db] it is db3"]);
 
@@ -33,7 +34,7 @@ fn a_correction_keeps_its_room_and_quote_and_any_versions_id_means_it() {
     done(alice, json!({"do": "retract", "message": first}));
     eventually("no version remains", || texts(bob, "db") == ["[#db] which host?"]);
     assert_eq!(search(), json!([]));
-    assert!(!crew.output("bob", &["export"]).contains("it is"));
+    assert!(!mesh.output("bob", &["export"]).contains("it is"));
     assert_eq!(alice.ask(json!({"do": "edit", "message": first, "text": "back"}))["code"], "unknown_message");
 }
 
@@ -64,13 +65,13 @@ fn an_edit_can_return_to_an_earlier_text() {
 
 #[test]
 fn editing_the_last_message_never_makes_a_private_text_public() {
-    let crew = Crew::of_hosts(&["alice", "bob"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_hosts(&["alice", "bob"]);
+    let alice = mesh.peer("alice");
     let owner = Visitor::owner(alice);
     let plain = r#"{"do":"msg","to":"bob","text":"huntr2"}"#;
     let typed = r#"{"do":"type","line":"/msg bob huntr2"}"#;
-    for (author, private) in [(owner, plain), (crew.guest("alice", "dora"), typed)] {
-        crew.confirm(&crate::chat::visiting::say(&author, "public"));
+    for (author, private) in [(owner, plain), (admit_guest(&mesh, "alice", "dora"), typed)] {
+        until_confirmed(&mesh, &crate::chat::visiting::say(&author, "public"));
         assert_eq!(author.act(private)["event"], "reply");
         let refusal = author.act(r#"{"do":"type","line":"/edit last hunter2"}"#);
         assert_eq!(refusal["code"], "unknown_message", "{private}: {refusal}");

@@ -13,31 +13,21 @@ mod plain_ack;
 mod refusals;
 mod shell;
 
-use mesh_tests::places::place_of;
-use mesh_tests::{Event, Peer};
+use mesh_tests::{Cluster, Event, Peer};
 use serde_json::{Value, json};
 
-use super::Crew;
+use super::hosting::start_hosts;
 
-impl Crew {
-    /// Starts members with a page, which all know these rooms.
-    fn with_rooms(names: &[&str], rooms: &[&str]) -> Self {
-        let crew = Self::of_hosts(names);
-        for room in rooms {
-            create(crew.mesh.peer(names[0]), room);
-            for peer in crew.mesh.live() {
-                peer.wait("the room", |event| event.is("room") && event["name"] == *room);
-            }
-        }
-        crew
-    }
-
-    /// Waits until all members have confirmed a message.
-    fn confirm(&self, id: &str) {
-        for peer in self.mesh.live() {
-            place_of(peer, id);
+/// Starts members with a page, which all know these rooms.
+fn start_with_rooms(names: &[&str], rooms: &[&str]) -> Cluster {
+    let mesh = start_hosts(names);
+    for room in rooms {
+        create(mesh.peer(names[0]), room);
+        for peer in mesh.live() {
+            peer.wait("the room", |event| event.is("room") && event["name"] == *room);
         }
     }
+    mesh
 }
 
 /// Gives a command that must succeed.

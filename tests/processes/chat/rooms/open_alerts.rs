@@ -3,12 +3,13 @@
 use std::fs;
 
 use mesh_tests::http::{Hook, Visitor, exchange};
-use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{PATIENCE, Peer};
+use mesh_tests::places::{eventually, eventually_within, place_of, until_confirmed};
+use mesh_tests::{Cluster, PATIENCE, Peer};
 use serde_json::{Value, json};
 
 use super::calls::{account, pages};
-use super::{Crew, column, done, entries, react};
+use super::{column, done, entries, react, start_with_rooms};
+use crate::chat::hosting::{admit_guest, host_launch, start_host};
 
 /// Appends the call to a file for its recipient. It fails for the account `broken`.
 pub(super) const COMMAND: &str =
@@ -16,15 +17,15 @@ pub(super) const COMMAND: &str =
 
 #[test]
 fn every_member_lists_open_alerts_before_taken_ones_and_the_newest_first() {
-    let crew = Crew::with_rooms(&["alice", "bob"], &["db"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let mesh = start_with_rooms(&["alice", "bob"], &["db"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let [prom, cron] = ["prom", "cron"].map(|name| Hook::create(alice, name));
     done(alice, json!({"do": "hook", "move": "prom", "room": "db"}));
     post(alice, &cron, "[FIRING] Backup");
     post(alice, &cron, "this has no state, and calls nobody");
     post(alice, &cron, "[FIRING] Mail");
     let disk = post(alice, &prom, "[FIRING] Disk\n@bob look");
-    crew.confirm(&disk);
+    until_confirmed(&mesh, &disk);
     react(bob, &disk, "ack");
     for peer in [alice, bob] {
         until_listed(peer, &["open Mail", "open Backup", "taken Disk"]);
@@ -37,15 +38,15 @@ fn every_member_lists_open_alerts_before_taken_ones_and_the_newest_first() {
         "detail": "@bob look", "message": disk, "since": message["sent_at"], "calls": ["bob"], "taken_by": ["bob"],
     });
     assert_eq!(done(alice, json!({"do": "alerts", "room": "db"}))["alerts"], json!([wanted]));
-    let printed = crew.output("bob", &["alerts", "--room", "main"]);
+    let printed = mesh.output("bob", &["alerts", "--room", "main"]);
     assert!(printed.contains("Backup") && !printed.contains("Disk"), "{printed}");
     assert_eq!(alice.ask(json!({"do": "alerts", "room": "nowhere"}))["code"], "unknown_room");
 }
 
 #[test]
 fn the_alerts_of_a_group_are_taken_and_ended_singly() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let disk = ("Disk", "@alice look");
     let mail = ("Mail", "@ana look");
     react(alice, &post_group(alice, &hook, &[disk, mail]), "ack");
@@ -63,10 +64,10 @@ fn the_alerts_of_a_group_are_taken_and_ended_singly() {
 
 #[test]
 fn a_colleagues_alert_in_a_shared_message_is_taken_by_its_id() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let message = post_group(alice, &hook, &[("Disk", "@alice look"), ("Mail", "@ana look")]);
-    assert!(crew.output("alice", &["alerts", "take", &id_of(alice, "Mail")]).contains("you have taken: Mail"));
+    assert!(mesh.output("alice", &["alerts", "take", &id_of(alice, "Mail")]).contains("you have taken: Mail"));
     until_listed(alice, &["open Disk", "taken Mail"]);
     done(alice, json!({"do": "unreact", "message": message, "with": "ack"}));
     eventually("it is given back", || column(&alerts(alice), "state") == ["open", "open"]);
@@ -74,12 +75,12 @@ fn a_colleagues_alert_in_a_shared_message_is_taken_by_its_id() {
 
 #[test]
 fn an_ack_of_an_earlier_outage_says_what_is_still_open() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let first = post_group(alice, &hook, &[("Disk", "full")]);
     post_group(alice, &hook, &[("Mail", "slow")]);
     post_group(alice, &hook, &[("Disk", "full again")]);
-    let said = crew.output("alice", &["ack", &first]);
+    let said = mesh.output("alice", &["ack", &first]);
     assert!(said.contains("taken nothing") && said.contains(&id_of(alice, "Disk")), "{said}");
     until_listed(alice, &["open Disk"]);
 }
@@ -87,8 +88,8 @@ fn an_ack_of_an_earlier_outage_says_what_is_still_open() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_ack_of_any_message_of_a_long_outage_takes_its_alert() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let posts = Vec::from_iter((0..70).map(|used| post_group(alice, &hook, &[("Disk", &format!("{used} GB"))])));
     assert_eq!(done(alice, json!({"do": "ack", "message": posts[2]}))["taken"], json!([id_of(alice, "Disk")]));
     until_listed(alice, &["taken Disk"]);
@@ -97,27 +98,27 @@ fn an_ack_of_any_message_of_a_long_outage_takes_its_alert() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_that_missed_deleted_messages_says_that_its_list_may_be_wrong() {
-    let (mut crew, hook) = alone(&[("--voters", "1"), ("--keep", "1s")]);
-    let alice = crew.mesh.peer("alice");
+    let (mut mesh, hook) = alone(&[("--voters", "1"), ("--keep", "1s")]);
+    let alice = mesh.peer("alice");
     let place = place_of(alice, &post(alice, &hook, "[FIRING] Disk"));
     alice.say("filler");
     eventually_within(3 * PATIENCE, "the message is deleted", || {
         alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(place)
     });
     assert_eq!(done(alice, json!({"do": "alerts"}))["complete"], true);
-    let launch = crew.host("bob").with("--voters", "1");
-    let bob = crew.mesh.start(launch);
+    let launch = host_launch(&mesh, "bob").with("--voters", "1");
+    let bob = mesh.start(launch);
     bob.ready();
     eventually("bob knows of the gap", || bob.ask(json!({"do": "alerts"}))["complete"] == false);
-    assert!(crew.output("bob", &["alerts"]).contains("this may be wrong"));
+    assert!(mesh.output("bob", &["alerts"]).contains("this may be wrong"));
 }
 
 #[test]
 fn members_and_accounts_close_an_alert_but_guests_do_not() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let ana = account(alice, "ana");
-    let gus = crew.guest("alice", "gus");
+    let gus = admit_guest(&mesh, "alice", "gus");
     let message = post_group(alice, &hook, &[("Disk", ""), ("Mail", ""), ("Power", "")]);
     let [disk, mail] = ["Disk", "Mail"].map(|headline| id_of(alice, headline));
     let close = |id: &str| json!({"do": "alerts", "close": id});
@@ -131,7 +132,7 @@ fn members_and_accounts_close_an_alert_but_guests_do_not() {
     place_of(alice, gus.act(&resolve.to_string())["message"].as_str().unwrap());
     assert_eq!(gus.act(r#"{"do":"alerts"}"#)["alerts"].as_array().unwrap().len(), 3);
 
-    assert!(crew.output("alice", &["alerts", "close", disk.get(..8).unwrap()]).contains("Disk"));
+    assert!(mesh.output("alice", &["alerts", "close", disk.get(..8).unwrap()]).contains("Disk"));
     assert_eq!(alice.hears(&format!("[RESOLVED] alert {disk} `Disk`"))["reply_to"], message);
     assert_eq!(ana.act(&close(&mail).to_string())["closed"], mail);
     until_listed(alice, &["open Power"]);
@@ -142,16 +143,16 @@ fn members_and_accounts_close_an_alert_but_guests_do_not() {
 
 #[test]
 fn a_retraction_closes_an_alert_and_a_restart_changes_nothing() {
-    let (mut crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mut mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let [disk, mail, _] = ["Disk", "Mail", "Power"].map(|name| post(alice, &hook, &format!("[FIRING] {name}")));
     done(alice, json!({"do": "retract", "message": mail}));
-    crew.confirm(&react(alice, &disk, "ack"));
+    until_confirmed(&mesh, &react(alice, &disk, "ack"));
     until_listed(alice, &["open Power", "taken Disk"]);
     let before = alerts(alice);
     alice.kill();
 
-    let alice = crew.start_with("alice", &[]);
+    let alice = start_host(&mut mesh, "alice", &[]);
     until_listed(alice, &["open Power", "taken Disk"]);
     assert_eq!(alerts(alice), before);
     post(alice, &hook, "[RESOLVED] Disk");
@@ -161,8 +162,8 @@ fn a_retraction_closes_an_alert_and_a_restart_changes_nothing() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_alert_is_taken_and_closed_after_keep_has_deleted_its_message() {
-    let (mut crew, hook) = alone(&[("--voters", "1"), ("--keep", "1s")]);
-    let alice = crew.mesh.peer("alice");
+    let (mut mesh, hook) = alone(&[("--voters", "1"), ("--keep", "1s")]);
+    let alice = mesh.peer("alice");
     let message = post(alice, &hook, "[FIRING] Disk");
     let place = place_of(alice, &message);
     alice.say("filler");
@@ -172,7 +173,7 @@ fn an_alert_is_taken_and_closed_after_keep_has_deleted_its_message() {
     let launch = alice.launch().clone();
     alice.kill();
 
-    let alice = crew.mesh.start(launch);
+    let alice = mesh.start(launch);
     alice.ready();
     until_listed(alice, &["open Disk"]);
     assert_eq!(done(alice, json!({"do": "ack"}))["target"], message);
@@ -183,8 +184,8 @@ fn an_alert_is_taken_and_closed_after_keep_has_deleted_its_message() {
 
 #[test]
 fn a_key_identifies_an_alert_whatever_its_text() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     for (query, text, open) in [
         ("key=db1&state=firing", "the disk is full", 1),
         ("key=db2&state=firing", "the disk is full", 2),
@@ -199,8 +200,8 @@ fn a_key_identifies_an_alert_whatever_its_text() {
 
 #[test]
 fn an_ok_resolves_beside_harmless_marks_but_not_beside_a_failure() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     for query in ["", "key=db1"] {
         for (mark, log, open) in [
             ("[FIRING]", "[INFO] copied 1.5 GB\n[DEBUG 09:15] done", 1),
@@ -215,8 +216,8 @@ fn an_ok_resolves_beside_harmless_marks_but_not_beside_a_failure() {
 
 #[test]
 fn an_unknown_state_and_a_long_key_are_explained_and_drop_no_alert() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let long = "k".repeat(300);
     for (query, mistake, open) in [
         ("key=db1&state=fixed".to_owned(), "state", 1),
@@ -234,27 +235,27 @@ fn an_unknown_state_and_a_long_key_are_explained_and_drop_no_alert() {
 
 #[test]
 fn a_test_page_runs_the_command_at_once_and_reports_its_failure() {
-    let (crew, _) = alone(&[("--notify", COMMAND), ("--notify-person", COMMAND)]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, _) = alone(&[("--notify", COMMAND), ("--notify-person", COMMAND)]);
+    let alice = mesh.peer("alice");
     let [ana, _] = ["ana", "broken"].map(|name| account(alice, name));
     let test = |name: &str| json!({"do": "person", "test": name});
     assert_eq!(ana.act(&test("ana").to_string())["event"], "error");
     assert_eq!(alice.ask(test("nobody"))["code"], "unknown_member");
     assert_eq!(alice.ask(test("broken"))["code"], "paging_failed");
-    assert_ne!(crew.run("alice", &["person", "test", "broken"]).code, 0);
+    assert_ne!(mesh.run("alice", &["person", "test", "broken"]).code, 0);
 
     assert_eq!(done(alice, test("alice"))["paged"], "alice");
-    assert!(crew.output("alice", &["person", "test", "ana"]).contains("ana"));
+    assert!(mesh.output("alice", &["person", "test", "ana"]).contains("ana"));
     for name in ["alice", "ana"] {
-        let pages = pages(&crew, name);
+        let pages = pages(&mesh, name);
         assert!(pages.len() == 1 && pages[0]["test"] == true, "{name}: {pages:?}");
     }
 }
 
 #[test]
 fn a_test_page_fails_at_a_member_without_a_command() {
-    let (crew, _) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, _) = alone(&[]);
+    let alice = mesh.peer("alice");
     account(alice, "ana");
     for name in ["alice", "ana"] {
         assert_eq!(alice.ask(json!({"do": "person", "test": name}))["code"], "paging_failed", "{name}");
@@ -263,10 +264,10 @@ fn a_test_page_fails_at_a_member_without_a_command() {
 
 #[test]
 fn a_mistaken_paging_option_is_refused_by_name() {
-    let crew = Crew::of(&[]);
-    let with = |option: &str| crew.host("alice").with(option, "true");
+    let mesh = Cluster::durable(&[]);
+    let with = |option: &str| host_launch(&mesh, "alice").with(option, "true");
     for (launch, option, value) in [
-        (crew.host("alice"), "--notify-repeat", "5m"),
+        (host_launch(&mesh, "alice"), "--notify-repeat", "5m"),
         (with("--notify"), "--notify-repeat", "0s"),
         (with("--notify"), "--notify-repeat", "5h"),
         (with("--notify"), "--notify-repeat", "often"),
@@ -281,8 +282,8 @@ fn a_mistaken_paging_option_is_refused_by_name() {
 
 #[test]
 fn doctor_reports_an_alert_that_calls_nobody_until_it_is_taken() {
-    let (crew, hook) = alone(&[("--notify-person", COMMAND)]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[("--notify-person", COMMAND)]);
+    let alice = mesh.peer("alice");
     post(alice, &hook, "[FIRING] Mail\n@alice or @leaver");
     let message = post(alice, &hook, "[FIRING] Disk\n@leaver look");
     eventually("doctor names the callee", || reports_unknown(alice, "leaver"));
@@ -293,8 +294,8 @@ fn doctor_reports_an_alert_that_calls_nobody_until_it_is_taken() {
 
 #[test]
 fn doctor_says_whose_former_name_an_alert_calls() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     done(alice, json!({"do": "nick", "name": "carol"}));
     post(alice, &hook, "[FIRING] Disk\n@alice look");
     eventually("doctor names the member", || reports_unknown(alice, "alice is now carol"));
@@ -302,8 +303,8 @@ fn doctor_says_whose_former_name_an_alert_calls() {
 
 #[test]
 fn doctor_reports_an_unknown_fallback_until_it_has_an_account() {
-    let (crew, _) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "boss")]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, _) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "boss")]);
+    let alice = mesh.peer("alice");
     eventually("doctor names the fallback", || reports_unknown(alice, "boss"));
     account(alice, "boss");
     eventually("the advice has ended", || !reports_unknown(alice, "boss"));
@@ -312,48 +313,48 @@ fn doctor_reports_an_unknown_fallback_until_it_has_an_account() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_alert_is_paged_again_until_it_is_taken() {
-    let (crew, hook) = alone(&[("--notify", COMMAND), ("--notify-repeat", "1s")]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[("--notify", COMMAND), ("--notify-repeat", "1s")]);
+    let alice = mesh.peer("alice");
     let [disk, _] = ["Disk", "Mail"].map(|name| post(alice, &hook, &format!("[FIRING] {name}\n@alice look")));
     let repeats = |name: &str| {
         let is_repeat = |page: &&Value| page["repeat"].is_u64() && page["summary"].as_str().unwrap().contains(name);
-        pages(&crew, "alice").iter().filter(is_repeat).count()
+        pages(&mesh, "alice").iter().filter(is_repeat).count()
     };
     eventually_within(3 * PATIENCE, "the alert is repeated twice", || repeats("Disk") >= 2);
-    assert!(pages(&crew, "alice")[0]["repeat"].is_null());
+    assert!(pages(&mesh, "alice")[0]["repeat"].is_null());
     react(alice, &disk, "ack");
     until_listed(alice, &["open Mail", "taken Disk"]);
 
     // The other alert marks the time. One page may already be under way.
     let [taken, open] = ["Disk", "Mail"].map(repeats);
     eventually_within(2 * PATIENCE, "four more rounds pass", || repeats("Mail") >= open + 4);
-    assert!(repeats("Disk") <= taken + 1, "{:?}", pages(&crew, "alice"));
+    assert!(repeats("Disk") <= taken + 1, "{:?}", pages(&mesh, "alice"));
 }
 
 #[test]
 fn the_name_of_a_file_calls_nobody() {
-    let (mut crew, _) = alone(&[("--notify", COMMAND)]);
-    let path = crew.path("@all hands.pdf");
+    let (mut mesh, _) = alone(&[("--notify", COMMAND)]);
+    let path = mesh.path("@all hands.pdf");
     fs::write(&path, "agenda").unwrap();
-    crew.start("bob");
-    crew.mesh.all_linked();
-    let bob = crew.mesh.peer("bob");
+    mesh.join("bob");
+    mesh.all_linked();
+    let bob = mesh.peer("bob");
     done(bob, json!({"do": "send", "path": path}));
     // Pages keep their order, so one for the file would come before this one.
     bob.say("@alice the end");
-    eventually("alice is paged", || !pages(&crew, "alice").is_empty());
-    assert_eq!(column(&pages(&crew, "alice"), "text"), ["@alice the end"]);
+    eventually("alice is paged", || !pages(&mesh, "alice").is_empty());
+    assert_eq!(column(&pages(&mesh, "alice"), "text"), ["@alice the end"]);
 }
 
 /// Starts alice with these options, and creates a hook.
-pub(super) fn alone(options: &[(&str, &str)]) -> (Crew, Hook) {
-    let mut crew = Crew::of(&[]);
-    let launch = crew.host("alice").env("FOLDER", crew.home.path().display());
-    let alice = crew.mesh.start(options.iter().fold(launch, |launch, (option, value)| launch.with(option, value)));
+pub(super) fn alone(options: &[(&str, &str)]) -> (Cluster, Hook) {
+    let mut mesh = Cluster::durable(&[]);
+    let launch = host_launch(&mesh, "alice").env("FOLDER", mesh.home().dir().display());
+    let alice = mesh.start(options.iter().fold(launch, |launch, (option, value)| launch.with(option, value)));
     alice.ready();
     place_of(alice, &alice.say("I am on call"));
     let hook = Hook::create(alice, "monitor");
-    (crew, hook)
+    (mesh, hook)
 }
 
 /// Posts a text, and returns the id of its message.

@@ -1,10 +1,10 @@
 //! The rooms' pages partition the history.
 
-use mesh_tests::places::{eventually, place_of};
+use mesh_tests::places::{eventually, place_of, until_confirmed};
 use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
-use super::{Crew, column, create, done, react, say_in, texts};
+use super::{column, create, done, react, say_in, start_with_rooms, texts};
 
 const ROOMS: [&str; 5] = ["main", "db", "db-2", "ärger", "late"];
 
@@ -30,9 +30,9 @@ const LABELS: [(&str, &str); 15] = [
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn every_message_is_in_one_rooms_pages_with_and_without_a_disk() {
-    let mut crew = Crew::with_rooms(&["alice"], &["db", "db-2", "ärger"]);
-    crew.mesh.join("diskless");
-    let alice = crew.mesh.peer("alice");
+    let mut mesh = start_with_rooms(&["alice"], &["db", "db-2", "ärger"]);
+    mesh.join("diskless");
+    let alice = mesh.peer("alice");
     let mut wanted = Vec::new();
     for (number, (label, room)) in LABELS.into_iter().cycle().take(12 * LABELS.len()).enumerate() {
         let id = alice.say(&format!("{label}note {number}"));
@@ -42,16 +42,16 @@ fn every_message_is_in_one_rooms_pages_with_and_without_a_disk() {
             wanted.push((id, room));
         }
     }
-    crew.confirm(&wanted.last().unwrap().0);
+    until_confirmed(&mesh, &wanted.last().unwrap().0);
     assert!(texts(alice, "main").contains(&"[#late] note 6".into()), "an unknown label hides nothing");
     create(alice, "late");
-    eventually("both know the room", || !texts(crew.mesh.peer("diskless"), "late").is_empty());
-    for peer in crew.mesh.live() {
+    eventually("both know the room", || !texts(mesh.peer("diskless"), "late").is_empty());
+    for peer in mesh.live() {
         assert_partition(peer, &wanted);
     }
-    crew.leave("diskless");
-    crew.leave("alice");
-    assert_partition(crew.start("alice"), &wanted);
+    mesh.leave("diskless");
+    mesh.leave("alice");
+    assert_partition(mesh.join("alice"), &wanted);
 }
 
 #[test]

@@ -2,17 +2,18 @@
 
 use mesh_tests::PATIENCE;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::{eventually, eventually_within, until_confirmed};
 use serde_json::json;
 
 use super::calls::{account, pages};
 use super::done;
 use super::open_alerts::{COMMAND, alone, id_of, post, post_group, until_listed};
+use crate::chat::hosting::start_host;
 
 #[test]
 fn it_takes_ones_own_alerts_and_never_goes_on_to_a_colleagues() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     let [disk, mail, _] =
         ["[FIRING] Disk\n@alice", "[FIRING] Mail\n@alice", "[FIRING] Power\n@ana"].map(|text| post(alice, &hook, text));
     let notice = post(alice, &hook, "Done\n@alice");
@@ -24,12 +25,12 @@ fn it_takes_ones_own_alerts_and_never_goes_on_to_a_colleagues() {
 
 #[test]
 fn a_retry_takes_nothing_older_and_only_people_are_told_what_is_left() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     post(alice, &hook, "[FIRING] Database");
     post(alice, &hook, "[FIRING] Certificate");
     for _ in 0..2 {
-        assert_eq!(crew.output("alice", &["ack"]).trim_end(), "you have taken: Certificate");
+        assert_eq!(mesh.output("alice", &["ack"]).trim_end(), "you have taken: Certificate");
     }
     let on_page = account(alice, "ana").act(r#"{"do":"type","line":"/ack"}"#);
     let database = id_of(alice, "Database");
@@ -40,8 +41,8 @@ fn a_retry_takes_nothing_older_and_only_people_are_told_what_is_left() {
 
 #[test]
 fn a_late_answer_takes_nothing_and_names_the_open_alerts() {
-    let (crew, hook) = alone(&[]);
-    let alice = crew.mesh.peer("alice");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
     for text in ["[FIRING] Web\n@alice", "[RESOLVED] Web", "[FIRING] Database\n@cy"] {
         post(alice, &hook, text);
     }
@@ -57,18 +58,18 @@ fn a_late_answer_takes_nothing_and_names_the_open_alerts() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_fallback_takes_what_has_paged_them_even_through_a_member_that_pages_nobody() {
-    let (mut crew, hook) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "ana")]);
-    crew.start_with("bob", &[]);
-    crew.mesh.all_linked();
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let (mut mesh, hook) = alone(&[("--notify-person", COMMAND), ("--notify-fallback", "ana")]);
+    start_host(&mut mesh, "bob", &[]);
+    mesh.all_linked();
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let token = done(alice, json!({"do": "person", "add": "ana"})).text("token");
     // Nobody has this name, so the fallback gets the first page.
     post_group(alice, &hook, &[("Disk", "@leaver look")]);
-    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&crew, "ana").is_empty());
+    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh, "ana").is_empty());
     // The pager reports the page to bob once its command has ended, and no event says when that is.
     assert_eq!(done(alice, json!({"do": "person", "test": "ana"}))["paged"], "ana");
     post_group(alice, &hook, &[("Disk", "@leaver look"), ("Mail", "@bob look")]);
-    crew.confirm(&post(alice, &hook, "[FIRING] Power\n@bob look"));
+    until_confirmed(&mesh, &post(alice, &hook, "[FIRING] Power\n@bob look"));
 
     let ana = Visitor::with_link(&format!("http://localhost:{}/#{token}", Visitor::owner(bob).port()));
     eventually("bob knows ana", || ana.get("/files/none").status != 401);

@@ -3,21 +3,23 @@
 use std::fs;
 
 use mesh_tests::http::Visitor;
+use mesh_tests::places::until_confirmed;
 use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
-use super::{Crew, create, done, edit, react, say_in, texts};
+use super::{create, done, edit, react, say_in, start_with_rooms, texts};
+use crate::chat::hosting::admit_guest;
 
 #[test]
 fn nothing_is_written_to_an_unknown_or_archived_room() {
-    let crew = Crew::with_rooms(&["alice"], &["old"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_with_rooms(&["alice"], &["old"]);
+    let alice = mesh.peer("alice");
     let message = say_in(alice, "old", "over");
     done(alice, json!({"do": "room", "archive": "old"}));
-    fs::write(crew.path("notes"), "notes").unwrap();
+    fs::write(mesh.path("notes"), "notes").unwrap();
     for (room, code) in [("nowhere", "unknown_room"), ("old", "archived_room")] {
         refused(alice, code, json!({"do": "say", "room": room, "text": "x"}));
-        refused(alice, code, json!({"do": "send", "room": room, "path": crew.path("notes")}));
+        refused(alice, code, json!({"do": "send", "room": room, "path": mesh.path("notes")}));
         refused(alice, code, json!({"do": "topic", "room": room, "text": "x"}));
         refused(alice, code, json!({"do": "hook", "room": room, "new": "prom"}));
     }
@@ -67,11 +69,11 @@ fn names_topics_and_the_number_of_open_rooms_are_limited() {
 
 #[test]
 fn only_ones_own_public_texts_can_be_edited() {
-    let crew = Crew::with_rooms(&["alice", "bob"], &["db"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
-    let dora = crew.guest("alice", "dora");
+    let mesh = start_with_rooms(&["alice", "bob"], &["db"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let dora = admit_guest(&mesh, "alice", "dora");
     let own = alice.say("mine");
-    crew.confirm(&own);
+    until_confirmed(&mesh, &own);
     let change = |message: &str, text: &str| json!({"do": "edit", "message": message, "text": text});
     refused(bob, "not_author", change(&own, "x"));
     assert_eq!(dora.act(&change(&own, "x").to_string())["code"], "not_author");
@@ -80,8 +82,8 @@ fn only_ones_own_public_texts_can_be_edited() {
     refused(alice, "unknown_message", change("#9999", "x"));
     refused(alice, "not_editable", change(&own, "[#db] moved"));
 
-    fs::write(crew.path("notes"), "notes").unwrap();
-    let file = done(alice, json!({"do": "send", "path": crew.path("notes")})).text("message");
+    fs::write(mesh.path("notes"), "notes").unwrap();
+    let file = done(alice, json!({"do": "send", "path": mesh.path("notes")})).text("message");
     let private = done(alice, json!({"do": "msg", "to": "bob", "text": "psst", "keep": true})).text("message");
     let unkept = done(alice, json!({"do": "msg", "to": "bob", "text": "psst"})).text("message");
     for message in [&file, &private, &unkept, &react(alice, &own, "👍")] {
@@ -105,9 +107,9 @@ fn a_message_takes_fifty_edits() {
 
 #[test]
 fn a_guest_uses_rooms_and_a_moderator_also_manages_them() {
-    let crew = Crew::with_rooms(&["alice"], &["db"]);
-    let alice = crew.mesh.peer("alice");
-    let dora = crew.guest("alice", "dora");
+    let mesh = start_with_rooms(&["alice"], &["db"]);
+    let alice = mesh.peer("alice");
+    let dora = admit_guest(&mesh, "alice", "dora");
     let ben = Visitor::with_link(&done(alice, json!({"do": "person", "add": "ben", "moderator": true})).text("url"));
     assert_eq!(dora.act(r#"{"do":"room"}"#)["rooms"][0]["name"], "db");
     dora.act(r#"{"do":"say","room":"db","text":"hello"}"#);
@@ -122,10 +124,10 @@ fn a_guest_uses_rooms_and_a_moderator_also_manages_them() {
         assert_eq!(ben.act(command)["event"], "reply", "{command}");
     }
     // A room in a command opens nothing that is closed without it.
-    fs::write(crew.path("notes"), "notes").unwrap();
+    fs::write(mesh.path("notes"), "notes").unwrap();
     for command in [
         json!({"do": "hook", "new": "x", "room": "db"}),
-        json!({"do": "send", "path": crew.path("notes"), "room": "db"}),
+        json!({"do": "send", "path": mesh.path("notes"), "room": "db"}),
     ] {
         assert_eq!(ben.act(&command.to_string())["code"], "bad_command", "{command}");
     }

@@ -2,34 +2,39 @@
 
 use std::fs;
 
-use mesh_tests::places::eventually;
+use mesh_tests::Cluster;
+use mesh_tests::places::{eventually, until_confirmed};
 use serde_json::{Value, json};
 
-use super::{Crew, column, done, edit, heard, say_in, texts};
+use super::{column, done, edit, heard, say_in, start_with_rooms, texts};
+use crate::chat::hosting::start_hosts;
 
 #[test]
 fn each_subcommand_keeps_to_its_room() {
-    let crew = Crew::of_hosts(&["alice"]);
-    let alice = crew.mesh.peer("alice");
-    output(&crew, "room new db db1 is down");
-    assert!(output(&crew, "room").contains("db1 is down"));
-    assert_eq!(output(&crew, "room list"), output(&crew, "room"));
+    let mesh = start_hosts(&["alice"]);
+    let alice = mesh.peer("alice");
+    output(&mesh, "room new db db1 is down");
+    assert!(output(&mesh, "room").contains("db1 is down"));
+    assert_eq!(output(&mesh, "room list"), output(&mesh, "room"));
     for room in ["db", "main"] {
-        fs::write(crew.path(&format!("{room}-notes")), room).unwrap();
-        output(&crew, &format!("send {room}-notes --room {room}"));
-        output(&crew, &format!("topic --room {room} {room}-notes"));
-        crew.confirm(reply(&crew, &format!("say --room {room} see {room}-notes"))["message"].as_str().unwrap());
+        fs::write(mesh.path(&format!("{room}-notes")), room).unwrap();
+        output(&mesh, &format!("send {room}-notes --room {room}"));
+        output(&mesh, &format!("topic --room {room} {room}-notes"));
+        until_confirmed(
+            &mesh,
+            reply(&mesh, &format!("say --room {room} see {room}-notes"))["message"].as_str().unwrap(),
+        );
     }
     for command in ["history", "search notes", "files", "topic", "export", "export --json"] {
         for (room, other) in [("db", "main-notes"), ("main", "db-notes")] {
-            let shown = output(&crew, &format!("{command} --room {room}"));
+            let shown = output(&mesh, &format!("{command} --room {room}"));
             assert!(shown.contains(&format!("{room}-notes")) && !shown.contains(other), "{command}: {shown}");
         }
-        let shown = output(&crew, command);
+        let shown = output(&mesh, command);
         assert!(shown.contains("main-notes") && shown.contains("db-notes") == (command != "topic"), "{shown}");
     }
-    output(&crew, "hook new prom --room db");
-    assert_eq!(reply(&crew, "hook")["hooks"][0]["room"], "db");
+    output(&mesh, "hook new prom --room db");
+    assert_eq!(reply(&mesh, "hook")["hooks"][0]["room"], "db");
 
     let id = say_in(alice, "db", "disk ful");
     for (line, text) in [
@@ -38,14 +43,14 @@ fn each_subcommand_keeps_to_its_room() {
         (format!("ack {id}"), "[#db] [+] ack"),
         (format!("edit {id} disk full"), "[#db] disk full"),
     ] {
-        assert_eq!(heard(alice, reply(&crew, &line)["message"].as_str().unwrap())["text"], text);
+        assert_eq!(heard(alice, reply(&mesh, &line)["message"].as_str().unwrap())["text"], text);
     }
 }
 
 #[test]
 fn a_mistake_fails_with_a_reason_and_sends_nothing() {
-    let crew = Crew::with_rooms(&["alice"], &["db"]);
-    fs::write(crew.path("notes"), "notes").unwrap();
+    let mesh = start_with_rooms(&["alice"], &["db"]);
+    fs::write(mesh.path("notes"), "notes").unwrap();
     for (line, code, reason) in [
         ("say --room web hello", 1, "web"),
         // This is what an unset variable leaves of `--room "$ROOM"`.
@@ -62,54 +67,54 @@ fn a_mistake_fails_with_a_reason_and_sends_nothing() {
         ("react 1", 2, "EMOJI"),
         ("edit 1", 2, "TEXT"),
     ] {
-        let outcome = crew.run("alice", &line.split(' ').collect::<Vec<_>>());
+        let outcome = mesh.run("alice", &line.split(' ').collect::<Vec<_>>());
         let is_explained = outcome.stdout.is_empty() && outcome.stderr.concat().contains(reason);
         assert!(outcome.code == code && is_explained, "{line}: {outcome:?}");
     }
-    assert_eq!(texts(crew.mesh.peer("alice"), "main"), [""; 0]);
+    assert_eq!(texts(mesh.peer("alice"), "main"), [""; 0]);
 }
 
 #[test]
 fn a_history_and_an_export_of_several_pages_stay_in_their_room() {
-    let crew = Crew::with_rooms(&["alice"], &["db"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_with_rooms(&["alice"], &["db"]);
+    let alice = mesh.peer("alice");
     let mut ids = Vec::new();
     for _ in 0..24 {
         ids.push(say_in(alice, "db", &"x".repeat(60_000)));
-        crew.confirm(&alice.say("elsewhere"));
+        until_confirmed(&mesh, &alice.say("elsewhere"));
     }
-    assert_eq!(column(reply(&crew, "history 23 --room db")["entries"].as_array().unwrap(), "id"), ids[1..]);
-    let export = output(&crew, "export --json --room db");
+    assert_eq!(column(reply(&mesh, "history 23 --room db")["entries"].as_array().unwrap(), "id"), ids[1..]);
+    let export = output(&mesh, "export --json --room db");
     let entries: Vec<_> = export.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(column(&entries, "id"), ids);
 }
 
 #[test]
 fn an_export_marks_rooms_and_edits_and_keeps_a_message_that_was_corrected_after_its_end() {
-    let crew = Crew::with_rooms(&["alice"], &["db"]);
-    let alice = crew.mesh.peer("alice");
+    let mesh = start_with_rooms(&["alice"], &["db"]);
+    let alice = mesh.peer("alice");
     let original = say_in(alice, "db", "restart staging");
     let answer = done(alice, json!({"do": "reply", "message": original, "text": "done"})).text("message");
     let now = || done(alice, json!({"do": "leader"})).text("at");
     eventually("the clock has moved on", || now() > heard(alice, &answer).text("sent_at"));
     let end = now();
-    crew.confirm(&edit(alice, &original, "restart prod"));
+    until_confirmed(&mesh, &edit(alice, &original, "restart prod"));
 
     let mark = format!(" · in #db · edited, first sent {}", heard(alice, &original).text("sent_at"));
     for (format, body, anchor) in [
         ("markdown", "\n> restart prod", format!("replaces {original}")),
         ("html", "<div>restart prod", format!("id=\"{original}\"")),
     ] {
-        let export = output(&crew, &format!("export --format {format} --until {end}"));
+        let export = output(&mesh, &format!("export --format {format} --until {end}"));
         assert!([&mark, body, &anchor].iter().all(|part| export.contains(part)), "{export}");
         assert!(!export.contains("staging"), "{export}");
     }
 }
 
-fn output(crew: &Crew, line: &str) -> String {
-    crew.output("alice", &line.split(' ').collect::<Vec<_>>())
+fn output(mesh: &Cluster, line: &str) -> String {
+    mesh.output("alice", &line.split(' ').collect::<Vec<_>>())
 }
 
-fn reply(crew: &Crew, line: &str) -> Value {
-    serde_json::from_str(&output(crew, &format!("{line} --json"))).unwrap()
+fn reply(mesh: &Cluster, line: &str) -> Value {
+    serde_json::from_str(&output(mesh, &format!("{line} --json"))).unwrap()
 }

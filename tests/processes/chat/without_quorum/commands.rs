@@ -5,10 +5,10 @@ use std::fs;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Control, Peer};
+use mesh_tests::{Cluster, Control, Peer};
 use serde_json::{Value, json};
 
-use super::{Crew, minority, must, until_no_quorum};
+use super::{minority, must, until_no_quorum};
 
 /// Subcommands, each with the command that it sends.
 const STREAMED: [(&str, &str); 3] =
@@ -16,38 +16,38 @@ const STREAMED: [(&str, &str); 3] =
 
 #[test]
 fn only_proposals_and_services_need_a_quorum() {
-    let mut crew = minority();
-    fs::write(crew.path("notes"), "some notes").unwrap();
-    let message = crew.mesh.peer("ana").say("a tpyo");
-    let sent = must(crew.mesh.peer("ana"), json!({"do": "send", "path": crew.path("notes")}));
+    let mut mesh = minority();
+    fs::write(mesh.path("notes"), "some notes").unwrap();
+    let message = mesh.peer("ana").say("a tpyo");
+    let sent = must(mesh.peer("ana"), json!({"do": "send", "path": mesh.path("notes")}));
     let file = sent["file"]["id"].as_str().unwrap();
-    crew.mesh.peer("ana").leave();
-    let launch = crew.launch("ana").with("--data-dir", crew.path("ana").display());
-    crew.mesh.start(launch.with("--web", 0)).ready();
-    crew.start("dee").hears("a tpyo");
-    let [ana, dee] = ["ana", "dee"].map(|name| crew.mesh.peer(name));
+    mesh.peer("ana").leave();
+    let launch = mesh.on_disk("ana");
+    mesh.start(launch.with("--web", 0)).ready();
+    mesh.join("dee").hears("a tpyo");
+    let [ana, dee] = ["ana", "dee"].map(|name| mesh.peer(name));
     until_no_quorum(ana);
     assert_eq!(Hook::create(ana, "cron").post(ana, "[FIRING] Disk").status, 200);
 
     let mut untested = table(ana);
     for (name, words) in STREAMED {
-        crew.output("ana", &words.replace("FILE", file).split(' ').collect::<Vec<_>>());
+        mesh.output("ana", &words.replace("FILE", file).split(' ').collect::<Vec<_>>());
         untested.remove(name);
     }
-    for command in for_anybody(&crew, &message, file) {
+    for command in for_anybody(&mesh, &message, file) {
         must(dee, command.clone());
         untested.remove(command["do"].as_str().unwrap());
         must(ana, command);
     }
-    for command in for_the_author(&message, file, &crew.mesh.peer("cy").id()) {
+    for command in for_the_author(&message, file, &mesh.peer("cy").id()) {
         untested.remove(command["do"].as_str().unwrap());
         must(ana, command);
     }
     // These may wait or be refused, but must not hold up the chat.
     for command in proposals_and_services(&message) {
-        let mut client = Control::connect(&crew.path("ana.sock")).unwrap();
+        let mut client = Control::connect(&mesh.path("ana.sock")).unwrap();
         client.send(&command).unwrap();
-        crew.mesh.say_to_all("ana", &format!("after {command}"));
+        mesh.say_to_all("ana", &format!("after {command}"));
         untested.remove(command["do"].as_str().unwrap());
     }
     assert_eq!(must(ana, json!({"do": "status"}))["quorum"], false);
@@ -66,7 +66,7 @@ fn table(peer: &Peer) -> BTreeSet<String> {
     names.replace(" and ", ", ").split(", ").map(str::to_owned).collect()
 }
 
-fn for_anybody(crew: &Crew, message: &str, file: &str) -> Vec<Value> {
+fn for_anybody(mesh: &Cluster, message: &str, file: &str) -> Vec<Value> {
     let questions = "waiting files members leader leaders history proposals status doctor events";
     let mut commands = vec![
         json!({"do": "say", "text": "hello"}),
@@ -80,8 +80,8 @@ fn for_anybody(crew: &Crew, message: &str, file: &str) -> Vec<Value> {
         json!({"do": "search", "query": "tpyo"}),
         json!({"do": "topic", "text": "holidays"}),
         json!({"do": "calc", "expression": "1+1"}),
-        json!({"do": "fetch", "file": file, "output": crew.path("fetched")}),
-        json!({"do": "send", "path": crew.path("notes")}),
+        json!({"do": "fetch", "file": file, "output": mesh.path("fetched")}),
+        json!({"do": "send", "path": mesh.path("notes")}),
         json!({"do": "invite", "reusable": true}),
     ];
     commands.extend(questions.split(' ').map(|name| json!({"do": name})));

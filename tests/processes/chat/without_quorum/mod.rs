@@ -6,24 +6,22 @@ mod backup;
 mod commands;
 mod reading;
 
-use mesh_tests::Peer;
 use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
-
-use super::Crew;
 
 /// The only message that has an index.
 const CONFIRMED: &str = "the old door";
 
 /// Returns a group of which only ana is left. It waits for ben and cy.
-fn minority() -> Crew {
-    let crew = Crew::of(&["ana", "ben", "cy"]);
-    let ana = crew.mesh.peer("ana");
+fn minority() -> Cluster {
+    let mesh = Cluster::durable(&["ana", "ben", "cy"]);
+    let ana = mesh.peer("ana");
     place_of(ana, &ana.say(CONFIRMED));
-    crew.mesh.peer("ben").kill();
-    crew.mesh.peer("cy").kill();
+    mesh.peer("ben").kill();
+    mesh.peer("cy").kill();
     until_no_quorum(ana);
-    crew
+    mesh
 }
 
 fn until_no_quorum(peer: &Peer) {

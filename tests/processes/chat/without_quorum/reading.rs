@@ -1,17 +1,17 @@
 //! Searching, paging and exporting unconfirmed messages.
 
-use mesh_tests::Peer;
 use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
-use super::{CONFIRMED, Crew, minority, must, texts, until_no_quorum};
+use super::{CONFIRMED, minority, must, texts, until_no_quorum};
 
 const DOORS: [&str; 4] = [CONFIRMED, "Door code 4711", "[#db] the back door", "the door is green"];
 
 #[test]
 fn a_search_finds_the_same_before_during_and_after_confirmation() {
-    let mut crew = minority();
-    let ana = crew.mesh.peer("ana");
+    let mut mesh = minority();
+    let ana = mesh.peer("ana");
     ana.say(DOORS[1]);
     must(ana, json!({"do": "room", "new": "db"}));
     must(ana, json!({"do": "say", "room": "db", "text": "the back door"}));
@@ -20,14 +20,14 @@ fn a_search_finds_the_same_before_during_and_after_confirmation() {
     for _ in 0..3 {
         must(ana, json!({"do": "retract", "message": ana.say("a secret door")}));
     }
-    let diskless = crew.mesh.start(crew.launch("dee"));
+    let diskless = mesh.start(mesh.diskless("dee"));
     diskless.hears(DOORS[3]);
     until_no_quorum(diskless);
-    crew.mesh.live().into_iter().for_each(check_searches);
-    assert_eq!(crew.output("ana", &["search", "door"]).lines().count(), DOORS.len());
+    mesh.live().into_iter().for_each(check_searches);
+    assert_eq!(mesh.output("ana", &["search", "door"]).lines().count(), DOORS.len());
 
-    crew.mesh.start(crew.launch("ben").with("--data-dir", crew.path("ben").display()));
-    for peer in ["ana", "dee"].map(|name| crew.mesh.peer(name)) {
+    mesh.start(mesh.on_disk("ben"));
+    for peer in ["ana", "dee"].map(|name| mesh.peer(name)) {
         eventually("all are confirmed", || {
             assert_eq!(texts(&must(peer, json!({"do": "search", "words": "door"}))), DOORS);
             history(peer).len() == DOORS.len()
@@ -77,13 +77,13 @@ fn read_back(peer: &Peer, mut command: Value) -> Vec<String> {
 
 #[test]
 fn a_search_that_pages_by_index_finds_every_confirmed_match_behind_many_unconfirmed_ones() {
-    let crew = Crew::of(&["ana", "ben", "cy"]);
-    let ana = crew.mesh.peer("ana");
+    let mesh = Cluster::durable(&["ana", "ben", "cy"]);
+    let ana = mesh.peer("ana");
     let confirmed: Vec<_> = (0..25).map(|number| format!("expense old {number}")).collect();
     let ids: Vec<_> = confirmed.iter().map(|text| ana.say(text)).collect();
     place_of(ana, &ids[24]);
-    crew.mesh.peer("ben").kill();
-    crew.mesh.peer("cy").kill();
+    mesh.peer("ben").kill();
+    mesh.peer("cy").kill();
     until_no_quorum(ana);
 
     // The short messages exceed the lines of a page, and the long ones its bytes.
@@ -105,26 +105,26 @@ fn a_search_that_pages_by_index_finds_every_confirmed_match_behind_many_unconfir
         assert_eq!(found, confirmed);
         if padding == 0 {
             // A person still gets one page, below the line which says that there are more.
-            assert_eq!(crew.output("ana", &["search", "expense"]).lines().count(), 21);
+            assert_eq!(mesh.output("ana", &["search", "expense"]).lines().count(), 21);
         }
     }
 }
 
 #[test]
 fn the_shell_reads_more_unconfirmed_messages_than_fit_one_reply() {
-    let mut crew = minority();
-    crew.start("dee");
+    let mut mesh = minority();
+    mesh.join("dee");
     let mut said = vec![CONFIRMED.to_owned()];
     for (number, name) in ["ana", "dee"].repeat(10).into_iter().enumerate() {
         let text = format!("{number} {}", "x".repeat(60_000));
-        crew.mesh.say_to_all(name, &text);
+        mesh.say_to_all(name, &text);
         said.push(text);
     }
     let parse = |json: &str| serde_json::from_str::<Value>(json).unwrap();
     for words in [&["export", "--json"][..], &["export", "--json", "--room", "main", "--since", "2h"]] {
-        let exported: Vec<_> = crew.output("ana", words).lines().map(|line| parse(line)["text"].take()).collect();
+        let exported: Vec<_> = mesh.output("ana", words).lines().map(|line| parse(line)["text"].take()).collect();
         assert!(exported == said, "{words:?} has {} messages", exported.len());
     }
-    assert!(texts(&parse(&crew.output("ana", &["history", "100", "--json"]))) == said);
-    assert!(texts(&parse(&crew.output("ana", &["history", "19", "--json"]))) == said[2..]);
+    assert!(texts(&parse(&mesh.output("ana", &["history", "100", "--json"]))) == said);
+    assert!(texts(&parse(&mesh.output("ana", &["history", "19", "--json"]))) == said[2..]);
 }
