@@ -11,13 +11,15 @@ use mesh_tests::places::{eventually, eventually_within, until_merged};
 use mesh_tests::{Cluster, PATIENCE, Peer};
 use serde_json::json;
 
-use crate::crew::{Crew, account, assert_refused, done, guest_url, holds, open_device};
+use crate::crew::{
+    account, assert_refused, done, durable_mesh, durable_mesh_with, guest_url, holds, open_device, output_at, run_at,
+};
 use crate::mesh;
 
 #[test]
 fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_others_stay() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let [ana, ben] = ["ana", "ben"].map(|name| account(alice, name));
     let url = guest_url(alice);
     let dora = url.join("dora");
@@ -26,8 +28,8 @@ fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_o
     let staying = [&ben.at(bob), &dora].map(|device| open_device(device).0);
     done(&ana, &json!({"do": "say", "text": "my last day"}));
 
-    assert!(crew.output("bob", "web close", 0).contains("nobody is signed out"));
-    assert!(crew.output("bob", "person remove ana", 0).contains("ana is signed out on every device"));
+    assert!(output_at(&mesh, "bob", "web close", 0).contains("nobody is signed out"));
+    assert!(output_at(&mesh, "bob", "person remove ana", 0).contains("ana is signed out on every device"));
     alice.say("behind her back");
     ending.into_iter().for_each(|stream| assert_ends_without(stream, "behind her back"));
     for mut stream in staying {
@@ -39,9 +41,9 @@ fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_o
         assert_shut_out(&url.at(peer), "closed");
         assert_signed_in(&[&ben, &dora], peer);
     }
-    assert!(crew.output("bob", "history", 0).contains("my last day"));
+    assert!(output_at(&mesh, "bob", "history", 0).contains("my last day"));
 
-    crew.output("alice", "web open", 0);
+    output_at(&mesh, "alice", "web open", 0);
     url.at(bob).join("emil");
     assert_signed_in(&[&account(bob, "ana")], alice);
     assert_shut_out(&ana, "no_token");
@@ -49,85 +51,85 @@ fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_o
 
 #[test]
 fn removing_an_account_also_ends_its_owners_earlier_visit_as_a_guest() {
-    let mut crew = Crew::of(&["alice"]);
+    let mut mesh = durable_mesh(&["alice"]);
     let removals = [("eli", "person remove eli"), ("fay", "remove fay")];
-    let visits = removals.map(|(name, _)| guest_url(crew.peer("alice")).join(name));
+    let visits = removals.map(|(name, _)| guest_url(mesh.peer("alice")).join(name));
     // A restart ends the visits, but not their tokens.
-    crew.peer("alice").leave();
-    crew.start("alice");
+    mesh.peer("alice").leave();
+    mesh.join("alice");
     for ((name, removal), visit) in removals.into_iter().zip(visits) {
-        account(crew.peer("alice"), name);
-        crew.output("alice", removal, 0);
-        assert_shut_out(&visit.at(crew.peer("alice")), "no_token");
+        account(mesh.peer("alice"), name);
+        output_at(&mesh, "alice", removal, 0);
+        assert_shut_out(&visit.at(mesh.peer("alice")), "no_token");
     }
 }
 
 #[test]
 fn the_person_commands_name_the_account_behind_a_nick() {
-    let crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     let ben = account(alice, "ben");
     let _stream = open_device(&ben);
     done(&ben, &json!({"do": "nick", "name": "sam"}));
 
-    let hint = crew.output("alice", "person add sam", 1);
+    let hint = output_at(&mesh, "alice", "person add sam", 1);
     assert!(hint.contains("the account ben") && !hint.contains("remove"), "{hint}");
-    assert!(crew.output("alice", "person renew sam", 1).contains("no account"));
+    assert!(output_at(&mesh, "alice", "person renew sam", 1).contains("no account"));
     assert_signed_in(&[&ben], alice);
 
-    assert!(crew.output("alice", "person remove sam", 0).contains("the account ben"));
+    assert!(output_at(&mesh, "alice", "person remove sam", 0).contains("the account ben"));
     assert_shut_out(&ben, "no_token");
 }
 
 #[test]
 fn removing_a_member_or_an_account_says_how_to_end_the_other_of_that_name() {
-    let mut crew = Crew::of(&["alice", "bob"]);
-    let [eli, _] = ["eli", "fay"].map(|name| account(crew.peer("alice"), name));
-    crew.start("eli");
-    crew.mesh.start(crew.mesh.through_first("fay")).ready();
-    crew.mesh.all_linked();
+    let mut mesh = durable_mesh(&["alice", "bob"]);
+    let [eli, _] = ["eli", "fay"].map(|name| account(mesh.peer("alice"), name));
+    mesh.join("eli");
+    mesh.start(mesh.through_first("fay")).ready();
+    mesh.all_linked();
     let follow = |removal: &str, remedy: &str| {
-        let notice = crew.output("alice", removal, 0);
+        let notice = output_at(&mesh, "alice", removal, 0);
         assert!(notice.contains(&format!("can still get in: `{remedy}`")), "{notice}");
-        let notice = crew.output("alice", remedy, 0);
+        let notice = output_at(&mesh, "alice", remedy, 0);
         assert!(!notice.contains("can still get in"), "{notice}");
     };
-    follow("person remove fay", &format!("remove {}", crew.peer("fay").id()));
-    assert_eq!(crew.peer("fay").process().exit_code(), 7);
+    follow("person remove fay", &format!("remove {}", mesh.peer("fay").id()));
+    assert_eq!(mesh.peer("fay").process().exit_code(), 7);
     follow("remove eli", "person remove eli");
     assert_shut_out(&eli, "no_token");
 }
 
 #[test]
 fn a_removal_and_a_close_win_against_a_later_open_on_the_other_side() {
-    let mut crew = Crew::of(&["alice", "bob"]);
-    let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
-    let url = guest_url(crew.peer("alice"));
+    let mut mesh = durable_mesh(&["alice", "bob"]);
+    let [ana, ben] = ["ana", "ben"].map(|name| account(mesh.peer("alice"), name));
+    let url = guest_url(mesh.peer("alice"));
     let dora = url.join("dora");
-    crew.output("alice", "web close", 0);
+    output_at(&mesh, "alice", "web close", 0);
 
     // The two run in turn, so that neither hears what the other does.
-    crew.peer("bob").leave();
+    mesh.peer("bob").leave();
     for line in ["web open", "web close", "person remove ana"] {
-        crew.output("alice", line, 0);
+        output_at(&mesh, "alice", line, 0);
     }
-    crew.peer("alice").leave();
-    let bob = crew.start("bob");
+    mesh.peer("alice").leave();
+    let bob = mesh.join("bob");
     assert_eq!(bob.ask(json!({"do": "web", "open": true}))["closed"], false);
     let emil = url.at(bob).join("emil");
     let (stream, _) = open_device(&ana.at(bob));
 
-    crew.start("alice");
-    for peer in crew.mesh.live() {
+    mesh.join("alice");
+    for peer in mesh.live() {
         let has_heard = || is_refused(&ana, peer) && is_refused(&url, peer) && !is_refused(&emil, peer);
         eventually("each has the other's changes", has_heard);
         assert_shut_out(&ana.at(peer), "no_token");
         assert_shut_out(&url.at(peer), "closed");
     }
-    crew.mesh.agree();
-    crew.mesh.say_to_all("alice", "behind her back");
+    mesh.agree();
+    mesh.say_to_all("alice", "behind her back");
     assert_ends_without(stream, "behind her back");
-    assert_signed_in(&[&ben, &dora, &emil], crew.peer("bob"));
+    assert_signed_in(&[&ben, &dora, &emil], mesh.peer("bob"));
 }
 
 #[test]
@@ -156,9 +158,9 @@ fn a_merge_of_two_histories_closes_both_urls_and_keeps_everybody_but_the_removed
 
 #[test]
 fn an_account_cannot_have_a_name_that_is_taken_or_invalid() {
-    let crew = Crew::of(&["alice"]);
-    let owner = Visitor::owner(crew.peer("alice"));
-    account(crew.peer("alice"), "ana");
+    let mesh = durable_mesh(&["alice"]);
+    let owner = Visitor::owner(mesh.peer("alice"));
+    account(mesh.peer("alice"), "ana");
     owner.user("dora");
     for (name, code, reason) in [
         ("ana", "name_in_use", "has an account already"),
@@ -176,8 +178,8 @@ fn an_account_cannot_have_a_name_that_is_taken_or_invalid() {
     assert_refused(&owner, &json!({"do": "person", "remove": "alice"}), "unknown_member", "person list");
     assert_refused(&owner, &json!({"do": "person", "add": "ben", "remove": "ana"}), "bad_command", "one of");
     assert_refused(&owner, &json!({"do": "web", "close": true, "new": true}), "bad_command", "exclude");
-    assert!(crew.output("alice", "person add ana", 1).contains("has an account already"));
-    assert!(crew.output("alice", "person add", 2).contains("NAME"));
+    assert!(output_at(&mesh, "alice", "person add ana", 1).contains("has an account already"));
+    assert!(output_at(&mesh, "alice", "person add", 2).contains("NAME"));
 
     let listed = done(&owner, &json!({"do": "person"}));
     let people = listed["people"].as_array().unwrap().iter();
@@ -187,8 +189,8 @@ fn an_account_cannot_have_a_name_that_is_taken_or_invalid() {
 
 #[test]
 fn guests_and_gateway_clients_are_refused_a_reserved_name_until_its_account_is_removed() {
-    let crew = Crew::with(&["alice", "bob"], |launch, _| launch.with("--gateway", 0));
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh_with(&["alice", "bob"], |launch, _| launch.with("--gateway", 0));
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let ana = account(alice, "ana");
     let dora = guest_url(bob).join("dora");
     let assert_reserved = || {
@@ -205,7 +207,7 @@ fn guests_and_gateway_clients_are_refused_a_reserved_name_until_its_account_is_r
     done(&dora, &json!({"do": "msg", "to": "ana", "text": "whatever your nick", "keep": true}));
     stream.until("the private message", |event| event["text"] == "whatever your nick");
 
-    crew.output("alice", "person remove ana", 0);
+    output_at(&mesh, "alice", "person remove ana", 0);
     assert!(Client::connect(bob).ask_to_join("ana"));
 }
 
@@ -223,22 +225,22 @@ fn the_501st_account_is_refused_until_another_is_removed() {
 
 #[test]
 fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_or_removed() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let ended = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
-    crew.output("alice", "web close", 0);
-    assert!(crew.output("alice", "web new", 0).contains("the accounts of ana, ben are signed out"));
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let ended = ["ana", "ben"].map(|name| account(mesh.peer("alice"), name));
+    output_at(&mesh, "alice", "web close", 0);
+    assert!(output_at(&mesh, "alice", "web new", 0).contains("the accounts of ana, ben are signed out"));
     ended.iter().for_each(|visitor| assert_shut_out(visitor, "no_token"));
-    assert_shut_out(&guest_url(crew.peer("bob")), "closed");
+    assert_shut_out(&guest_url(mesh.peer("bob")), "closed");
 
     let lapsed = || {
-        let mut lines = crew.shell("bob", "doctor").stdout.into_iter();
+        let mut lines = run_at(&mesh, "bob", "doctor").stdout.into_iter();
         lines.find_map(|line| Some(line.strip_prefix("these accounts cannot")?.rsplit_once(": ")?.1.to_owned()))
     };
     eventually("doctor names both", || lapsed().as_deref() == Some("ana, ben"));
-    assert_eq!(crew.output("bob", "person list", 0).matches("lapsed: confirm or renew").count(), 2);
-    crew.output("alice", "person add ana", 0);
+    assert_eq!(output_at(&mesh, "bob", "person list", 0).matches("lapsed: confirm or renew").count(), 2);
+    output_at(&mesh, "alice", "person add ana", 0);
     eventually("doctor names the other", || lapsed().as_deref() == Some("ben"));
-    crew.output("alice", "person remove ben", 0);
+    output_at(&mesh, "alice", "person remove ben", 0);
     eventually("doctor names nobody", || lapsed().is_none());
 }
 
@@ -246,8 +248,8 @@ fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_o
 fn links_that_are_issued_right_after_a_change_of_the_secret_outlast_the_old_one() {
     let home = tempfile::tempdir().unwrap();
     let mut file = SecretFile::create(home.path().join("secret"), Secrets::new(Secret::random())).unwrap();
-    let crew = Crew::with(&["alice"], |launch, _| launch.with("--secret-file", file.path().display()));
-    let alice = crew.peer("alice");
+    let mesh = durable_mesh_with(&["alice"], |launch, _| launch.with("--secret-file", file.path().display()));
+    let alice = mesh.peer("alice");
     let new_url = || Visitor::with_link(&alice.ask(json!({"do": "web", "new": true})).text("link"));
     let ways: [&dyn Fn() -> Visitor; 3] =
         [&|| account(alice, "ben"), &|| guest_url(alice).join("cy"), &|| new_url().join("dora")];
@@ -256,7 +258,7 @@ fn links_that_are_issued_right_after_a_change_of_the_secret_outlast_the_old_one(
         file.write(Secrets::new(Secret::random())).unwrap();
         let visitor = sign_in();
         let secret = file.secrets().first().id().to_string();
-        eventually("the new secret is in use", || crew.output("alice", "status", 0).contains(&secret));
+        eventually("the new secret is in use", || output_at(&mesh, "alice", "status", 0).contains(&secret));
         assert!(alice.ask(json!({"do": "web"})).is("reply"));
         assert_shut_out(&earlier, "no_token");
         assert_signed_in(&[&visitor], alice);
@@ -266,12 +268,12 @@ fn links_that_are_issued_right_after_a_change_of_the_secret_outlast_the_old_one(
 
 #[test]
 fn the_token_of_an_account_is_in_no_log_data_directory_or_backup() {
-    let crew = Crew::with(&["alice", "bob"], |launch, home| {
+    let mesh = durable_mesh_with(&["alice", "bob"], |launch, home| {
         let logs = home.join(format!("{}-logs", launch.name()));
         launch.with("--log-dir", logs.display()).env("RUST_LOG", "trace")
     });
-    let members = ["alice", "bob"].map(|name| crew.peer(name));
-    let printed = crew.output("alice", "person add ana", 0);
+    let members = ["alice", "bob"].map(|name| mesh.peer(name));
+    let printed = output_at(&mesh, "alice", "person add ana", 0);
     let ana = Visitor::with_link(printed.lines().find(|line| line.starts_with("http")).unwrap());
     let typed = done(&Visitor::owner(members[1]), &json!({"do": "type", "line": "@person add ben"}));
     let people = [ana, Visitor::with_link(typed["url"].as_str().unwrap()), account(members[0], "cy")];
@@ -282,25 +284,25 @@ fn the_token_of_an_account_is_in_no_log_data_directory_or_backup() {
             assert_signed_in(&[person], peer);
         }
     }
-    crew.output("bob", "person remove ana", 0);
+    output_at(&mesh, "bob", "person remove ana", 0);
     assert_shut_out(&people[0], "no_token");
-    crew.output("alice", "backup backup.db", 0);
-    let listed = crew.output("alice", "person list --json", 0);
+    output_at(&mesh, "alice", "backup backup.db", 0);
+    let listed = output_at(&mesh, "alice", "person list --json", 0);
 
     members.iter().for_each(|peer| peer.leave());
     let logged = members.map(|peer| peer.process().stderr().concat()).concat();
-    assert!(logged.contains("TRACE") && holds(&crew.path(""), b"still here"));
+    assert!(logged.contains("TRACE") && holds(&mesh.path(""), b"still here"));
     for token in people.iter().map(Visitor::token) {
         assert!(!logged.contains(token) && !listed.contains(token));
-        assert!(!holds(&crew.path(""), token.as_bytes()));
-        assert!(!holds(&crew.path(""), &u128::from_str_radix(token, 16).unwrap().to_be_bytes()));
+        assert!(!holds(&mesh.path(""), token.as_bytes()));
+        assert!(!holds(&mesh.path(""), &u128::from_str_radix(token, 16).unwrap().to_be_bytes()));
     }
 }
 
 #[test]
 fn links_use_the_shared_name_which_each_member_accepts_while_pages_keep_their_own_urls() {
-    let crew = Crew::with(&["alice", "bob"], |launch, _| launch.with("--web-name", "Chat.example"));
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh_with(&["alice", "bob"], |launch, _| launch.with("--web-name", "Chat.example"));
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let link = alice.ask(json!({"do": "person", "add": "ana"})).text("url");
     let ana = Visitor::with_link(&link);
     let bookmark = format!("http://chat.example:{}/#", Visitor::owner(alice).port());

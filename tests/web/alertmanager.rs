@@ -82,17 +82,17 @@ fn the_example_pages_the_people_that_its_route_mentions_once_and_tells_them_of_t
     if !has(PROGRAM, PROGRAM) {
         return;
     }
-    let (home, port, crew) = (tempfile::tempdir().unwrap(), ports::free(), pagers(&["alice", "bob", "carol"]));
+    let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), pagers(&["alice", "bob", "carol"]));
     for name in ["ana", "ben", "cy"] {
-        account(crew.peer("alice"), name);
+        account(mesh.peer("alice"), name);
     }
-    let _alertmanager = start(&crew.mesh, home.path(), port, "1s", MENTION);
+    let _alertmanager = start(&mesh, home.path(), port, "1s", MENTION);
     // The receiver in Slack's format calls everyone for a critical alert, and nobody for this one.
     let labels = json!({"alertname": "Lag", "instance": "db1", "severity": "warning"});
     let mut lag = json!({"labels": labels, "annotations": {"summary": "It is behind."}});
     let until_paged = |line: &str| {
         let people = || {
-            let about = pages(&crew).into_iter().filter(|page| page["call"]["brief"].to_string().contains(line));
+            let about = pages(&mesh).into_iter().filter(|page| page["call"]["brief"].to_string().contains(line));
             let mut people: Vec<_> = about.map(|page| page["person"].as_str().unwrap().to_owned()).collect();
             people.sort();
             people
@@ -105,7 +105,7 @@ fn the_example_pages_the_people_that_its_route_mentions_once_and_tells_them_of_t
     lag["endsAt"] = json!("2020-01-01T00:00:00Z");
     report(port, &json!([lag]));
     until_paged("[RESOLVED] warning Lag (instance=db1): It is behind.");
-    assert_eq!(pages(&crew).len(), 4);
+    assert_eq!(pages(&mesh).len(), 4);
 }
 
 /// Starts Alertmanager with a new hook for each receiver. `mention` replaces the example's [`MENTION`].

@@ -7,64 +7,49 @@ use std::path::{Path, PathBuf};
 
 use mesh_tests::http::{EventStream, Visitor};
 use mesh_tests::places::until_voters;
-use mesh_tests::{Cluster, Launch, Outcome, Peer, program};
+use mesh_tests::{Cluster, Launch, Outcome, Peer};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
-/// Members with pages, data directories and control sockets.
-pub(crate) struct Crew {
-    pub(crate) mesh: Cluster,
-    home: TempDir,
+/// Starts members with pages, data directories and control sockets, and waits until all vote and are linked.
+pub(crate) fn durable_mesh(names: &[&str]) -> Cluster {
+    durable_mesh_with(names, |launch, _| launch)
 }
 
-impl Crew {
-    pub(crate) fn of(names: &[&str]) -> Self {
-        Self::with(names, |launch, _| launch)
+/// Starts members like [`durable_mesh`]. `adjust` gets each one's command line, and the folder of the test.
+///
+/// It applies to this first start only: a member that later comes by `join` has the plain command line.
+pub(crate) fn durable_mesh_with(names: &[&str], adjust: impl Fn(Launch, &Path) -> Launch) -> Cluster {
+    let mut mesh = Cluster::from_recipe(with_page, &[]);
+    for name in names {
+        mesh.start(adjust(mesh.command_line(name), mesh.home().dir())).ready();
     }
+    until_voters(&mesh, names.len() as u64);
+    mesh.all_linked();
+    mesh
+}
 
-    /// `adjust` gets each member's command line, and the folder of the test.
-    pub(crate) fn with(names: &[&str], adjust: impl Fn(Launch, &Path) -> Launch) -> Self {
-        let mut crew = Self { mesh: Cluster::empty(), home: tempfile::tempdir().unwrap() };
-        for name in names {
-            crew.mesh.start(adjust(crew.launch(name), crew.home.path())).ready();
-        }
-        until_voters(&crew.mesh, names.len() as u64);
-        crew.mesh.all_linked();
-        crew
-    }
+fn with_page(mesh: &Cluster, name: &str) -> Launch {
+    let launch = mesh.through_first(name).with("--web", 0).with("--data-dir", mesh.path(name).display());
+    launch.with("--control", socket(mesh, name).display())
+}
 
-    pub(crate) fn start(&mut self, name: &str) -> &Peer {
-        self.mesh.start(self.launch(name)).ready();
-        self.peer(name)
-    }
+/// These members listen inside their data directories, where `Cluster::run` would not find them.
+fn socket(mesh: &Cluster, member: &str) -> PathBuf {
+    mesh.path(member).join("control")
+}
 
-    pub(crate) fn peer(&self, name: &str) -> &Peer {
-        self.mesh.peer(name)
-    }
+/// Runs `folkmoot` for a member of a [`durable_mesh`], in the folder of the test.
+pub(crate) fn run_at(mesh: &Cluster, member: &str, line: &str) -> Outcome {
+    let mut command = mesh.home().node(line.split(' '));
+    Outcome::of(line, command.arg("--control").arg(socket(mesh, member)))
+}
 
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
-    }
-
-    /// Runs `folkmoot` for a member, in the folder of the test.
-    pub(crate) fn shell(&self, member: &str, line: &str) -> Outcome {
-        let mut command = program::clean(program::node());
-        command.args(line.split(' ')).arg("--control").arg(self.path(member).join("control"));
-        Outcome::of(line, command.current_dir(self.home.path()))
-    }
-
-    /// Returns the output of such a run, which must end with `code`.
-    #[track_caller]
-    pub(crate) fn output(&self, member: &str, line: &str, code: i32) -> String {
-        let outcome = self.shell(member, line);
-        assert_eq!(outcome.code, code, "{line}: {outcome:?}");
-        [outcome.stdout, outcome.stderr].concat().join("\n")
-    }
-
-    pub(crate) fn launch(&self, name: &str) -> Launch {
-        let launch = self.mesh.through_first(name).with("--web", 0).with("--data-dir", self.path(name).display());
-        launch.with("--control", self.path(name).join("control").display())
-    }
+/// Runs `folkmoot` like [`run_at`], checks that it ends with `code`, and returns its stdout and stderr.
+#[track_caller]
+pub(crate) fn output_at(mesh: &Cluster, member: &str, line: &str, code: i32) -> String {
+    let outcome = run_at(mesh, member, line);
+    assert_eq!(outcome.code, code, "{line}: {outcome:?}");
+    [outcome.stdout, outcome.stderr].concat().join("\n")
 }
 
 pub(crate) fn account(peer: &Peer, name: &str) -> Visitor {

@@ -8,7 +8,7 @@ use mesh_tests::{PATIENCE, Peer};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, open};
-use crate::crew::{Crew, account};
+use crate::crew::{account, durable_mesh};
 use crate::mesh;
 use crate::paging::{pagers, pages};
 use crate::rooms::until_all;
@@ -16,14 +16,14 @@ use crate::working::{axe, click};
 
 #[test]
 fn a_page_has_the_meaning_of_an_alert_and_says_if_it_is_a_recovery() {
-    let crew = pagers(&["alice"]);
-    let alice = crew.peer("alice");
+    let mesh = pagers(&["alice"]);
+    let alice = mesh.peer("alice");
     account(alice, "ana");
     let hook = Hook::create(alice, "prom");
     for (count, status, mark) in [(1, "firing", "[FIRING]"), (2, "resolved", "[RESOLVED]")] {
         assert_eq!(post(alice, &hook, "mention=ana", &[alert(status, "critical", "orders")]), "ok");
-        eventually_within(3 * PATIENCE, "ana is paged", || pages(&crew).len() == count);
-        let call = &pages(&crew)[count - 1]["call"];
+        eventually_within(3 * PATIENCE, "ana is paged", || pages(&mesh).len() == count);
+        let call = &pages(&mesh)[count - 1]["call"];
         assert_eq!(call["brief"], format!("{mark} critical VolumeFull (instance=db1): It is almost full."));
         assert_eq!(call["summary"], format!("{mark} VolumeFull (severity=critical, instance=db1): It is almost full."));
         assert_eq!(call["resolved"] == true, status == "resolved");
@@ -82,8 +82,8 @@ fn a_title_that_calls_somebody_is_shown_without_its_stars() {
 
 #[test]
 fn a_restarted_member_still_knows_the_meaning_and_the_start_of_an_alert() {
-    let mut crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mut mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     let hook = Hook::create(alice, "prom");
     let mut firing = alert("firing", "critical", "orders");
     post(alice, &hook, "", &[firing.clone()]);
@@ -91,7 +91,7 @@ fn a_restarted_member_still_knows_the_meaning_and_the_start_of_an_alert() {
     place_of(alice, &alice.say("all is confirmed"));
     alice.leave();
 
-    let alice = crew.start("alice");
+    let alice = mesh.join("alice");
     let listed = || alice.ask(json!({"do": "alerts"}))["alerts"][0].clone();
     eventually("the alert is listed", || listed()["state"] == "taken");
     assert_eq!((&listed()["urgency"], &listed()["summary"]), (&json!("high"), &json!("It is almost full.")));

@@ -11,18 +11,18 @@ use std::{env, fs, thread};
 
 use mesh_tests::http::{Hook, attempt, exchange};
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE, Process, ports, program};
+use mesh_tests::{Cluster, Outcome, PATIENCE, Process, ports, program};
 use serde_json::{Value, json};
 
-use crate::crew::{Crew, account};
+use crate::crew::{account, durable_mesh_with};
 use crate::has;
 
 #[test]
 fn each_call_reaches_its_persons_topic_as_text() {
-    let Some((crew, ntfy)) = start("") else { return };
-    let alice = crew.peer("alice");
+    let Some((mesh, ntfy)) = start("") else { return };
+    let alice = mesh.peer("alice");
     let topics = format!("\u{feff}ana {}\r\nJosé {}\nquiet -", ntfy.url("first"), ntfy.url("second"));
-    fs::write(crew.path("topics"), topics).unwrap();
+    fs::write(mesh.path("topics"), topics).unwrap();
     for name in ["ana", "José", "quiet", "unlisted"] {
         account(alice, name);
     }
@@ -45,18 +45,18 @@ fn each_call_reaches_its_persons_topic_as_text() {
 #[test]
 fn a_page_that_ntfy_refuses_is_reported_and_sent_again() {
     let limits = "visitor-request-limit-burst: 1\nvisitor-request-limit-replenish: 1h\n";
-    let Some((crew, strict)) = start(limits) else { return };
-    let alice = crew.peer("alice");
-    fs::write(crew.path("topics"), format!("ana {}\n", strict.url("hunter2"))).unwrap();
+    let Some((mesh, strict)) = start(limits) else { return };
+    let alice = mesh.peer("alice");
+    fs::write(mesh.path("topics"), format!("ana {}\n", strict.url("hunter2"))).unwrap();
     assert_eq!(exchange(strict.port, b"POST /other HTTP/1.0\r\nContent-Length: 0\r\n\r\n").status, 200);
-    let lenient = Ntfy::start(&crew.path("lenient.yml"), "");
+    let lenient = Ntfy::start(&mesh.path("lenient.yml"), "");
     account(alice, "ana");
     alice.say("@ana wake up");
     let has_failed = || alice.ask(json!({"do": "doctor"}))["findings"].to_string().contains("paging_failed");
     eventually_within(3 * PATIENCE, "doctor reports the failure", has_failed);
     alice.process().complaint("about the status", |line| line.contains("command said") && line.contains("error: 429"));
 
-    fs::write(crew.path("topics"), format!("ana {}\n", lenient.url("hunter2"))).unwrap();
+    fs::write(mesh.path("topics"), format!("ana {}\n", lenient.url("hunter2"))).unwrap();
     assert_eq!(lenient.until_pushed("hunter2", 1), ["alice: @ana wake up"]);
     eventually("the finding has ended", || !has_failed());
     assert!(!alice.process().stderr().concat().contains("hunter2"));
@@ -64,9 +64,9 @@ fn a_page_that_ntfy_refuses_is_reported_and_sent_again() {
 
 #[test]
 fn a_test_page_counts_only_if_it_reaches_a_topic() {
-    let Some((crew, ntfy)) = start("") else { return };
-    let alice = crew.peer("alice");
-    fs::write(crew.path("topics"), format!("ana {}\nquiet -\n", ntfy.url("first"))).unwrap();
+    let Some((mesh, ntfy)) = start("") else { return };
+    let alice = mesh.peer("alice");
+    fs::write(mesh.path("topics"), format!("ana {}\nquiet -\n", ntfy.url("first"))).unwrap();
     let test = |name: &str| {
         account(alice, name);
         alice.ask(json!({"do": "person", "test": name}))
@@ -80,7 +80,7 @@ fn a_test_page_counts_only_if_it_reaches_a_topic() {
 
 #[test]
 fn a_page_prefers_the_summary_and_says_if_it_is_late_or_a_repeat() {
-    let Some((_crew, ntfy)) = start("") else { return };
+    let Some((_mesh, ntfy)) = start("") else { return };
     let event = json!({"from": "prom[hook]", "text": "details", "summary": "[FIRING] Disk", "late": true, "repeat": 2});
     assert_eq!(page(&format!("ana {}", ntfy.url("first")), "ana", &event).code, 0);
     assert_eq!(ntfy.until_pushed("first", 1), ["(late) (repeat 2) prom[hook]: [FIRING] Disk"]);
@@ -88,7 +88,7 @@ fn a_page_prefers_the_summary_and_says_if_it_is_late_or_a_repeat() {
 
 #[test]
 fn a_page_opens_its_link_and_a_recovery_is_quiet() {
-    let Some((_crew, ntfy)) = start("") else { return };
+    let Some((_mesh, ntfy)) = start("") else { return };
     let url = "https://chat.example/?message=a:1";
     let event =
         json!({"from": "prom[hook]", "summary": "long", "brief": "[RESOLVED] Disk", "resolved": true, "url": url});
@@ -101,7 +101,7 @@ fn a_page_opens_its_link_and_a_recovery_is_quiet() {
 
 #[test]
 fn a_malformed_line_is_refused_by_its_number_and_stops_nobody_else() {
-    let Some((_crew, ntfy)) = start("") else { return };
+    let Some((_mesh, ntfy)) = start("") else { return };
     let (secret, event) = (ntfy.url("hunter2"), json!({"from": "alice", "text": "hello"}));
     for lines in [
         "\nana".to_owned(),
@@ -159,15 +159,15 @@ fn has_programs() -> bool {
 }
 
 /// Starts a pager, and a server with further lines of configuration.
-fn start(settings: &str) -> Option<(Crew, Ntfy)> {
+fn start(settings: &str) -> Option<(Cluster, Ntfy)> {
     has_programs().then(|| {
         let script = program::root().join("examples/ntfy/page.sh");
-        let crew = Crew::with(&["alice"], |launch, home| {
+        let mesh = durable_mesh_with(&["alice"], |launch, home| {
             let command = format!("'{}' '{}/topics'", script.display(), home.display());
             launch.with("--notify-person", command).env("no_proxy", "*")
         });
-        let ntfy = Ntfy::start(&crew.path("ntfy.yml"), settings);
-        (crew, ntfy)
+        let ntfy = Ntfy::start(&mesh.path("ntfy.yml"), settings);
+        (mesh, ntfy)
     })
 }
 

@@ -6,7 +6,7 @@ use mesh_tests::{Cluster, PATIENCE};
 use serde_json::json;
 
 use crate::browsing::{PHONE, exit, join};
-use crate::crew::Crew;
+use crate::crew::durable_mesh_with;
 use crate::mesh;
 use crate::working::{GIF, click, drop_file};
 
@@ -143,10 +143,10 @@ fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
 
 #[test]
 fn a_guest_is_warned_when_fixed_voters_have_no_quorum() {
-    let mut crew = Crew::with(&["alice"], |launch, _| launch.with("--voters", 1));
-    let spare = crew.launch("bob").with("--voters", 1);
-    crew.mesh.start(spare).ready();
-    let Some(browser) = join(crew.peer("bob"), "dora", PHONE) else { return };
-    crew.peer("alice").kill();
+    let mut mesh = durable_mesh_with(&["alice"], |launch, _| launch.with("--voters", 1));
+    let spare = mesh.command_line("bob").with("--voters", 1);
+    mesh.start(spare).ready();
+    let Some(browser) = join(mesh.peer("bob"), "dora", PHONE) else { return };
+    mesh.peer("alice").kill();
     browser.shows("No quorum: messages are shown but not confirmed");
 }

@@ -11,7 +11,7 @@ use mesh_tests::places::{eventually, eventually_within, place_of};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, open};
-use crate::crew::Crew;
+use crate::crew::durable_mesh_with;
 use crate::gists::{alert, post};
 use crate::mesh;
 use crate::paging::{as_pager, pages};
@@ -21,9 +21,9 @@ use crate::working::click;
 
 #[test]
 fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
-    let crew = Crew::with(&["alice"], |launch, home| as_pager(launch, home).with("--web-name", "localhost"));
-    fs::write(crew.path("pages"), "").unwrap();
-    let alice = crew.peer("alice");
+    let mesh = durable_mesh_with(&["alice"], |launch, home| as_pager(launch, home).with("--web-name", "localhost"));
+    fs::write(mesh.path("pages"), "").unwrap();
+    let alice = mesh.peer("alice");
     create(alice, &["db"]);
     let hook = Hook::create(alice, "prom");
     must(alice, json!({"do": "hook", "move": "prom", "room": "db"}));
@@ -34,8 +34,8 @@ fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
     for number in 0..150 {
         say_in(alice, "db", &format!("line {number}"));
     }
-    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&crew).is_empty());
-    let call = pages(&crew).remove(0)["call"].take();
+    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh).is_empty());
+    let call = pages(&mesh).remove(0)["call"].take();
     let url = call["url"].as_str().unwrap();
     assert_eq!(url, format!("{}?message={}", page_of(alice), call["id"].as_str().unwrap()));
 
@@ -48,19 +48,19 @@ fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
 
 #[test]
 fn the_link_of_a_bundle_leads_to_its_most_urgent_alert() {
-    let crew = Crew::with(&["alice"], |launch, home| {
+    let mesh = durable_mesh_with(&["alice"], |launch, home| {
         as_pager(launch, home).with("--web-name", "localhost").with("--notify-repeat", "5m")
     });
-    fs::write(crew.path("pages"), "").unwrap();
-    let alice = crew.peer("alice");
+    fs::write(mesh.path("pages"), "").unwrap();
+    let alice = mesh.peer("alice");
     add(alice, "ana");
     for severity in ["warning", "critical", "info"] {
         post(alice, &Hook::create(alice, severity), "mention=ana", &[alert("firing", severity, "orders")]);
     }
     let critical = alice.wait("the critical alert", |event| event["from"] == "critical[hook]").text("id");
     let has_critical = |page: &Value| page["call"]["brief"].to_string().contains("critical");
-    eventually_within(9 * PATIENCE, "ana is paged", || pages(&crew).iter().any(has_critical));
-    let call = pages(&crew).into_iter().find(has_critical).unwrap()["call"].take();
+    eventually_within(9 * PATIENCE, "ana is paged", || pages(&mesh).iter().any(has_critical));
+    let call = pages(&mesh).into_iter().find(has_critical).unwrap()["call"].take();
     assert_eq!(call["url"], format!("{}?message={critical}", page_of(alice)), "{call}");
 }
 

@@ -7,7 +7,7 @@ use mesh_tests::http::{EventStream, Visitor};
 use mesh_tests::places::{eventually, place_of};
 use serde_json::{Value, json};
 
-use crate::crew::{Crew, account, assert_refused, done, holds, open_device};
+use crate::crew::{account, assert_refused, done, durable_mesh, durable_mesh_with, holds, open_device, output_at};
 use crate::mesh;
 
 #[test]
@@ -48,8 +48,8 @@ fn devices_at_two_members_are_one_person_and_get_each_private_message_once_in_bo
 
 #[test]
 fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_or_export() {
-    let mut crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mut mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     let ana = account(alice, "ana");
     let (mut stream, _) = open_device(&ana);
     let read = deliver(alice, "secret one", &mut stream).unwrap();
@@ -66,13 +66,13 @@ fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_o
     };
 
     place_of(alice, &alice.say("in public"));
-    crew.output("alice", "backup backup.db", 0);
-    assert!(holds(&crew.path("backup.db"), b"in public"));
+    output_at(&mesh, "alice", "backup backup.db", 0);
+    assert!(holds(&mesh.path("backup.db"), b"in public"));
     for text in ["secret one", "secret two", "secret answer"] {
-        assert!(holds(&crew.path("alice"), text.as_bytes()) && !holds(&crew.path("backup.db"), text.as_bytes()));
+        assert!(holds(&mesh.path("alice"), text.as_bytes()) && !holds(&mesh.path("backup.db"), text.as_bytes()));
     }
     for format in ["markdown", "html", "jsonl"] {
-        let exported = crew.output("alice", &format!("export --format {format}"), 0);
+        let exported = output_at(&mesh, "alice", &format!("export --format {format}"), 0);
         assert!(exported.contains("in public") && !exported.contains("secret"), "{exported}");
     }
 
@@ -85,21 +85,21 @@ fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_o
     }
     assert_whole(alice);
     alice.kill();
-    assert_whole(crew.start("alice"));
+    assert_whole(mesh.join("alice"));
 }
 
 #[test]
 fn a_bot_gets_an_order_until_it_has_acknowledged_it() {
-    let mut crew = Crew::of(&["alice"]);
-    let bot = account(crew.peer("alice"), "bot");
+    let mut mesh = durable_mesh(&["alice"]);
+    let bot = account(mesh.peer("alice"), "bot");
     let mut stream = bot.follow_with_receipts();
-    let first = order(crew.peer("alice"), "first", &mut stream);
-    order(crew.peer("alice"), "second", &mut stream);
+    let first = order(mesh.peer("alice"), "first", &mut stream);
+    order(mesh.peer("alice"), "second", &mut stream);
     done(&bot, &json!({"do": "seen", "message": first}));
     assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["second"]);
 
-    crew.peer("alice").leave();
-    let bot = bot.at(crew.start("alice"));
+    mesh.peer("alice").leave();
+    let bot = bot.at(mesh.join("alice"));
     assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["second"]);
     // Without receipts, a recent message returns, because the last connection may have lost it.
     for _ in 0..2 {
@@ -131,28 +131,28 @@ fn a_bot_gets_an_order_that_it_has_skipped_again_but_none_that_it_has_acknowledg
 #[test]
 fn a_home_that_returns_hands_over_its_unread_messages_and_a_new_account_gets_none() {
     // Only carol's page is shared, so the record has no standby.
-    let mut crew = Crew::with(&["alice", "bob", "carol"], |launch, _| match launch.name() {
+    let mut mesh = durable_mesh_with(&["alice", "bob", "carol"], |launch, _| match launch.name() {
         "carol" => launch.with("--web-url", "http://carol.example/"),
         _ => launch,
     });
     // Carol is also the first home and the sender, because either keeps a copy for a moment.
-    let carol = crew.peer("carol");
+    let carol = mesh.peer("carol");
     let link = carol.ask(json!({"do": "person", "add": "ana"})).text("url");
     let ana =
         Visitor::with_link(&link.replace("carol.example", &format!("localhost:{}", Visitor::owner(carol).port())));
     let (mut stream, _) = open_device(&ana);
-    crew.mesh.live().iter().for_each(|peer| peer.meets("ana"));
+    mesh.live().iter().for_each(|peer| peer.meets("ana"));
     deliver(carol, "before the crash", &mut stream).unwrap();
-    crew.peer("carol").kill();
-    crew.mesh.agree();
+    mesh.peer("carol").kill();
+    mesh.agree();
 
-    let (mut stream, opening) = open_device(&ana.at(crew.peer("bob")));
+    let (mut stream, opening) = open_device(&ana.at(mesh.peer("bob")));
     assert_eq!(texts(&opening, "private"), [""; 0]);
-    crew.start("carol");
+    mesh.join("carol");
     assert_eq!(stream.until("the old message", |event| event["text"] == "before the crash").1["read"], false);
 
-    crew.output("bob", "person remove ana", 0);
-    assert_eq!(texts(&open_device(&account(crew.peer("bob"), "ana")).1, "private"), [""; 0]);
+    output_at(&mesh, "bob", "person remove ana", 0);
+    assert_eq!(texts(&open_device(&account(mesh.peer("bob"), "ana")).1, "private"), [""; 0]);
 }
 
 #[test]

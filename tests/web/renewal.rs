@@ -6,30 +6,30 @@ use std::fs;
 
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Outcome, PATIENCE, Peer, program};
+use mesh_tests::{Cluster, Outcome, PATIENCE, Peer, program};
 use serde_json::{Value, json};
 
 use crate::accounts::is_refused;
-use crate::crew::{Crew, account, assert_refused, done, guest_url, open_device};
+use crate::crew::{account, assert_refused, done, durable_mesh, guest_url, open_device, output_at};
 use crate::paging::{pagers, pages, until_paged};
 use crate::records::{keep, texts};
 
 #[test]
 fn a_renewed_account_is_the_same_person_and_its_old_link_says_why_it_has_ended() {
-    let crew = pagers(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = pagers(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let old = account(alice, "ana");
     let [first, second] =
         ["first", "second"].map(|text| done(&old, &json!({"do": "say", "text": text}))["message"].clone());
     assert_eq!(old.request("PUT /files?name=notes", &[], "notes").status, 200);
     keep(&old, "bob", "in private");
     let (mut bystander, _) = open_device(&account(bob, "ben"));
-    crew.output("bob", "person renew ana --moderator", 0);
+    output_at(&mesh, "bob", "person renew ana --moderator", 0);
     bystander.until("the renewal", |event| event["successors"].as_object().is_some_and(|all| all.len() == 1));
     let ana = renew(bob, "Ana");
     assert_eq!(link_state(&old), Some("replaced".into()));
     assert_eq!(done(&ana, &json!({"do": "whoami"}))["moderator"], true);
-    crew.output("alice", "person renew ana --no-moderator", 0);
+    output_at(&mesh, "alice", "person renew ana --no-moderator", 0);
     let ana = renew(alice, "ana");
     assert_eq!(done(&ana, &json!({"do": "whoami"}))["moderator"], false);
 
@@ -37,7 +37,7 @@ fn a_renewed_account_is_the_same_person_and_its_old_link_says_why_it_has_ended()
     done(&ana, &json!({"do": "retract", "message": second}));
     assert!(bob.ask(json!({"do": "say", "text": "a reply", "reply_to": first})).is("reply"));
     done(&ana, &json!({"do": "edit", "message": first, "text": "corrected"}));
-    until_paged(&crew, &["a reply".into()]);
+    until_paged(&mesh, &["a reply".into()]);
 
     let former_id = alice.hears("first").text("from_id");
     assert_eq!(alice.ask(json!({"do": "remove", "name": former_id}))["files"], 1);
@@ -47,32 +47,32 @@ fn a_renewed_account_is_the_same_person_and_its_old_link_says_why_it_has_ended()
 
 #[test]
 fn a_lapsed_account_is_paged_without_the_text_and_a_confirmation_revives_only_the_named() {
-    let crew = pagers(&["alice"]);
-    let alice = crew.peer("alice");
+    let mesh = pagers(&["alice"]);
+    let alice = mesh.peer("alice");
     let [ana, ben, cy] = ["ana", "ben", "cy"].map(|name| account(alice, name));
     keep(&Visitor::owner(alice), "cy", "before");
-    crew.output("alice", "web new", 0);
+    output_at(&mesh, "alice", "web new", 0);
     assert_eq!(link_state(&ana), Some("lapsed".into()));
     assert_eq!(Hook::create(alice, "prom").post(alice, "@ana the password is hunter2").status, 200);
-    let page = || pages(&crew).into_iter().find(|page| page["person"] == "ana");
+    let page = || pages(&mesh).into_iter().find(|page| page["person"] == "ana");
     eventually_within(3 * PATIENCE, "she is paged", || page().is_some());
     let page = page().unwrap().to_string();
     assert!(page.contains("link has ended") && !page.contains("hunter2"), "{page}");
 
-    assert_eq!(crew.output("alice", "person confirm cy ana", 0), "the links of ana, cy work");
+    assert_eq!(output_at(&mesh, "alice", "person confirm cy ana", 0), "the links of ana, cy work");
     assert_eq!([&ana, &ben, &cy].map(|person| is_refused(person, alice)), [false, true, false]);
     assert_eq!(texts(&open_device(&cy).1, "private"), ["before"]);
 }
 
 #[test]
 fn only_members_confirm_or_renew_and_only_accounts_that_exist() {
-    let crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     let moderator =
         Visitor::with_link(&alice.ask(json!({"do": "person", "add": "ana", "moderator": true})).text("url"));
     let guest = guest_url(alice).join("dora");
     account(alice, "eli");
-    crew.output("alice", "person remove eli", 0);
+    output_at(&mesh, "alice", "person remove eli", 0);
     for action in ["confirm", "renew"] {
         for visitor in [&moderator, &guest] {
             assert_refused(visitor, &json!({"do": "person", action: "ana"}), "bad_command", "only members");
@@ -87,67 +87,67 @@ fn only_members_confirm_or_renew_and_only_accounts_that_exist() {
         }
     }
     for line in ["confirm", "confirm ana --all", "renew", "renew ana dora", "remove ana dora", "list --all"] {
-        crew.output("alice", &format!("person {line}"), 2);
+        output_at(&mesh, "alice", &format!("person {line}"), 2);
     }
     assert!(!is_refused(&moderator, alice));
 }
 
 #[test]
 fn an_account_from_a_backup_is_renewed_but_never_confirmed() {
-    let mut crew = Crew::of(&["alice"]);
-    let ana = account(crew.peer("alice"), "ana");
-    place_of(crew.peer("alice"), &crew.peer("alice").say("hello"));
-    restore_alice(&mut crew);
-    crew.output("alice", "web new", 0);
-    crew.peer("alice").leave();
-    crew.start("alice");
+    let mut mesh = durable_mesh(&["alice"]);
+    let ana = account(mesh.peer("alice"), "ana");
+    place_of(mesh.peer("alice"), &mesh.peer("alice").say("hello"));
+    restore_alice(&mut mesh);
+    output_at(&mesh, "alice", "web new", 0);
+    mesh.peer("alice").leave();
+    mesh.join("alice");
 
     for line in ["person confirm ana", "person confirm --all", "doctor"] {
-        assert!(crew.output("alice", line, 1).contains("person renew"), "{line}");
+        assert!(output_at(&mesh, "alice", line, 1).contains("person renew"), "{line}");
     }
-    let alice = crew.peer("alice");
+    let alice = mesh.peer("alice");
     assert!(!is_refused(&renew(alice, "ana"), alice) && is_refused(&ana, alice));
 }
 
 #[test]
 fn a_guest_who_wrote_before_a_restore_gets_private_messages_only_once_renewed() {
-    let mut crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mut mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     for author in [account(alice, "ana"), account(alice, "ben"), guest_url(alice).join("cy")] {
         let said = done(&author, &json!({"do": "say", "text": "hello"}));
         place_of(alice, said["message"].as_str().unwrap());
     }
-    restore_alice(&mut crew);
-    crew.output("alice", "person remove ben", 0);
+    restore_alice(&mut mesh);
+    output_at(&mesh, "alice", "person remove ben", 0);
 
     for (name, reason) in [("ana", "person renew ana"), ("ben", "left for good"), ("cy", "no member `cy`")] {
-        assert!(crew.output("alice", &format!("msg --keep {name} early"), 1).contains(reason), "{name}");
+        assert!(output_at(&mesh, "alice", &format!("msg --keep {name} early"), 1).contains(reason), "{name}");
     }
-    let ana = renew(crew.peer("alice"), "ana");
+    let ana = renew(mesh.peer("alice"), "ana");
     let (mut stream, _) = open_device(&ana);
-    crew.output("alice", "msg --keep ana welcome", 0);
+    output_at(&mesh, "alice", "msg --keep ana welcome", 0);
     assert_eq!(stream.until("the message", |event| event["event"] == "private").1["text"], "welcome");
 }
 
 #[test]
 fn no_private_message_waits_for_a_member_that_only_a_backup_knows() {
-    let mut crew = Crew::of(&["alice", "bob"]);
-    place_of(crew.peer("alice"), &crew.peer("bob").say("hello"));
-    crew.peer("bob").leave();
-    restore_alice(&mut crew);
-    crew.output("alice", "msg --keep bob early", 1);
+    let mut mesh = durable_mesh(&["alice", "bob"]);
+    place_of(mesh.peer("alice"), &mesh.peer("bob").say("hello"));
+    mesh.peer("bob").leave();
+    restore_alice(&mut mesh);
+    output_at(&mesh, "alice", "msg --keep bob early", 1);
 
-    crew.start("bob");
-    crew.peer("alice").meets("bob");
-    crew.peer("bob").leave();
-    crew.output("alice", "msg --keep bob welcome", 0);
-    assert_eq!(crew.start("bob").wait("the message", |event| event.is("private"))["text"], "welcome");
+    mesh.join("bob");
+    mesh.peer("alice").meets("bob");
+    mesh.peer("bob").leave();
+    output_at(&mesh, "alice", "msg --keep bob welcome", 0);
+    assert_eq!(mesh.join("bob").wait("the message", |event| event.is("private"))["text"], "welcome");
 }
 
 #[test]
 fn a_moderator_keeps_a_removed_guest_out_who_is_then_not_listed_as_away() {
-    let crew = Crew::of(&["alice"]);
-    let alice = crew.peer("alice");
+    let mesh = durable_mesh(&["alice"]);
+    let alice = mesh.peer("alice");
     let tutor = Visitor::with_link(&alice.ask(json!({"do": "person", "add": "tutor", "moderator": true})).text("url"));
     let url = guest_url(alice);
     let max = url.join("max");
@@ -163,14 +163,14 @@ fn a_moderator_keeps_a_removed_guest_out_who_is_then_not_listed_as_away() {
     assert_eq!(stream.until("the absent", |event: &Value| event["event"] == "away").1["away"], json!([]));
 }
 
-fn restore_alice(crew: &mut Crew) {
-    crew.output("alice", "backup copy.db", 0);
-    crew.peer("alice").leave();
-    fs::remove_dir_all(crew.path("alice")).unwrap();
-    let mut restore = program::clean(program::node());
-    restore.arg("restore").arg(crew.path("copy.db")).arg("--data-dir").arg(crew.path("alice"));
+fn restore_alice(mesh: &mut Cluster) {
+    output_at(mesh, "alice", "backup copy.db", 0);
+    mesh.peer("alice").leave();
+    fs::remove_dir_all(mesh.path("alice")).unwrap();
+    let mut restore = program::command(["restore"]);
+    restore.arg(mesh.path("copy.db")).arg("--data-dir").arg(mesh.path("alice"));
     assert_eq!(Outcome::of("restore", &mut restore).code, 0);
-    crew.start("alice");
+    mesh.join("alice");
 }
 
 fn renew(peer: &Peer, name: &str) -> Visitor {

@@ -2,18 +2,18 @@
 
 #![cfg(test)]
 
-use mesh_tests::Peer;
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
-use crate::crew::{Crew, account, assert_refused, done, guest_url, open_device};
+use crate::crew::{account, assert_refused, done, durable_mesh, guest_url, open_device, output_at};
 
 #[test]
 fn each_command_above_a_role_is_refused_at_the_home_and_elsewhere() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
-    let people = [moderator(&crew, "ana"), account(alice, "ben"), guest_url(alice).join("dora")];
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let people = [moderator(&mesh, "ana"), account(alice, "ben"), guest_url(alice).join("dora")];
     let _streams = people.each_ref().map(open_device);
     let emils = say(&guest_url(alice).join("emil"), "hello");
     Hook::create(alice, "prom");
@@ -40,22 +40,22 @@ fn each_command_above_a_role_is_refused_at_the_home_and_elsewhere() {
 
 #[test]
 fn a_moderator_is_not_told_to_remove_a_guests_namesake_with_an_account() {
-    let mut crew = Crew::of(&["alice"]);
-    let guest = guest_url(crew.peer("alice")).join("eli");
+    let mut mesh = durable_mesh(&["alice"]);
+    let guest = guest_url(mesh.peer("alice")).join("eli");
     let _device = open_device(&guest);
-    let id = crew.peer("alice").wait("eli", |event| event.is("joined") && event["name"] == "eli").text("id");
+    let id = mesh.peer("alice").wait("eli", |event| event.is("joined") && event["name"] == "eli").text("id");
     // A restart frees the name.
-    crew.peer("alice").leave();
-    account(crew.start("alice"), "eli");
-    let reply = done(&moderator(&crew, "ana"), &json!({"do": "remove", "name": id}));
+    mesh.peer("alice").leave();
+    account(mesh.join("alice"), "eli");
+    let reply = done(&moderator(&mesh, "ana"), &json!({"do": "remove", "name": id}));
     assert!(!reply["notice"].as_str().unwrap().contains("can still get in"), "{reply}");
 }
 
 #[test]
 fn a_moderator_sets_the_topic_takes_messages_down_and_removes_only_plain_guests() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
-    let ana = moderator(&crew, "ana");
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let ana = moderator(&mesh, "ana");
     let ben = account(alice, "ben");
     let _stream = open_device(&ana);
     let bens_id = open_device(&ben).1[0]["id"].as_str().unwrap().to_owned();
@@ -87,7 +87,7 @@ fn a_moderator_sets_the_topic_takes_messages_down_and_removes_only_plain_guests(
     }
 
     // The role belongs to the identity, not to the name.
-    crew.output("alice", "person remove ana", 0);
+    output_at(&mesh, "alice", "person remove ana", 0);
     assert_refused(&account(alice, "ana"), &json!({"do": "topic", "text": "mine"}), "bad_command", "only members");
 }
 
@@ -126,8 +126,8 @@ fn members_commands(id: &str) -> Vec<Value> {
     ]
 }
 
-fn moderator(crew: &Crew, name: &str) -> Visitor {
-    let printed = crew.output("alice", &format!("person add {name} --moderator"), 0);
+fn moderator(mesh: &Cluster, name: &str) -> Visitor {
+    let printed = output_at(mesh, "alice", &format!("person add {name} --moderator"), 0);
     Visitor::with_link(printed.lines().find(|line| line.starts_with("http")).unwrap())
 }
 

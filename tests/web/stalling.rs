@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use mesh_tests::http::exchange;
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, PATIENCE, Process, ports, program};
+use mesh_tests::{Cluster, Home, PATIENCE, Process, ports};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, join, open};
@@ -26,9 +26,8 @@ fn sample(metrics: &str, name: &str, label: &str) -> Option<f64> {
 
 #[test]
 fn a_barred_host_is_ready_but_does_not_lead_and_its_job_is_reported_as_stalled() {
-    let (home, mesh, port) = (tempfile::tempdir().unwrap(), Cluster::empty(), ports::free());
-    let mut command = program::clean(program::node());
-    command.current_dir(&home).args(["run", "--on-leader", "--name", "alice", "--group", mesh.group()]);
+    let (home, mesh, port) = (Home::new(), Cluster::empty(), ports::free());
+    let mut command = home.node(["run", "--on-leader", "--name", "alice", "--group", mesh.group()]);
     command.args(["--voters", "1", "--data-dir", "data", "--port", "0", "--web", &port.to_string()]);
     command.args(["--host-check", "test -e fit", "--check-interval", "0.5", "--", "sleep", "1000"]);
     let _alice = Process::start("alice", &mut command, Arc::default(), |_| ());
@@ -45,7 +44,7 @@ fn a_barred_host_is_ready_but_does_not_lead_and_its_job_is_reported_as_stalled()
     assert!(value("work_down_seconds", "") >= Some(15.0));
     assert_eq!(value("work_start_time_seconds", ""), None);
 
-    fs::write(home.path().join("fit"), "").unwrap();
+    fs::write(home.path("fit"), "").unwrap();
     eventually("the job runs", || flags() == [1.0, 1.0, 1.0, 1.0, 0.0].map(Some));
     assert_eq!((states(), answers()), ([Some(0.0), Some(1.0)], [200, 200, 200]));
     let counts = ["work_down_seconds", "work_restarts_total", "work_commands"].map(|name| value(name, ""));
@@ -55,10 +54,10 @@ fn a_barred_host_is_ready_but_does_not_lead_and_its_job_is_reported_as_stalled()
 
 #[test]
 fn the_page_shows_where_the_work_runs_and_why_it_has_stalled() {
-    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
-    let control = home.path().join("control");
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let control = home.path("control");
     let launch = mesh.launch("alice").with("--web", 0).with("--voters", 1).with("--control", control.display());
-    let alice = mesh.start(launch.with("--data-dir", home.path().join("data").display()));
+    let alice = mesh.start(launch.with("--data-dir", home.path("data").display()));
     let Some(desk) = open(alice, DESK) else { return };
     let phone = join(alice, "dora", PHONE).expect("there is a browser");
     assert_eq!(desk.run("return document.querySelector('#work').checkVisibility()"), false);

@@ -7,7 +7,7 @@ use mesh_tests::places::eventually;
 use serde_json::json;
 
 use crate::browsing::{DESK, converse, holds};
-use crate::crew::{self, Crew};
+use crate::crew::{self, durable_mesh};
 use crate::mesh;
 use crate::outages::disconnect;
 use crate::rooms::{must, until_lines};
@@ -88,12 +88,12 @@ fn unsent_messages_do_not_pass_to_the_next_holder_of_a_name() {
 
 #[test]
 fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let Some(browser) = sign_in(&page_of(alice), &add(alice, "ana"), DESK) else { return };
     must(alice, json!({"do": "msg", "to": "ana", "text": "psst"}));
     must(bob, json!({"do": "msg", "to": "ana", "text": "well?"}));
-    eventually("bob has the second copy", || crew::holds(&crew.path("bob"), b"psst"));
+    eventually("bob has the second copy", || crew::holds(&mesh.path("bob"), b"psst"));
     browser.run(
         "const ask = fetch;
          window.fetch = (path, options) => (options.body?.includes('queued') ? Promise.reject() : ask(path, options))",
@@ -120,8 +120,8 @@ fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
 
 #[test]
 fn a_move_keeps_its_draft_if_another_process_has_issued_the_key() {
-    let crew = Crew::of(&["alice", "bob"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let Some(browser) = sign_in(&page_of(alice), &add(alice, "ana"), DESK) else { return };
     browser.types("#text", "half a thought");
     browser.run(&format!(

@@ -8,7 +8,7 @@ use mesh_tests::browser::Browser;
 use serde_json::json;
 
 use crate::browsing::PHONE;
-use crate::crew::Crew;
+use crate::crew::durable_mesh;
 use crate::firefox::GIF;
 use crate::signing_in::{AGREE, IS_CONNECTED, add, page_of, until_text};
 use crate::working::click;
@@ -17,8 +17,8 @@ const ENTER: char = '\u{e007}';
 
 #[test]
 fn a_person_joins_signs_in_shares_a_picture_writes_privately_and_moves() {
-    let crew = Crew::of(&["alice", "bob", "carol"]);
-    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let mesh = durable_mesh(&["alice", "bob", "carol"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
     let home = tempfile::tempdir().unwrap();
     let page = page_of(alice);
     let link = alice.ask(json!({"do": "web"})).text("link");

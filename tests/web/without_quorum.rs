@@ -2,12 +2,13 @@
 
 #![cfg(test)]
 
+use mesh_tests::Cluster;
 use mesh_tests::browser::Browser;
 use mesh_tests::places::{eventually, place_of};
 use serde_json::json;
 
 use crate::browsing::{DESK, lines, open};
-use crate::crew::Crew;
+use crate::crew::durable_mesh;
 use crate::rooms::{create, enter, must, say_in, until_all, until_lines};
 use crate::working::click;
 
@@ -15,18 +16,18 @@ use crate::working::click;
 const MANY: usize = 520;
 
 /// Returns a group in which ana waits for ben, who breaks ties.
-fn minority() -> Crew {
-    let crew = Crew::of(&["ben", "ana"]);
-    place_of(crew.peer("ana"), &crew.peer("ben").say("bye"));
-    crew.peer("ben").kill();
-    crew.peer("ana").wait("the loss", |event| event.is("quorum") && event["held"] == false);
-    crew
+fn minority() -> Cluster {
+    let mesh = durable_mesh(&["ben", "ana"]);
+    place_of(mesh.peer("ana"), &mesh.peer("ben").say("bye"));
+    mesh.peer("ben").kill();
+    mesh.peer("ana").wait("the loss", |event| event.is("quorum") && event["held"] == false);
+    mesh
 }
 
 #[test]
 fn the_page_says_one_calm_sentence_and_people_reply_react_and_edit() {
-    let mut crew = minority();
-    let ana = crew.peer("ana");
+    let mut mesh = minority();
+    let ana = mesh.peer("ana");
     let Some(browser) = open(ana, DESK) else { return };
     create(ana, &["db"]);
     enter(&browser, "db");
@@ -48,16 +49,16 @@ fn the_page_says_one_calm_sentence_and_people_reply_react_and_edit() {
     until_all(&browser, "#log .place", "innerText", &["", ""]);
     browser.until("document.querySelector('#trouble').hidden");
 
-    crew.start("ben");
+    mesh.join("ben");
     browser.until("document.querySelector('#awaited').hidden");
     until_all(&browser, "#log .place", "innerText[0]", &["#", "#"]);
 }
 
 #[test]
 fn a_long_backlog_is_counted_searched_and_scrolled_through() {
-    let mut crew = minority();
-    crew.start("cy");
-    let [ana, cy] = ["ana", "cy"].map(|name| crew.peer(name));
+    let mut mesh = minority();
+    mesh.join("cy");
+    let [ana, cy] = ["ana", "cy"].map(|name| mesh.peer(name));
     create(ana, &["db"]);
     let Some(browser) = open(ana, DESK) else { return };
     browser.shows("bye");
@@ -91,9 +92,9 @@ fn a_long_backlog_is_counted_searched_and_scrolled_through() {
 
 #[test]
 fn the_owner_of_a_member_that_does_not_lead_gives_up_a_lost_laptop() {
-    let mut crew = minority();
-    crew.start("cy");
-    let cy = crew.peer("cy");
+    let mut mesh = minority();
+    mesh.join("cy");
+    let cy = mesh.peer("cy");
     let waiting = cy.say("anybody?");
     let Some(browser) = open(cy, DESK) else { return };
     let give_up = || {
@@ -116,16 +117,16 @@ fn the_owner_of_a_member_that_does_not_lead_gives_up_a_lost_laptop() {
     browser.run("window.fetch = direct");
     give_up();
     browser.shows("messages get their numbers without it");
-    assert_eq!(place_of(cy, &waiting), place_of(crew.peer("ana"), &waiting));
+    assert_eq!(place_of(cy, &waiting), place_of(mesh.peer("ana"), &waiting));
 }
 
 #[test]
 fn the_page_does_not_promise_the_return_of_a_voter_whose_namesake_is_here() {
-    let mut crew = minority();
-    let Some(browser) = open(crew.peer("ana"), DESK) else { return };
+    let mut mesh = minority();
+    let Some(browser) = open(mesh.peer("ana"), DESK) else { return };
     browser.shows("when ben is back");
-    crew.start("cy");
-    must(crew.peer("cy"), json!({"do": "nick", "name": "ben"}));
+    mesh.join("cy");
+    must(mesh.peer("cy"), json!({"do": "nick", "name": "ben"}));
     browser.shows("ben is here without their earlier vote");
 }
 
