@@ -8,17 +8,16 @@ use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::program;
 use serde_json::json;
 
-use crate::access::{Mixed, texts};
+use crate::access::{mixed, texts};
 use crate::release::{V0_1_1, V0_1_2};
 
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_shows_each_alert_once_and_the_topic_as_a_message_whoever_leads() {
-    let mut mixed = Mixed::of(&["old", "alice", "bob"]);
-    let follower = mixed.launch("follower").using(&V0_1_1.node());
-    let mesh = &mut mixed.mesh;
+    let mut mesh = mixed(&["old", "alice", "bob"]);
+    let follower = mesh.command_line("follower").using(&V0_1_1.node());
     mesh.start(follower).ready();
-    until_voters(mesh, 4);
+    until_voters(&mesh, 4);
     let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
     let hook = Hook::create(alice, "prom");
     for leader in ["old", "alice"] {
@@ -43,18 +42,18 @@ fn the_release_shows_each_alert_once_and_the_topic_as_a_message_whoever_leads() 
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_hooks_and_topic() {
-    let mut mixed = Mixed::of(&["alice"]);
-    let alice = mixed.mesh.peer("alice");
+    let mut mesh = mixed(&["alice"]);
+    let alice = mesh.peer("alice");
     let [hook, revoked] = ["prom", "former"].map(|name| Hook::create(alice, name));
     assert!(alice.ask(json!({"do": "hook", "revoke": "former"})).is("reply"));
     assert!(alice.ask(json!({"do": "topic", "text": "db1 is down"})).is("reply"));
     assert_eq!(hook.post(alice, "before").status, 200);
 
-    let alice = mixed.restart("alice", &V0_1_1.node());
+    let alice = mesh.restart("alice", &V0_1_1.node());
     place_of(alice, &alice.say("back"));
     assert_eq!(texts(alice), ["set the topic: db1 is down", "before", "back"]);
 
-    let alice = mixed.restart("alice", program::node());
+    let alice = mesh.restart("alice", program::node());
     assert_eq!([&hook, &revoked].map(|hook| hook.post(alice, "forward").status), [200, 404]);
     assert_eq!(alice.hears("forward")["from"], "prom[hook]");
     assert_eq!(alice.ask(json!({"do": "topic"}))["text"], "db1 is down");
@@ -66,20 +65,20 @@ fn either_version_posts_the_alerts_that_the_other_receives() {
 }
 
 fn post_each_others_alerts(released: &Path) {
-    let mut mixed = Mixed::of(&["alice", "bob"]);
-    let hook = Hook::create(mixed.mesh.peer("alice"), "prom");
+    let mut mesh = mixed(&["alice", "bob"]);
+    let hook = Hook::create(mesh.peer("alice"), "prom");
     let number = Cell::new(0);
     // The poster is the member with the least id, so each version is the poster once.
     for (older, newer) in [("alice", "bob"), ("bob", "alice")] {
-        mixed.restart(older, released).ready();
-        mixed.restart(newer, program::node()).ready();
-        mixed.mesh.agree();
+        mesh.restart(older, released).ready();
+        mesh.restart(newer, program::node()).ready();
+        mesh.agree();
         eventually("one member posts the alerts of both", || {
             let [first, second] = [older, newer].map(|receiver| {
                 number.set(number.get() + 1);
                 let alert = format!("alert {}", number.get());
-                assert_eq!(hook.post(mixed.mesh.peer(receiver), &alert).status, 200);
-                mixed.mesh.peer(newer).hears(&alert).text("from_id")
+                assert_eq!(hook.post(mesh.peer(receiver), &alert).status, 200);
+                mesh.peer(newer).hears(&alert).text("from_id")
             });
             first == second
         });
