@@ -312,7 +312,7 @@ fn check_state(name: &str, directory: &str) {
         recorded.run_restore();
     }
     let port = ports::free();
-    let kv = Kv::start(program::example("kv"), recorded.home.path(), directory, port, &[port], 1);
+    let kv = Kv::start(program::example("kv"), recorded.mesh.home().dir(), directory, port, &[port], 1);
     if directory != "alice" {
         eventually("the takeover begins", || kv.ask("takeover alice") == "ok");
     }

@@ -17,7 +17,7 @@ fn the_calls_that_a_release_left_open_are_paged() {
 
 fn check_open_calls(name: &str) {
     let mut recorded = Recorded::copy(name);
-    let pager = format!("touch '{}'/paged-$FOLKMOOT_PERSON", recorded.home.path().display());
+    let pager = format!("touch '{}'/paged-$FOLKMOOT_PERSON", recorded.mesh.home().dir().display());
     recorded.mesh.start(recorded.launch_alice("alice").with("--notify-person", pager)).ready();
     eventually_within(3 * PATIENCE, "ana and cy are paged", || {
         recorded.path("paged-ana").exists() && recorded.path("paged-cy").exists()

@@ -9,14 +9,12 @@ use mesh_tests::http::Visitor;
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use super::released_stores::copy_of;
 
 /// A copy of a recording, and the members that run on it.
 pub(super) struct Recorded {
     pub(super) mesh: Cluster,
-    pub(super) home: TempDir,
     pub(super) expected: Value,
     pub(super) consul_port: u16,
 }
@@ -26,7 +24,7 @@ impl Recorded {
         println!("opening {name}");
         let home = copy_of(&program::root().join("tests/stores").join(name)).unwrap();
         let expected = serde_json::from_slice(&fs::read(home.path().join("expected.json")).unwrap()).unwrap();
-        Self { mesh: Cluster::empty(), home, expected, consul_port: ports::free() }
+        Self { mesh: Cluster::in_home(home.into()), expected, consul_port: ports::free() }
     }
 
     /// Starts alice on a copy. It is her second start, which reads whatever the first has migrated.
@@ -53,8 +51,7 @@ impl Recorded {
 
     /// Restores the backup into the directory `restored`.
     pub(super) fn run_restore(&self) {
-        let mut command = program::clean(program::node());
-        command.current_dir(&self.home).args(["restore", "backup/history.db", "--data-dir", "restored"]);
+        let mut command = self.mesh.home().node(["restore", "backup/history.db", "--data-dir", "restored"]);
         if self.path("backup/files").exists() {
             command.args(["--files", "backup/files"]);
         }
@@ -91,7 +88,7 @@ impl Recorded {
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.mesh.path(name)
     }
 
     pub(super) fn alice(&self) -> &Peer {
@@ -109,8 +106,8 @@ impl Recorded {
     }
 
     pub(super) fn run_once(&self, key: &str) -> Outcome {
-        let mut command = program::clean(program::node());
-        command.args(["run", "--once", key, "--control"]).arg(self.path("control")).args(["--", "echo", "ran"]);
+        let mut command = program::command(["run", "--once", key, "--control"]);
+        command.arg(self.path("control")).args(["--", "echo", "ran"]);
         Outcome::of(key, &mut command)
     }
 }

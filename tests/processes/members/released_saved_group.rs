@@ -6,7 +6,7 @@ use std::fs;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{history, place_of};
-use mesh_tests::{Launch, Outcome, ports, program, write_private};
+use mesh_tests::{Launch, Outcome, ports, write_private};
 use serde_json::{Value, json};
 
 use super::released_recording::Recorded;
@@ -68,9 +68,8 @@ fn install(recorded: &Recorded, name: &str) -> Launch {
 }
 
 fn check_saved_name(recorded: &Recorded) {
-    let mut command = program::clean(program::node());
-    command.args(["open", "crew", "--json", "--control=none", "--port=0", "--data-dir=alice"]).args(OFFLINE);
-    let outcome = Outcome::of("open", command.current_dir(&recorded.home));
+    let arguments = ["open", "crew", "--json", "--control=none", "--port=0", "--data-dir=alice"];
+    let outcome = Outcome::of("open", recorded.mesh.home().node(arguments).args(OFFLINE));
     assert_eq!(outcome.code, 0, "{outcome:?}");
     let ready: Value = serde_json::from_str(&outcome.stdout[0]).unwrap();
     assert_eq!(ready["name"], "alice");
