@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, history, place_of, until_voters};
-use mesh_tests::{Cluster, Outcome, program};
+use mesh_tests::{Cluster, Home, Outcome, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -97,9 +97,9 @@ fn no_private_message_waits_under_the_name_of_a_guest_whom_the_releases_restore_
 #[test]
 fn the_release_restores_unconfirmed_chat() {
     for release in V0_1_3.and_later() {
-        let home = tempfile::tempdir().unwrap();
+        let home = Home::new();
         let mut mesh = Cluster::of(["ben"]);
-        mesh.start(mesh.through_first("ana").with("--data-dir", home.path().join("ana").display())).ready();
+        mesh.start(mesh.through_first("ana").with("--data-dir", home.path("ana").display())).ready();
         mesh.join("cy");
         until_voters(&mesh, 3);
         let ana = mesh.peer("ana");
@@ -112,11 +112,10 @@ fn the_release_restores_unconfirmed_chat() {
         for (version, words) in
             [(program::node(), "backup copy.db --from ana"), (&*release.node(), "restore copy.db --data-dir eve")]
         {
-            let outcome = Outcome::of(words, program::clean(version).args(words.split(' ')).current_dir(&home));
+            let outcome = home.run_using(version, words);
             assert_eq!(outcome.code, 0, "{outcome:?}");
         }
-        let eve =
-            mesh.start(mesh.launch("eve").using(&release.node()).with("--data-dir", home.path().join("eve").display()));
+        let eve = mesh.start(mesh.launch("eve").using(&release.node()).with("--data-dir", home.path("eve").display()));
         eventually("the takeover begins", || {
             eve.ask(json!({"do": "takeover", "lost": ["ana", "ben", "cy"]})).is("reply")
         });

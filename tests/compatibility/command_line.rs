@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Outcome, help, ports, program};
+use mesh_tests::{Cluster, Home, Outcome, help, ports};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
@@ -20,8 +20,8 @@ fn every_command_keeps_its_flags() {
 #[test]
 fn members_keep_their_exit_codes() {
     assert_compatible(V0_1_0, |version, recording| {
-        let directory = tempfile::tempdir().unwrap();
-        let data = directory.path().display();
+        let home = Home::new();
+        let data = home.dir().display();
         let mut mesh = Cluster::empty();
         let port = mesh.start(mesh.launch("alice").using(version).with("--data-dir", &data)).port();
         let bob = || mesh.launch("bob").using(version);
@@ -51,16 +51,16 @@ fn members_keep_their_exit_codes() {
 #[test]
 fn shell_commands_keep_their_exit_codes() {
     assert_compatible(V0_1_0, |version, recording| {
-        let directory = tempfile::tempdir().unwrap();
-        let socket = |name: &str| directory.path().join(name);
+        let home = Home::new();
+        let socket = |name: &str| home.path(name);
         let mut mesh = Cluster::empty();
         for name in ["alice", "bob", "carol"] {
             mesh.start(mesh.through_first(name).using(version).with("--control", socket(name).display())).ready();
         }
         until_voters(&mesh, 3);
         let mut run = |member: &str, words: &str| {
-            let mut command = program::clean(version);
-            command.args(words.split(' ')).env("FOLKMOOT_CONTROL", socket(member)).current_dir(&directory);
+            let mut command = home.command(version);
+            command.args(words.split(' ')).env("FOLKMOOT_CONTROL", socket(member));
             let outcome = Outcome::of(words, &mut command);
             recording.note(format!("{member} {words}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
         };
@@ -80,9 +80,9 @@ fn shell_commands_keep_their_exit_codes() {
 #[test]
 fn members_keep_the_exit_codes_of_their_later_options() {
     assert_compatible(V0_1_1, |version, recording| {
-        let (home, mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+        let (home, mesh) = (Home::new(), Cluster::empty());
         let alice = || mesh.launch("alice").using(version);
-        let stored = |folder: &str| alice().with("--data-dir", home.path().join(folder).display());
+        let stored = |folder: &str| alice().with("--data-dir", home.path(folder).display());
         for (case, launch) in [
             ("one voter", stored("fixed").with("--voters", 1)),
             ("remembered voters", stored("fixed")),
@@ -97,7 +97,7 @@ fn members_keep_the_exit_codes_of_their_later_options() {
             ("keep without voters", alice().with("--keep", "30d")),
             ("tag without a value", alice().with("--tag", "role")),
             ("behind a proxy", alice().with("--web", 0).with("--web-url", "https://example.org/chat/")),
-            ("shared logs", alice().with("--log-dir", home.path().join("logs").display()).with("--log-mode", 640)),
+            ("shared logs", alice().with("--log-dir", home.path("logs").display()).with("--log-mode", 640)),
         ] {
             recording.note(format!("{case}: exit {}", launch.run().code));
         }
@@ -107,8 +107,8 @@ fn members_keep_the_exit_codes_of_their_later_options() {
 #[test]
 fn later_shell_commands_keep_their_exit_codes() {
     assert_compatible(V0_1_1, |version, recording| {
-        let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
-        let [socket, data, notes] = ["control", "data", "notes"].map(|name| home.path().join(name));
+        let (home, mut mesh) = (Home::new(), Cluster::empty());
+        let [socket, data, notes] = ["control", "data", "notes"].map(|name| home.path(name));
         fs::write(notes, "notes").unwrap();
         let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--web", 0);
         let alice = mesh.start(launch.with("--data-dir", data.display()).with("--control", socket.display()));
@@ -116,8 +116,8 @@ fn later_shell_commands_keep_their_exit_codes() {
         let said = alice.say("hi");
         let index = place_of(alice, &said);
         let mut run = |label: &str, words: &str| {
-            let mut command = program::clean(version);
-            command.args(words.split(' ')).env("FOLKMOOT_CONTROL", &socket).current_dir(&home);
+            let mut command = home.command(version);
+            command.args(words.split(' ')).env("FOLKMOOT_CONTROL", &socket);
             let outcome = Outcome::of(words, &mut command);
             recording.note(format!("{label}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
             outcome.stdout.concat()
@@ -137,7 +137,7 @@ fn later_shell_commands_keep_their_exit_codes() {
         commands.split(',').for_each(|words| drop(run(words, words)));
         // Whether a disk counts as slow depends on the machine, so this member has none.
         let mut other = Cluster::empty();
-        other.start(other.launch("carol").using(version).with("--control", home.path().join("carol").display()));
+        other.start(other.launch("carol").using(version).with("--control", home.path("carol").display()));
         other.agree();
         run("doctor", "doctor --control carol");
         let job = "run --on-leader --voters 1 --name bob --port 0 --data-dir bob --control bob.sock --restart never --";
@@ -156,7 +156,7 @@ fn members_keep_the_exit_codes_of_their_options_for_locks_checks_and_files() {
                          --web 0 --web-cert missing,--web 0 --web-cert missing --web-key missing";
     assert_compatible(V0_1_2, |version, recording| {
         for case in CASES.split(',') {
-            let home = tempfile::tempdir().unwrap();
+            let home = Home::new();
             let mut command = Cluster::empty().launch("alice").using(version).json();
             command.args(case.replace("VOTER", "--voters 1 --data-dir data").split(' ')).current_dir(&home);
             recording.note(format!("{case}: exit {}", Outcome::of(case, &mut command).code));
@@ -193,22 +193,22 @@ fn init_keeps_its_settings_and_check_its_verdicts() {
                             check --syntax crew.env,check good.env,check unknown.env,check bad.env,\
                             check --syntax bad.env,check --syntax exported.env,check missing.env";
     assert_compatible(V0_1_2, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
-        fs::create_dir(home.path().join("etc")).unwrap();
+        let home = Home::new();
+        fs::create_dir(home.path("etc")).unwrap();
         for (file, content) in [
             ("good.env", "FOLKMOOT_WEB=8080\n"),
             ("unknown.env", "FOLKMOOT_NONSENSE=1\n"),
             ("bad.env", "FOLKMOOT_PRIORITY=high\n"),
             ("exported.env", "export FOLKMOOT_WEB=8080\n"),
         ] {
-            fs::write(home.path().join(file), content).unwrap();
+            fs::write(home.path(file), content).unwrap();
         }
         for words in COMMANDS.split(',') {
-            let outcome = Outcome::of(words, program::clean(version).args(words.split(' ')).current_dir(&home));
+            let outcome = home.run_using(version, words);
             recording.note(format!("{words}: exit {}", outcome.code));
         }
         for file in ["crew.env", "etc/solo.env"] {
-            let settings = fs::read_to_string(home.path().join(file)).unwrap();
+            let settings = fs::read_to_string(home.path(file)).unwrap();
             for line in settings.lines().filter(|line| line.starts_with("FOLKMOOT_")) {
                 recording.note(format!("{file}: {line}"));
             }
@@ -224,12 +224,12 @@ fn the_options_for_announcements_accounts_and_locks_keep_their_exit_codes() {
                          MEMBER --web-name localhost,MEMBER --web 0 --web-name a/b,dev --data-dir data,\
                          dev --invite-file missing,init crew 127.0.0.1 --locks,check --syntax crew.env";
     assert_compatible(V0_1_3, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
+        let home = Home::new();
         for case in CASES.split(',') {
             let words = case.replace("MEMBER", "--name alice --port 0 --control none --json");
-            let outcome = Outcome::of(case, program::clean(version).args(words.split(' ')).current_dir(&home));
+            let outcome = home.run_using(version, &words);
             recording.note(format!("{case}: exit {}", outcome.code));
         }
-        assert!(fs::read_to_string(home.path().join("crew.env")).unwrap().contains("FOLKMOOT_LOCKS=1"));
+        assert!(fs::read_to_string(home.path("crew.env")).unwrap().contains("FOLKMOOT_LOCKS=1"));
     });
 }

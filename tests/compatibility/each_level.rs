@@ -99,8 +99,8 @@ fn a_group_that_is_founded_with_a_member_of_0_1_2_starts_at_level_2() {
 fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
     let released = V0_1_2.node();
     let mut trio = Trio::found_with([&released, program::node(), program::node()], |_| "--locks".into());
-    let mut command = program::clean(program::node());
-    command.args(["lock", "mail", "--ttl", "1m", "--control"]).arg(trio.path("bob.sock"));
+    let mut command = program::command(["lock", "mail", "--ttl", "1m", "--control"]);
+    command.arg(trio.path("bob.sock"));
     let holder = start("holder", command.args(["--", "sh", "-c", "echo running; cat"]));
     holder.line("its start", |line| line == "running");
     eventually("its age is known", || trio.ask("carol", "locks")["since"]["mail"].is_string());

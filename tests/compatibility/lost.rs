@@ -20,9 +20,7 @@ fn under_an_older_leader_it_names_the_command_to_type_there() {
     let ana = mesh.peer("ana");
     eventually("cy is awaited", || ana.ask(json!({"do": "status"}))["missing"] == json!(["cy"]));
     let waiting = ana.say("anybody?");
-    let at_ben = |line: &str| {
-        Outcome::of(line, program::clean(program::node()).args(line.split(' ')).arg("--control").arg(&socket))
-    };
+    let at_ben = |line: &str| Outcome::of(line, program::command(line.split(' ')).arg("--control").arg(&socket));
 
     let refused = at_ben("remove cy --lost");
     assert!(refused.code != 0 && refused.stderr.concat().contains("0.1.4"), "{refused:?}");

@@ -8,14 +8,12 @@ use mesh_tests::places::{eventually, eventually_within, place_of};
 use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
-use tempfile::TempDir;
 
 use crate::trio::stop;
 
 /// Alice leads. She also has the only seat, which passes to bob if she leaves.
 pub(crate) struct Pair {
     mesh: Cluster,
-    home: TempDir,
     ports: [u16; 2],
     /// True for the recording at level 2, whose members need `--locks`.
     has_locks: bool,
@@ -24,11 +22,10 @@ pub(crate) struct Pair {
 impl Pair {
     /// Starts alice and bob with these versions, at level 1 or 2.
     pub(crate) fn at_level(level: u8, versions: [&Path; 2]) -> Self {
-        let home = tempfile::tempdir().unwrap();
+        let mesh = Cluster::empty();
         let recorded = program::root().join(format!("tests/stores/cfab34b/voters-{level}/alice"));
-        copy_store(&recorded, &home.path().join("alice"));
-        let mut pair =
-            Self { mesh: Cluster::empty(), home, ports: [ports::free(), ports::free()], has_locks: level == 2 };
+        copy_store(&recorded, &mesh.path("alice"));
+        let mut pair = Self { mesh, ports: [ports::free(), ports::free()], has_locks: level == 2 };
         pair.start("alice", versions[0]);
         pair.start("bob", versions[1]);
         pair.assert_level(level);
@@ -43,7 +40,7 @@ impl Pair {
     fn start(&mut self, name: &str, version: &Path) {
         let launch = Launch::new(name, "default").using(version).with("--voters", 1).with("--web", 0);
         let launch = if self.has_locks { launch.switch("--locks") } else { launch };
-        let launch = launch.with("--data-dir", self.home.path().join(name).display());
+        let launch = launch.with("--data-dir", self.mesh.path(name).display());
         let launch = launch.with("--control", self.socket(name).display());
         let launch = match name {
             "alice" => launch.port(self.ports[0]).with("--priority", 9),
@@ -58,13 +55,13 @@ impl Pair {
     }
 
     pub(crate) fn socket(&self, name: &str) -> PathBuf {
-        self.home.path().join(format!("{name}.sock"))
+        self.mesh.home().socket(name)
     }
 
     /// Runs a subcommand of the current program for a member.
     pub(crate) fn run(&self, name: &str, words: &str) -> Outcome {
-        let mut command = program::clean(program::node());
-        Outcome::of(words, command.args(words.split(' ')).arg("--control").arg(self.socket(name)))
+        let mut command = program::command(words.split(' '));
+        Outcome::of(words, command.arg("--control").arg(self.socket(name)))
     }
 
     /// Checks the level after a new message is confirmed, and with it any raise that was under way.

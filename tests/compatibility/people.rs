@@ -14,8 +14,7 @@ use crate::visiting::say;
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_paged() {
-    let home = tempfile::tempdir().unwrap();
-    let mesh = mixed(home.path());
+    let mesh = mixed();
     let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
     let added = alice.ask(json!({"do": "person", "add": "ana", "moderator": true}));
     assert_eq!(added["older"], json!(["old"]));
@@ -42,7 +41,7 @@ fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_page
     assert_eq!(ana.at(alice).act(topic)["event"], "reply");
     assert_eq!(old.ask(json!({"do": "topic"}))["text"], "db1");
 
-    let pages = || fs::read_to_string(home.path().join("pages")).unwrap_or_default();
+    let pages = || fs::read_to_string(mesh.path("pages")).unwrap_or_default();
     eventually_within(3 * PATIENCE, "the call is paged", || pages().contains("@ana wake up"));
     assert!(alice.ask(json!({"do": "person", "remove": "ana"})).is("reply"));
     eventually("both refuse her", || is_refused(&ana, old) && is_refused(&ana, alice));
@@ -51,13 +50,12 @@ fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_page
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn web_close_fails_at_the_release_and_names_it_as_a_member_that_still_admits() {
-    let home = tempfile::tempdir().unwrap();
-    let mesh = mixed(home.path());
+    let mesh = mixed();
     let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
     let url = Visitor::with_link(&old.ask(json!({"do": "web"})).text("link"));
     let close = |member: &str| {
-        let mut shell = program::clean(program::node());
-        Outcome::of("close", shell.args(["web", "close", "--control"]).arg(home.path().join(member).join("control")))
+        let mut shell = program::command(["web", "close", "--control"]);
+        Outcome::of("close", shell.arg(mesh.path(member).join("control")))
     };
     let refused = close("old");
     assert!(
@@ -78,9 +76,8 @@ fn web_close_fails_at_the_release_and_names_it_as_a_member_that_still_admits() {
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts_and_private_messages() {
-    let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
-    let current = launch(&mesh, "alice", home.path());
+    let current = launch(&mesh, "alice");
     let alice = mesh.start(current.clone());
     let url = Visitor::with_link(&alice.ask(json!({"do": "web"})).text("link"));
     let add =
@@ -92,15 +89,13 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts
     assert_eq!(alice.ask(json!({"do": "web", "close": true}))["closed"], true);
     alice.leave();
 
-    let alice = mesh.start(current.clone().using(&V0_1_2.node()));
+    mesh.start(current.clone().using(&V0_1_2.node()));
+    let alice = mesh.peer("alice");
     place_of(alice, &say(&ana.at(alice), "back"));
     assert!(is_refused(&ben, alice) && !is_refused(&url, alice));
-    let backup = home.path().join("backup.db");
+    let backup = mesh.path("backup.db");
     let mut shell = program::clean(V0_1_2.node());
-    assert_eq!(
-        Outcome::of("backup", shell.arg("backup").arg(&backup).arg("--from").arg(home.path().join("alice"))).code,
-        0
-    );
+    assert_eq!(Outcome::of("backup", shell.arg("backup").arg(&backup).arg("--from").arg(mesh.path("alice"))).code, 0);
     assert!(!String::from_utf8_lossy(&fs::read(backup).unwrap()).contains("hunter2"));
     alice.leave();
 
@@ -114,10 +109,9 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts
 #[test]
 fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_of_them() {
     for release in V0_1_2.and_later() {
-        let home = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
         let start = |mesh: &mut Cluster, name, program: &Path| {
-            mesh.start(launch(mesh, name, home.path()).using(program)).ready();
+            mesh.start(launch(mesh, name).using(program)).ready();
         };
         start(&mut mesh, "alice", program::node());
         start(&mut mesh, "bob", program::node());
@@ -153,31 +147,30 @@ fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_shell_refuses_to_send_a_renewal_that_the_release_would_take_for_a_list() {
-    let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
-    mesh.start(launch(&mesh, "old", home.path()).using(&V0_1_3.node())).ready();
+    mesh.start(launch(&mesh, "old").using(&V0_1_3.node())).ready();
     for action in ["renew", "confirm"] {
-        let mut shell = program::clean(program::node());
-        shell.args(["person", action, "ana", "--control"]).arg(home.path().join("old/control"));
+        let mut shell = program::command(["person", action, "ana", "--control"]);
+        shell.arg(mesh.path("old/control"));
         let refused = Outcome::of(action, &mut shell);
         assert!(refused.code != 0 && refused.stderr.concat().contains("0.1.4"), "{refused:?}");
     }
 }
 
 /// Starts `old`, which runs the release and leads, and the pager `alice`.
-fn mixed(home: &Path) -> Cluster {
+fn mixed() -> Cluster {
     let mut mesh = Cluster::empty();
-    mesh.start(launch(&mesh, "old", home).using(&V0_1_2.node())).ready();
-    mesh.start(launch(&mesh, "alice", home).with("--notify-person", format!("cat >>'{}/pages'", home.display())))
-        .ready();
+    mesh.start(launch(&mesh, "old").using(&V0_1_2.node())).ready();
+    let pager = format!("cat >>'{}/pages'", mesh.home().dir().display());
+    mesh.start(launch(&mesh, "alice").with("--notify-person", pager)).ready();
     until_voters(&mesh, 2);
     mesh.all_linked();
     mesh
 }
 
-fn launch(mesh: &Cluster, name: &str, home: &Path) -> Launch {
-    let launch = mesh.through_first(name).with("--web", 0).with("--data-dir", home.join(name).display());
-    launch.with("--control", home.join(name).join("control").display())
+fn launch(mesh: &Cluster, name: &str) -> Launch {
+    let launch = mesh.through_first(name).with("--web", 0).with("--data-dir", mesh.path(name).display());
+    launch.with("--control", mesh.path(name).join("control").display())
 }
 
 fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {

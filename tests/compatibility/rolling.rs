@@ -6,7 +6,6 @@ use mesh_tests::places::{eventually, history, place_of, until_nobody_misses, unt
 use mesh_tests::{Cluster, Launch, program};
 use rustix::process::Signal;
 use serde_json::json;
-use tempfile::TempDir;
 
 use crate::release::V0_1_0;
 
@@ -46,15 +45,13 @@ fn roll_from(released: &Path, order: [&str; 3], stop: Signal) {
 
 struct Group {
     mesh: Cluster,
-    directory: TempDir,
     /// The id and text of every message sent.
     sent: Vec<(String, String)>,
 }
 
 impl Group {
     fn start(version: &Path) -> Self {
-        let directory = tempfile::tempdir().expect("a temporary directory can be created");
-        let mut group = Self { mesh: Cluster::empty(), directory, sent: Vec::new() };
+        let mut group = Self { mesh: Cluster::empty(), sent: Vec::new() };
         for name in NAMES.into_iter().rev() {
             group.mesh.start(group.launch(name, version)).ready();
         }
@@ -65,7 +62,7 @@ impl Group {
     fn launch(&self, name: &str, version: &Path) -> Launch {
         let priority = NAMES.iter().position(|other| *other == name).expect("it is one of the names");
         let launch = self.mesh.through_first(name).using(version).with("--priority", priority);
-        launch.with("--data-dir", self.directory.path().join(name).display())
+        launch.with("--data-dir", self.mesh.path(name).display())
     }
 
     /// Restarts a member, with messages in flight as it stops, while it is away, and as it returns.

@@ -1,7 +1,6 @@
 //! Rooms, reactions and edits beside a member of 0.1.2, to which they are plain text.
 
 use std::fs;
-use std::path::Path;
 
 use mesh_tests::client::{Client, MESSAGE};
 use mesh_tests::http::{Hook, Visitor};
@@ -30,8 +29,7 @@ asyncio.run(main())
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_and_gateway_clients_read_everything_as_text_and_can_answer() {
-    let home = tempfile::tempdir().unwrap();
-    let mesh = mixed(home.path());
+    let mesh = mixed();
     let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
     let mut clients = [Client::join(old, "gus"), Client::join(alice, "gil")];
     let typo = done(alice, json!({"do": "say", "room": "db", "text": "disk ful"})).text("message");
@@ -64,8 +62,7 @@ fn the_release_and_gateway_clients_read_everything_as_text_and_can_answer() {
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn an_alert_is_in_its_room_unless_the_release_both_receives_and_posts_it() {
-    let home = tempfile::tempdir().unwrap();
-    let mesh = mixed(home.path());
+    let mesh = mixed();
     let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
     let hook = Hook::create(alice, "prom");
     done(alice, json!({"do": "hook", "move": "prom", "room": "db"}));
@@ -80,8 +77,7 @@ fn an_alert_is_in_its_room_unless_the_release_both_receives_and_posts_it() {
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_guest_of_the_release_writes_into_a_room_through_a_current_member_and_private_lines_stay_private() {
-    let home = tempfile::tempdir().unwrap();
-    let mesh = mixed(home.path());
+    let mesh = mixed();
     let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
     let at_home = Visitor::owner(old).user("dora");
     let mut stream = at_home.follow("");
@@ -125,14 +121,10 @@ fn a_guest_of_the_release_writes_into_a_room_through_a_current_member_and_privat
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_shell_and_python_refuse_a_room_that_a_release_would_ignore() {
     for release in [V0_1_0, V0_1_1, V0_1_2] {
-        let home = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
-        mesh.start(launch(&mesh, "old", home.path()).using(&release.node())).ready();
-        fs::write(home.path().join("notes"), "notes").unwrap();
-        let run = |line: &str| {
-            let mut shell = program::clean(program::node());
-            Outcome::of(line, shell.args(line.split(' ')).arg("--control=old.sock").current_dir(&home))
-        };
+        mesh.start(launch(&mesh, "old").using(&release.node())).ready();
+        fs::write(mesh.path("notes"), "notes").unwrap();
+        let run = |line: &str| Outcome::of(line, mesh.home().node(line.split(' ')).arg("--control=old.sock"));
         let in_room =
             ["say x", "send notes", "history", "search x", "export", "files", "topic x", "hook new x", "hook move x"];
         let others = ["room", "room new db", "react 1 +1", "unreact 1 +1", "ack", "edit 1 x"];
@@ -144,9 +136,9 @@ fn the_shell_and_python_refuse_a_room_that_a_release_would_ignore() {
         let refusal: Value = serde_json::from_str(&run("say x --room db --json").stdout.concat()).unwrap();
         assert_eq!(refusal["code"], "bad_command");
 
-        let mut python = program::clean("python3");
+        let mut python = mesh.home().command("python3");
         python.args(["-B", "-c", PYTHON, "old.sock"]).env("PYTHONPATH", program::root().join("clients/python/src"));
-        let outcome = Outcome::of("python", python.current_dir(&home));
+        let outcome = Outcome::of("python", &mut python);
         assert_eq!(outcome.stdout, ["bad_command", "bad_command", "bad_command", "[]"], "{outcome:?}");
     }
 }
@@ -154,9 +146,8 @@ fn the_shell_and_python_refuse_a_room_that_a_release_would_ignore() {
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_keeps_the_rooms_and_their_index_in_a_data_directory() {
-    let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();
-    let current = launch(&mesh, "alice", home.path());
+    let current = launch(&mesh, "alice");
     let released = current.clone().using(&V0_1_2.node());
     let alice = mesh.start(released.clone());
     place_of(alice, &alice.say("[#db] before"));
@@ -169,12 +160,12 @@ fn the_release_keeps_the_rooms_and_their_index_in_a_data_directory() {
     assert_eq!(texts_in(alice, "db"), ["[#db] before", "[#db] upgraded"]);
     alice.leave();
 
-    let alice = mesh.start(released);
+    mesh.start(released);
+    let alice = mesh.peer("alice");
     alice.say("[#DB] back");
     place_of(alice, &alice.say("lunch?"));
     assert_eq!(texts(alice), ["[#db] before", "[#db] upgraded", "[#DB] back", "lunch?"]);
-    let mut backup = program::clean(V0_1_2.node());
-    assert_eq!(Outcome::of("backup", backup.args(["backup", "copy.db", "--from", "alice"]).current_dir(&home)).code, 0);
+    assert_eq!(mesh.home().run_using(&V0_1_2.node(), "backup copy.db --from alice").code, 0);
     alice.leave();
 
     let alice = mesh.start(current);
@@ -184,19 +175,19 @@ fn the_release_keeps_the_rooms_and_their_index_in_a_data_directory() {
 }
 
 /// Starts `old`, which runs the release and leads, and `alice`, who creates the room db.
-fn mixed(home: &Path) -> Cluster {
+fn mixed() -> Cluster {
     let mut mesh = Cluster::empty();
-    mesh.start(launch(&mesh, "old", home).using(&V0_1_2.node())).ready();
-    mesh.start(launch(&mesh, "alice", home)).ready();
+    mesh.start(launch(&mesh, "old").using(&V0_1_2.node())).ready();
+    mesh.start(launch(&mesh, "alice")).ready();
     until_voters(&mesh, 2);
     mesh.all_linked();
     done(mesh.peer("alice"), json!({"do": "room", "new": "db"}));
     mesh
 }
 
-fn launch(mesh: &Cluster, name: &str, home: &Path) -> Launch {
+fn launch(mesh: &Cluster, name: &str) -> Launch {
     let launch = mesh.through_first(name).with("--web", 0).with("--gateway", 0);
-    launch.with("--data-dir", home.join(name).display()).with("--control", home.join(format!("{name}.sock")).display())
+    launch.with("--data-dir", mesh.path(name).display()).with("--control", mesh.home().socket(name).display())
 }
 
 #[track_caller]

@@ -3,26 +3,23 @@
 use std::path::{Path, PathBuf};
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Control, Outcome, Peer, program};
+use mesh_tests::{Cluster, Control, Outcome, Peer};
 use serde_json::json;
-use tempfile::TempDir;
 
 pub(crate) struct Solo {
+    /// Its home holds the data directory `data` and the socket `control`.
     mesh: Cluster,
-    /// The shell's working directory. It holds the data directory `data` and the socket `control`.
-    home: TempDir,
     version: PathBuf,
 }
 
 impl Solo {
     pub(crate) fn found(version: &Path) -> Self {
-        let home = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
         let launch = mesh.launch("alice").using(version).with("--voters", 1).switch("--locks").with("--web", 0);
-        let launch = launch.with("--data-dir", home.path().join("data").display());
-        let alice = mesh.start(launch.with("--control", home.path().join("control").display()));
+        let launch = launch.with("--data-dir", mesh.path("data").display());
+        let alice = mesh.start(launch.with("--control", mesh.path("control").display()));
         eventually("locks have begun", || alice.ask(json!({"do": "status"}))["locks"]["begun"] == true);
-        Self { mesh, home, version: version.into() }
+        Self { mesh, version: version.into() }
     }
 
     pub(crate) fn alice(&self) -> &Peer {
@@ -30,7 +27,7 @@ impl Solo {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.mesh.path(name)
     }
 
     pub(crate) fn connect(&self) -> Control {
@@ -43,8 +40,8 @@ impl Solo {
 
     /// Runs a subcommand of any version.
     pub(crate) fn run_with(&self, version: &Path, words: &str) -> Outcome {
-        let mut command = program::clean(version);
-        command.args(words.split(' ')).env("FOLKMOOT_CONTROL", self.path("control")).current_dir(&self.home);
+        let mut command = self.mesh.home().command(version);
+        command.args(words.split(' ')).env("FOLKMOOT_CONTROL", self.path("control"));
         Outcome::of(words, &mut command)
     }
 }

@@ -1,15 +1,13 @@
 //! Three fixed voters of any versions, with a job and once-keys that record each of their runs.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
+use mesh_tests::{Home, Outcome, PATIENCE, Process, ports, program, unique_group};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 /// The voters, from the highest priority to the lowest.
 pub(crate) const NAMES: [&str; 3] = ["alice", "bob", "carol"];
@@ -33,7 +31,7 @@ pub(crate) struct Trio {
     /// Each voter with its program.
     voters: Vec<(Process, PathBuf)>,
     /// The working directory of every process. It holds the secret, the data directories and the sockets.
-    home: TempDir,
+    home: Home,
     name: String,
     ports: [u16; 3],
     /// The further options of each voter.
@@ -50,8 +48,9 @@ impl Trio {
     /// Founds a group in which each voter has further options, at every start.
     pub(crate) fn found_with(versions: [&Path; 3], options: impl Fn(usize) -> String) -> Self {
         let options = [0, 1, 2].map(options);
-        let (home, ports) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| ports::free()));
-        SecretFile::create(home.path().join("secret"), Secrets::new(Secret::random())).unwrap();
+        let home = Home::new();
+        let ports = [(); 3].map(|()| ports::free());
+        SecretFile::create(home.path("secret"), Secrets::new(Secret::random())).unwrap();
         let mut trio = Self { voters: Vec::new(), home, name: unique_group(), ports, options, keys: Vec::new() };
         trio.start_all(versions);
         trio
@@ -94,9 +93,9 @@ impl Trio {
 
     /// Returns the command of a member that has only its name, its group, a socket and these options.
     pub(crate) fn member(&self, name: &str, version: &Path, options: &str) -> Command {
-        let mut command = program::clean(version);
+        let mut command = self.home.command(version);
         let options = format!("{options} --group {} --name {name} --control {name}.sock", self.name);
-        command.args(options.split_whitespace()).current_dir(&self.home);
+        command.args(options.split_whitespace());
         command
     }
 
@@ -105,7 +104,7 @@ impl Trio {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.home.path(name)
     }
 
     pub(crate) fn voter(&self, at: usize) -> &Process {
@@ -175,18 +174,12 @@ impl Trio {
     /// Returns a subcommand for a member. It comes from the next voter's program, so that the versions mix here too.
     fn shell(&self, name: &str, subcommand: &str) -> Command {
         let next = NAMES.iter().position(|voter| *voter == name).map_or(0, |at| (at + 1) % 3);
-        self.shell_of(&self.voters[next].1, name, subcommand)
-    }
-
-    fn shell_of(&self, version: &Path, name: &str, words: &str) -> Command {
-        let mut command = program::clean(version);
-        command.args(words.split(' ')).args(["--control", &format!("{name}.sock")]).current_dir(&self.home);
-        command
+        self.home.shell_using(&self.voters[next].1, name, subcommand.split(' '))
     }
 
     /// Runs a subcommand of the current program for a member.
     pub(crate) fn run(&self, name: &str, words: &str) -> Outcome {
-        Outcome::of(words, &mut self.shell_of(program::node(), name, words))
+        Outcome::of(words, &mut self.home.shell(name, words.split(' ')))
     }
 
     /// Returns a member's reply, or null if it gives none.
@@ -204,7 +197,7 @@ impl Trio {
     }
 
     fn lines(&self, file: &str) -> Vec<String> {
-        fs::read_to_string(self.path(file)).unwrap_or_default().lines().map(String::from).collect()
+        self.home.read(file).lines().map(String::from).collect()
     }
 }
 

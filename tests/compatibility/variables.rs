@@ -4,7 +4,7 @@ use std::fs;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, Control, Outcome, PATIENCE, help, program, unique_group};
+use mesh_tests::{Cluster, Control, Home, Outcome, PATIENCE, help, unique_group};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
@@ -14,18 +14,18 @@ use crate::release::{V0_1_0, V0_1_1, V0_1_2, V0_1_3};
 #[test]
 fn every_member_option_keeps_its_variable() {
     assert_compatible(V0_1_0, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
+        let home = Home::new();
         // It is no number, name or address, and as a path it leads through a file.
-        fs::write(home.path().join("file"), "").unwrap();
+        fs::write(home.path("file"), "").unwrap();
         let unusable = "file/not usable\n";
         for usage in help::usages(version) {
             let Some(option) = usage.strip_prefix("--").and_then(|rest| rest.split([' ', '[']).next()) else {
                 continue;
             };
             let variable = format!("FOLKMOOT_{}", option.to_uppercase().replace('-', "_"));
-            let mut command = program::clean(version);
+            let mut command = home.command(version);
             command.envs([("FOLKMOOT_NAME", "alice"), ("FOLKMOOT_PORT", "0"), ("FOLKMOOT_JSON", "1")]);
-            let outcome = Outcome::of(&variable, command.env(&variable, unusable).current_dir(&home));
+            let outcome = Outcome::of(&variable, command.env(&variable, unusable));
             recording.note(format!("{variable}: exit {}", outcome.code));
         }
     });
@@ -37,9 +37,9 @@ fn variables_configure_a_member_and_its_job_finds_it() {
         echo "${#FOLKMOOT_FENCE} $FOLKMOOT_NAME $FOLKMOOT_GROUP"
         test -S "$FOLKMOOT_CONTROL" && "$0" members --json && "$0" status --json"#;
     assert_compatible(V0_1_1, |version, recording| {
-        let (home, group) = (tempfile::tempdir().unwrap(), unique_group());
-        let mut command = program::clean(version);
-        command.args(["run", "--on-leader", "--name", "alice", "--", "sh", "-c", JOB]).arg(version).current_dir(&home);
+        let (home, group) = (Home::new(), unique_group());
+        let mut command = home.command(version);
+        command.args(["run", "--on-leader", "--name", "alice", "--", "sh", "-c", JOB]).arg(version);
         command.env("FOLKMOOT_GROUP", &group).envs([
             ("FOLKMOOT_NAME", "overridden"),
             ("FOLKMOOT_PORT", "0"),
@@ -57,7 +57,7 @@ fn variables_configure_a_member_and_its_job_finds_it() {
         let alice = &members["members"][0];
         recording.note(variables.replace(&group, "GROUP"));
         recording.note(format!("{} {} {}", alice["priority"], alice["tags"], status["fixed_voters"]));
-        recording.note(format!("the data directory exists: {}", home.path().join("data").exists()));
+        recording.note(format!("the data directory exists: {}", home.path("data").exists()));
     });
 }
 
@@ -65,8 +65,8 @@ fn variables_configure_a_member_and_its_job_finds_it() {
 fn checks_and_the_pager_keep_their_variables_and_input() {
     const COMMANDS: [&str; 3] = ["FOLKMOOT_HOST_CHECK", "FOLKMOOT_JOB_CHECK", "FOLKMOOT_NOTIFY"];
     assert_compatible(V0_1_2, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
-        let path = |name: &str| home.path().join(name);
+        let home = Home::new();
+        let path = |name: &str| home.path(name);
         let mut mesh = Cluster::empty();
         let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--data-dir", path("data").display());
         let mut launch = launch.with("--web", 0).with("--control", path("control").display());
@@ -74,7 +74,7 @@ fn checks_and_the_pager_keep_their_variables_and_input() {
             let script = format!(r#"cd "$OUTPUT" && cat >{name}.input && env >{name}.part && mv {name}.part {name}"#);
             launch = launch.env(name, script);
         }
-        let alice = mesh.start(launch.env("OUTPUT", home.path().display()));
+        let alice = mesh.start(launch.env("OUTPUT", home.dir().display()));
         Visitor::owner(alice).user("dora").act(r#"{"do":"say","text":"wake up, @alice"}"#);
         let mut worker = Control::connect(&path("control")).unwrap();
         worker.ask(&json!({"do": "lead"})).unwrap();
@@ -95,17 +95,17 @@ fn the_pager_of_accounts_keeps_its_variables_and_input() {
     const PAGER: &str = r#"cd "$OUTPUT" && cat >"$FOLKMOOT_PERSON.part" &&
         mv "$FOLKMOOT_PERSON.part" "$FOLKMOOT_PERSON at $FOLKMOOT_NAME of $FOLKMOOT_GROUP""#;
     assert_compatible(V0_1_3, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
+        let home = Home::new();
         let mut mesh = Cluster::empty();
         let launch = mesh.launch("alice").using(version).with("--web", 0).env("FOLKMOOT_NOTIFY_PERSON", PAGER);
-        let alice = mesh.start(launch.env("OUTPUT", home.path().display()));
+        let alice = mesh.start(launch.env("OUTPUT", home.dir().display()));
         for name in ["ana", "ben"] {
             alice.ask(json!({"do": "person", "add": name}));
         }
         alice.say("wake up, @ana");
         alice.ask(json!({"do": "msg", "to": "ben", "text": "call me", "keep": true}));
         for name in ["ana", "ben"] {
-            let page = home.path().join(format!("{name} at alice of {}", mesh.group()));
+            let page = home.path(&format!("{name} at alice of {}", mesh.group()));
             eventually_within(3 * PATIENCE, &format!("{name} is paged"), || page.exists());
             recording.shape(name, &serde_json::from_slice(&fs::read(page).unwrap()).unwrap());
         }
