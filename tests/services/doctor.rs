@@ -24,8 +24,7 @@ fn a_failing_pager_is_named_once_with_its_host_and_fails_only_the_cluster() {
 fn a_hung_spare_is_named_even_after_the_group_has_dropped_it() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
-    let mut command = mesh_tests::program::clean(mesh_tests::program::node());
-    command.current_dir(&trio.home).args("--json --name dave --port 0 --voters 3 --data-dir dave".split(' '));
+    let mut command = trio.home.node("--json --name dave --port 0 --voters 3 --data-dir dave".split(' '));
     let dave = spawn("dave", command.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[0])]));
     event(&dave, "ready");
     assert!(dave.stop());

@@ -1,16 +1,15 @@
 //! Members in network namespaces, and random faults for them. `SERVICE_SEED` repeats the choice of faults.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use mesh_tests::places::eventually_within;
-use mesh_tests::{Network, Process, program};
+use mesh_tests::{Home, Network, Process, program};
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use rustix::process::Signal;
-use tempfile::TempDir;
 
 use crate::trio::spawn;
 
@@ -30,7 +29,7 @@ pub(crate) fn count(share: usize) -> usize {
 pub(crate) struct Site {
     pub(crate) network: Network,
     pub(crate) hosts: &'static [&'static str],
-    home: TempDir,
+    pub(crate) home: Home,
     _turn: Turn,
 }
 
@@ -79,25 +78,15 @@ pub(crate) struct Fleet<'a, S> {
 
 impl Site {
     pub(crate) fn of(count: usize) -> Option<Self> {
-        let (hosts, home) = (&HOSTS[..count], tempfile::tempdir().unwrap());
-        assert!(
-            program::clean(program::node())
-                .args(["secret", "new"])
-                .arg(home.path().join("secret"))
-                .output()
-                .unwrap()
-                .status
-                .success()
-        );
+        let hosts = &HOSTS[..count];
+        let home = Home::new();
+        let created = program::command(["secret", "new"]).arg(home.path("secret")).output().unwrap();
+        assert!(created.status.success());
         Some(Self { network: Network::of(hosts.iter().copied())?, hosts, home, _turn: Kind::Heavy.wait() })
     }
 
-    pub(crate) fn home(&self) -> &Path {
-        self.home.path()
-    }
-
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home().join(name)
+        self.home.path(name)
     }
 
     pub(crate) fn address(&self, host: &str) -> String {
@@ -180,8 +169,8 @@ impl<'a, S: Service> Fleet<'a, S> {
     }
 
     fn spawn(&mut self, host: &'static str, priority: u16) -> Process {
-        let mut command = program::clean("ip");
-        command.args(&self.site.network.within(host)[1..]).current_dir(self.site.home());
+        let mut command = self.site.home.command("ip");
+        command.args(&self.site.network.within(host)[1..]);
         let start = Start { host, priority, timeout_ms: [500, 500, 700, 1_500][self.dice.random_range(0..4)] };
         self.service.complete(&mut command, &start, &mut self.dice);
         spawn(host, &mut command)

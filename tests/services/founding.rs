@@ -28,8 +28,8 @@ fn the_directory_of_a_waiting_founder_yields_no_backup() {
     let trio = Trio::new();
     let alice = trio.start(0, &["--voters", "3"]);
     alice.complaint("that it waits", |line| line.contains("waiting for"));
-    let mut backup = program::clean(program::node());
-    backup.arg("backup").arg("--from").arg(trio.path("alice")).arg(trio.path("blank.db"));
+    let mut backup = program::command(["backup", "--from"]);
+    backup.arg(trio.path("alice")).arg(trio.path("blank.db"));
     fails(&spawn("backup", &mut backup), 1, "no confirmed history");
     assert!(!trio.path("blank.db").exists());
 }
@@ -126,8 +126,7 @@ fn stepping_down_ends_one_lease_before_the_next_and_tags_show_the_service() {
 #[test]
 fn unusable_settings_are_refused_with_their_remedy() {
     let trio = Trio::new();
-    let alone =
-        |words: &str| spawn("alone", program::clean(program::node()).current_dir(&trio.home).args(words.split(' ')));
+    let alone = |words: &str| spawn("alone", &mut trio.home.node(words.split(' ')));
     for (words, code, why) in [
         ("--name a --port 0 --voters 2 --data-dir a", 2, "1, 3, 5 or 7"),
         ("--name a --port 0 --voters 3", 2, "--voters needs --data-dir"),

@@ -3,23 +3,21 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 
 use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Process, ports, program, unique_group};
+use mesh_tests::{Home, Outcome, Process, ports, unique_group};
 use serde_json::Value;
-use tempfile::TempDir;
 
 use crate::locks::http::Api;
-use crate::trio::{query, spawn};
+use crate::trio::spawn;
 
 pub(crate) struct Hosts {
     members: BTreeMap<char, Process>,
     ports: BTreeMap<char, u16>,
     apis: BTreeMap<char, Api>,
     voters: usize,
-    home: TempDir,
+    home: Home,
     pub(crate) group: String,
 }
 
@@ -31,7 +29,7 @@ impl Hosts {
             ports: "abcdlox".chars().map(|host| (host, ports::free())).collect(),
             apis: "abcx".chars().map(|host| (host, Api(ports::free()))).collect(),
             voters: founders.len(),
-            home: tempfile::tempdir().unwrap(),
+            home: Home::new(),
             group: unique_group(),
         };
         SecretFile::create(hosts.path("secret"), Secrets::new(Secret::random())).unwrap();
@@ -71,7 +69,7 @@ impl Hosts {
         self.members.remove(&host);
         let port = self.ports[&host];
         let line = format!("{words} --headless --name {host} --bind 127.0.0.1 --port {port} --control {host}.sock");
-        self.members.insert(host, spawn(&host.to_string(), &mut self.command(&line)));
+        self.members.insert(host, spawn(&host.to_string(), &mut self.home.node(line.split(' '))));
     }
 
     pub(crate) fn wipe(&mut self, hosts: &str) {
@@ -82,8 +80,7 @@ impl Hosts {
     }
 
     pub(crate) fn restore(&self, host: char, backup: &str) {
-        let outcome = Outcome::of("restore", &mut self.command(&format!("restore {backup} --data-dir {host}")));
-        assert_eq!(outcome.code, 0, "{outcome:?}");
+        self.home.output(&format!("restore {backup} --data-dir {host}"));
     }
 
     pub(crate) fn take_over(&self, hosts: &str, lost: &str) {
@@ -109,13 +106,11 @@ impl Hosts {
     }
 
     pub(crate) fn run(&self, host: char, line: &str) -> Outcome {
-        Outcome::of(line, self.command(line).env("FOLKMOOT_CONTROL", format!("{host}.sock")))
+        Outcome::of(line, self.home.node(line.split(' ')).env("FOLKMOOT_CONTROL", format!("{host}.sock")))
     }
 
     pub(crate) fn succeed(&self, host: char, line: &str) -> String {
-        let outcome = self.run(host, line);
-        assert_eq!(outcome.code, 0, "{line}: {outcome:?}");
-        outcome.stdout.join("\n")
+        self.run(host, line).expect_success(line)
     }
 
     pub(crate) fn assert_refuses(&self, host: char, line: &str, why: &str) {
@@ -132,20 +127,14 @@ impl Hosts {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.home.path(name)
     }
 
     fn is_up(&self, host: char) -> bool {
         self.ask(host, "status")["id"].is_string()
     }
 
-    fn ask(&self, host: char, command: &str) -> Value {
-        query(&self.path(&format!("{host}.sock")), command)
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = program::clean(program::node());
-        command.args(line.split(' ')).current_dir(&self.home);
-        command
+    pub(crate) fn ask(&self, host: char, command: &str) -> Value {
+        self.home.query(&host.to_string(), command)
     }
 }

@@ -26,8 +26,8 @@ impl Drop for Paused {
 
 /// Starts a group of one whose job is a shell script.
 fn alone(trio: &Trio, options: &str, script: &str) -> Process {
-    let mut command = program::clean("sh");
-    command.current_dir(&trio.home).args(["-c", r#"umask 027; exec "$@""#, "sh"]).arg(program::node());
+    let mut command = trio.home.command("sh");
+    command.args(["-c", r#"umask 027; exec "$@""#, "sh"]).arg(program::node());
     command.args("run --on-leader --name solo --port 0 --voters 1 --data-dir solo".split(' '));
     spawn("solo", command.args(options.split_whitespace()).args(["--", "sh", "-c", script]).arg(program::node()))
 }

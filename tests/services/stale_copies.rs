@@ -1,7 +1,7 @@
 //! Backups and exports say when they may be out of date.
 
+use mesh_tests::Outcome;
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, program};
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -47,8 +47,7 @@ fn a_leader_that_has_not_noticed_its_isolation_does_not_vouch_for_itself() {
 }
 
 fn check(trio: &Trio, file: &str) -> Outcome {
-    let mut command = program::clean(program::node());
-    Outcome::of("restore", command.args(["restore", file, "--check", "--json"]).current_dir(&trio.home))
+    Outcome::of("restore", &mut trio.home.node(["restore", file, "--check", "--json"]))
 }
 
 #[track_caller]

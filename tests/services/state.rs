@@ -18,19 +18,8 @@ const ROUNDS: usize = 25;
 
 fn start(trio: &Trio, at: usize) -> Process {
     let [own, a, b, c] = [at, 0, 1, 2].map(|at| format!("127.0.0.1:{}", trio.ports[at]));
-    let mut command = program::clean(program::example("kv"));
-    spawn(
-        NAMES[at],
-        command.current_dir(&trio.home).env("KV_KEEP_MIB", "1").args([
-            NAMES[at],
-            NAMES[at],
-            &own,
-            "127.0.0.1:0",
-            &a,
-            &b,
-            &c,
-        ]),
-    )
+    let mut command = trio.home.command(program::example("kv"));
+    spawn(NAMES[at], command.env("KV_KEEP_MIB", "1").args([NAMES[at], NAMES[at], &own, "127.0.0.1:0", &a, &b, &c]))
 }
 
 fn ask(member: &Process, lines: impl Iterator<Item = String>) -> Vec<String> {
@@ -160,11 +149,7 @@ fn a_member_without_a_data_directory_has_a_program_take_over() {
     }
     members[1] = start(&trio, 1);
 
-    let folkmoot = |words: &str| {
-        let mut command = program::clean(program::node());
-        command.current_dir(&trio.home).args(words.split(' ')).args(["--control", "rescue.sock"]);
-        command
-    };
+    let folkmoot = |words: &str| trio.home.shell("rescue", words.split(' '));
     let options = format!("--headless --name rescue --port 0 --leader 127.0.0.1:{}", trio.ports[0]);
     let rescue = spawn("rescue", &mut folkmoot(&options));
     eventually("a quorum follows the takeover", || {

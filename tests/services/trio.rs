@@ -1,35 +1,35 @@
 //! Three founders on loopback that share one command line.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Control, Outcome, Process, ports, program, unique_group};
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use mesh_tests::{Control, Home, Outcome, Process, ports, unique_group};
+use serde_json::Value;
 
 pub(crate) const NAMES: [&str; 3] = ["alice", "bob", "carol"];
 
 pub(crate) struct Trio {
-    pub(crate) home: TempDir,
+    pub(crate) home: Home,
     pub(crate) group: String,
     pub(crate) ports: [u16; 3],
 }
 
 impl Trio {
     pub(crate) fn new() -> Self {
-        Self { home: tempfile::tempdir().unwrap(), group: unique_group(), ports: [(); 3].map(|()| ports::free()) }
+        Self { home: Home::new(), group: unique_group(), ports: [(); 3].map(|()| ports::free()) }
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.home.path(name)
     }
 
     /// Returns the command of a member, with `words` before its options. Alice has the highest priority.
     pub(crate) fn command(&self, at: usize, words: &[&str]) -> Command {
-        let (mut command, name) = (program::clean(program::node()), NAMES[at]);
-        command.current_dir(&self.home).args(words).args(["--name", name, "--group", &self.group, "--data-dir", name]);
+        let name = NAMES[at];
+        let mut command = self.home.node(words);
+        command.args(["--name", name, "--group", &self.group, "--data-dir", name]);
         command.args(["--port", &self.ports[at].to_string(), "--priority", &(3 - at).to_string()]);
         command.args(["--control", &format!("{name}.sock")]);
         command.args(self.ports.map(|port| format!("--leader=127.0.0.1:{port}")));
@@ -38,8 +38,7 @@ impl Trio {
 
     /// Returns the command of alice as the only voter, with `words` before her options.
     pub(crate) fn solo(&self, words: &[&str]) -> Command {
-        let mut command = program::clean(program::node());
-        command.current_dir(&self.home).args(words);
+        let mut command = self.home.node(words);
         command.args("--name alice --port 0 --voters 1 --data-dir alice --control alice.sock".split(' '));
         command
     }
@@ -62,9 +61,7 @@ impl Trio {
 
     /// Returns a shell command for a member, with `words` before the option that chooses it.
     pub(crate) fn shell(&self, at: usize, words: &[&str]) -> Command {
-        let mut command = program::clean(program::node());
-        command.current_dir(&self.home).args(words).args(["--control", &format!("{}.sock", NAMES[at])]);
-        command
+        self.home.shell(NAMES[at], words)
     }
 
     pub(crate) fn ask(&self, at: usize, words: &[&str]) -> Outcome {
@@ -77,12 +74,12 @@ impl Trio {
     }
 
     pub(crate) fn connect(&self, at: usize) -> Control {
-        Control::connect(&self.path(&format!("{}.sock", NAMES[at]))).unwrap()
+        self.home.connect(NAMES[at])
     }
 
     /// Returns a member's status, or null while it does not listen. That starts no process, so it is cheap to repeat.
     pub(crate) fn status(&self, at: usize) -> Value {
-        query(&self.path(&format!("{}.sock", NAMES[at])), "status")
+        self.home.query(NAMES[at], "status")
     }
 
     pub(crate) fn until_leads(&self, at: usize) {
@@ -92,11 +89,6 @@ impl Trio {
 
 pub(crate) fn spawn(label: &str, command: &mut Command) -> Process {
     Process::start(label, command, Arc::default(), |_| ())
-}
-
-/// Returns the answer to a command without arguments, or null if there is none.
-pub(crate) fn query(socket: &Path, command: &str) -> Value {
-    Control::connect(socket).and_then(|mut control| control.ask(&json!({ "do": command }))).unwrap_or_default()
 }
 
 /// Waits for the first event of a kind.

@@ -153,8 +153,8 @@ fn a_group_without_fixed_voters_is_refused() {
 fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
     let trio = Trio::new();
     for file in ["current", "outdated"] {
-        let mut command = program::clean(program::node());
-        assert_eq!(spawn("secret", command.args(["secret", "new"]).arg(trio.path(file))).exit_code(), 0);
+        let mut command = program::command(["secret", "new"]);
+        assert_eq!(spawn("secret", command.arg(trio.path(file))).exit_code(), 0);
     }
     let [alice, bob, carol] = trio.found(&["--secret-file", "current"]);
     // A confirmed claim shows that carol has the history.
@@ -204,8 +204,8 @@ fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
 fn a_member_that_lacks_the_promoted_secret_is_not_told_to_open_its_port() {
     let trio = Trio::new();
     let secret = |verb: &str| {
-        let mut command = program::clean(program::node());
-        assert_eq!(spawn("secret", command.args(["secret", verb]).arg(trio.path("current"))).exit_code(), 0);
+        let mut command = program::command(["secret", verb]);
+        assert_eq!(spawn("secret", command.arg(trio.path("current"))).exit_code(), 0);
     };
     secret("new");
     std::fs::copy(trio.path("current"), trio.path("outdated")).unwrap();

@@ -1,7 +1,7 @@
 //! `--join-only`.
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Launch, ports, program};
+use mesh_tests::{Launch, ports};
 use rustix::process::Signal;
 
 use crate::trio::{Trio, event, fails, spawn};
@@ -27,8 +27,7 @@ fn replicas_that_only_join_say_for_whom_they_wait_and_found_nothing() {
 fn a_member_that_only_joins_outlasts_its_timeout_and_later_opens_its_stored_group_alone() {
     let (trio, port) = (Trio::new(), ports::free());
     let member = |name: &str| {
-        let mut command = program::clean(program::node());
-        command.current_dir(&trio.home).args(["--json", "--name", name, "--data-dir", name, "--group", &trio.group]);
+        let mut command = trio.home.node(["--json", "--name", name, "--data-dir", name, "--group", &trio.group]);
         command.arg("--control=none");
         command
     };

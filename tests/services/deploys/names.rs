@@ -41,8 +41,8 @@ fn any_other_long_name_is_refused_and_a_settings_file_cuts_the_host_name_as_befo
 
 /// Returns the program's command on a host with the name [`POD`].
 fn on_pod(trio: &Trio) -> Command {
-    let mut command = program::clean("unshare");
-    command.current_dir(&trio.home).env("XDG_RUNTIME_DIR", trio.home.path());
+    let mut command = trio.home.command("unshare");
+    command.env("XDG_RUNTIME_DIR", trio.home.dir());
     command.args(["--uts", "sh", "-c", r#"hostname "$0" && exec "$@""#, POD]).arg(program::node());
     command
 }

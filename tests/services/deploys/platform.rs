@@ -7,9 +7,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use mesh_tests::places::eventually_within;
-use mesh_tests::{Process, ports, program};
+use mesh_tests::{Home, Process, ports, program};
 use rustix::process::Signal;
-use tempfile::TempDir;
 
 use crate::preload::SLOW_DISK;
 use crate::trio::spawn;
@@ -18,7 +17,7 @@ use crate::trio::spawn;
 const PATIENCE: Duration = Duration::from_secs(90);
 
 pub(super) struct Platform {
-    home: TempDir,
+    home: Home,
     /// The running replicas, the oldest first.
     pub(super) replicas: Vec<Replica>,
     next_number: usize,
@@ -33,7 +32,7 @@ pub(super) struct Replica {
 impl Platform {
     /// Starts three replicas, which found the group, and waits until one of them works.
     pub(super) fn found() -> Self {
-        let mut platform = Self { home: tempfile::tempdir().unwrap(), replicas: Vec::new(), next_number: 0 };
+        let mut platform = Self { home: Home::new(), replicas: Vec::new(), next_number: 0 };
         fs::write(platform.path("work"), "").unwrap();
         let founders = [(); 3].map(|()| ports::free());
         for port in founders {
@@ -47,7 +46,7 @@ impl Platform {
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
+        self.home.path(name)
     }
 
     pub(super) fn set_sync_time(&self, milliseconds: usize) {
@@ -112,8 +111,8 @@ impl Platform {
 
     /// Returns the command of a replica. All replicas append their work to one file, which thus has its true order.
     fn command(&self, name: &str, port: u16, members: &[u16]) -> Command {
-        let mut command = program::clean("sh");
-        command.current_dir(&self.home).args(["-c", r#"exec "$@" >>work"#, "sh"]).arg(program::example("leading"));
+        let mut command = self.home.command("sh");
+        command.args(["-c", r#"exec "$@" >>work"#, "sh"]).arg(program::example("leading"));
         command.args([name, name, &format!("127.0.0.1:{port}")]);
         command.args(members.iter().map(|port| format!("127.0.0.1:{port}")));
         command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", self.path("sync"));

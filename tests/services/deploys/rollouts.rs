@@ -58,8 +58,7 @@ fn a_leader_gives_its_seat_away_while_its_job_is_still_stopping() {
     let members = [0, 1, 2].map(|at| trio.start_job(at, &["--stop-after", "60"], &job));
     trio.until_leads(0);
     eventually("the job runs", || trio.path("runs").exists());
-    let mut spare = program::clean(program::node());
-    spare.current_dir(&trio.home).args(["--headless", "--name=dora", "--port=0", "--data-dir=dora", "--control=none"]);
+    let mut spare = trio.home.node(["--headless", "--name=dora", "--port=0", "--data-dir=dora", "--control=none"]);
     let _spare = spawn("dora", spare.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[1])]));
     eventually("dora has joined", || trio.status(1)["members"] == 4);
 
@@ -82,9 +81,7 @@ fn a_visiting_member_shows_the_status_of_an_embedded_group_and_takes_over() {
     let socket = platform.path("admin.sock");
     visitor.args(["--headless", "--name=admin", &format!("--port={}", ports::free()), "--control"]).arg(&socket);
     let _visitor = spawn("admin", visitor.arg(format!("--leader=127.0.0.1:{}", platform.replicas[0].port)));
-    let ask = |words: &[&str]| {
-        Outcome::of(words[0], program::clean(program::node()).args(words).arg("--control").arg(&socket))
-    };
+    let ask = |words: &[&str]| Outcome::of(words[0], program::command(words).arg("--control").arg(&socket));
     let quorum_is = |answer: &str| {
         let says_so = |line: &String| line.strip_prefix("quorum").is_some_and(|rest| rest.trim().starts_with(answer));
         eventually(&format!("the quorum is {answer}"), || ask(&["status"]).stdout.iter().any(says_so));

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::site::{ALL, Site, spoil};
 use crate::hosts::Hosts;
-use crate::trio::{Trio, query, spawn};
+use crate::trio::{Trio, spawn};
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -82,7 +82,7 @@ fn a_sole_voter_that_has_lost_its_history_starts_empty_only_when_told_to() {
     let first = start();
     eventually("it takes a message", || trio.ask(0, &["say", "precious"]).code == 0);
     eventually("that is confirmed", || trio.status(0)["unconfirmed"] == 0);
-    query(&trio.path("alice.sock"), "leave");
+    trio.home.query("alice", "leave");
     assert_eq!(first.exit_code(), 0);
     spoil(&trio.path("alice/history.db"), "precious");
     assert_eq!(start().exit_code(), 6);
@@ -105,7 +105,7 @@ fn a_sole_voter_that_its_spare_has_repaired_is_not_told_to_restore_a_backup() {
     hosts.start("b", "a");
     assert_eq!(hosts.get('b'), "precious");
     hosts.finding('a', "outdated_voters");
-    query(&hosts.path("a.sock"), "leave");
+    hosts.ask('a', "leave");
     assert_eq!(hosts.member('a').exit_code(), 0);
     spoil(&hosts.path("a/history.db"), "precious");
     hosts.start("a", "b");

@@ -13,7 +13,7 @@ use mesh_tests::{Process, ports};
 use serde_json::{Value, json};
 
 use crate::locks::http::Api;
-use crate::trio::{NAMES, Trio, query, spawn};
+use crate::trio::{NAMES, Trio, spawn};
 
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
 
@@ -86,7 +86,7 @@ impl Site {
     }
 
     pub(super) fn ask(&self, at: usize, command: &str) -> Value {
-        query(&self.trio.path(&format!("{}.sock", NAMES[at])), command)
+        self.trio.home.query(NAMES[at], command)
     }
 
     pub(super) fn is_up(&self, at: usize) -> bool {

@@ -17,7 +17,7 @@ use crate::faults::{self, Fleet, RECOVERY, Service, Site, Start};
 use crate::linearizable::clients::Clients;
 use crate::linearizable::connect;
 use crate::one_at_a_time::journal::{self, JOB};
-use crate::trio::{query, spawn};
+use crate::trio::spawn;
 
 const LOCKS: usize = 10;
 
@@ -116,7 +116,7 @@ fn freed_token(ended: &Process) -> Option<String> {
 
 /// Checks that none of these tokens holds a lock, if the host answers.
 fn assert_free(site: &Site, host: &str, tokens: &[String]) {
-    let listed = query(&site.path(&format!("{host}.sock")), "locks");
+    let listed = site.home.query(host, "locks");
     for lock in listed["locks"].as_array().into_iter().flatten() {
         assert!(!tokens.iter().any(|token| lock["fence"] == *token), "{lock} is held for a command that has ended");
     }
@@ -161,12 +161,12 @@ impl Service for Members<'_> {
     }
 
     fn leader(&self, spared: Option<&str>) -> Option<&'static str> {
-        let leads = |host: &&str| query(&self.0.path(&format!("{host}.sock")), "leader")["lease"] == true;
+        let leads = |host: &&str| self.0.home.query(host, "leader")["lease"] == true;
         self.0.hosts.iter().copied().filter(|host| spared != Some(host)).find(leads)
     }
 
     fn misses_nobody(&self, host: &str) -> bool {
         translate(self.0, host, "set probe 1").is_ok_and(|answer| answer == "ok")
-            && query(&self.0.path(&format!("{host}.sock")), "status")["missing"] == json!([])
+            && self.0.home.query(host, "status")["missing"] == json!([])
     }
 }

@@ -28,11 +28,11 @@ fn one_sigterm_reaches_every_process_once() {
     let b = "lock b --stop-after 9";
     let nestings = [&["run --once 1"][..], &["run --once 2"], &[a, b], &[a, "run --once 3"], &["run --once 4", a]];
     for (nth, nesting) in nestings.into_iter().enumerate() {
-        let mut command = program::clean("setsid");
+        let mut command = trio.home.command("setsid");
         for wrapper in nesting {
             command.arg(program::node()).args(wrapper.split(' ')).args(["--control", "alice.sock", "--"]);
         }
-        let outer = spawn("outer", command.current_dir(&trio.home).args(["sh", "-c", FAMILY]));
+        let outer = spawn("outer", command.args(["sh", "-c", FAMILY]));
         let count = |word| outer.stdout().iter().filter(|line| line.starts_with(word)).count();
         eventually("all are ready", || count("ready") == 3);
         if nth == 1 {
@@ -73,9 +73,9 @@ fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
     let script = "trap 'timeout 60 sleep 1 && exit 9' TERM; (echo ready; exec sleep 600) & wait";
-    let mut command = program::clean("setsid");
+    let mut command = trio.home.command("setsid");
     command.arg(program::node()).args(["run", "--once", "k", "--control", "alice.sock", "--", "sh", "-c", script]);
-    let run = spawn("run", command.current_dir(&trio.home));
+    let run = spawn("run", &mut command);
     run.line("its start", |line| line == "ready");
     kill_process_group(Pid::from_raw(run.pid()).unwrap(), Signal::TERM).unwrap();
     assert_eq!(run.exit_code(), 9);
@@ -94,6 +94,6 @@ fn a_run_keeps_the_terminal_and_leaves_its_daemon_running() {
     terminal.send_line("password").unwrap();
     terminal.exp_string("got password").unwrap();
     eventually("the run has ended", || trio.json(0, "runs")["runs"][0]["code"] == 0);
-    assert_eq!(spawn("echo", program::clean("sh").current_dir(&trio.home).args(["-c", "echo >in"])).exit_code(), 0);
+    assert_eq!(spawn("echo", trio.home.command("sh").args(["-c", "echo >in"])).exit_code(), 0);
     eventually("the daemon has lived", || trio.path("alive").exists());
 }

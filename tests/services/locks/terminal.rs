@@ -168,8 +168,8 @@ impl Shell {
         let (member, _) = solo(&trio, &[]);
         fs::write(trio.path("ask"), ASK).unwrap();
         // A test that runs in the background would pass on an ignored SIGINT.
-        let mut bash = program::clean("env");
-        bash.args(["--default-signal", "bash", "--norc", "--noediting", "+o", "history", "-i"]).current_dir(&trio.home);
+        let mut bash = trio.home.command("env");
+        bash.args(["--default-signal", "bash", "--norc", "--noediting", "+o", "history", "-i"]);
         bash.env("PS1", "code $?>").env("FOLKMOOT_CONTROL", "alice.sock");
         std::os::unix::fs::symlink(program::node(), trio.path("folkmoot")).unwrap();
         bash.env("F", "./folkmoot").env("LOCK", "./folkmoot lock a");

@@ -20,7 +20,6 @@ use serde_json::{Value, json};
 
 use self::journal::{JOB, JOB_CHECK, Run};
 use crate::faults::{self, Fleet, Service, Site, Start};
-use crate::trio::query;
 
 /// The most groups that suffer side by side. They mostly wait, but more would starve their supervisors on two cores.
 const MAX_GROUPS: usize = 6;
@@ -61,12 +60,12 @@ impl<'a> Jobs<'a> {
     }
 
     fn ask(&self, host: &str, command: &str) -> Value {
-        query(&self.site.path(&format!("{host}.sock")), command)
+        self.site.home.query(host, command)
     }
 
     /// Returns the job that works outside the `spared` hosts, once it has passed its check under the current lease.
     fn healthy(&self, spared: &[&str]) -> Option<Run> {
-        let run = journal::latest(self.site.home()).filter(|run| !spared.contains(&&*run.host) && run.works())?;
+        let run = journal::latest(self.site.home.dir()).filter(|run| !spared.contains(&&*run.host) && run.works())?;
         let (leader, status) = (self.ask(&run.host, "leader"), self.ask(&run.host, "status"));
         let has_passed = status["work"]["at"] == run.host && status["work"]["why"].is_null();
         (leader["lease"] == true && leader["fence"] == run.fence && has_passed).then_some(run)
@@ -83,7 +82,7 @@ impl<'a> Jobs<'a> {
     }
 
     fn kill_at(&self, hosts: &[&str]) {
-        let run = journal::latest(self.site.home()).filter(|run| hosts.contains(&&*run.host));
+        let run = journal::latest(self.site.home.dir()).filter(|run| hosts.contains(&&*run.host));
         self.killed.borrow_mut().extend(run.filter(|run| run.signal(Signal::KILL)));
     }
 
@@ -175,7 +174,7 @@ fn endure(site: &Site, mut dice: SmallRng, left: &AtomicUsize) -> Vec<Duration> 
     let mut fleet = Fleet::start(site, &jobs, SmallRng::from_rng(&mut dice));
     thread::scope(|scope| {
         let (watching, end) = mpsc::channel();
-        let watcher = scope.spawn(move || journal::gaps(site.home(), &end));
+        let watcher = scope.spawn(move || journal::gaps(site.home.dir(), &end));
         while left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
             if dice.random_bool(0.5) {
                 fleet.suffer();
@@ -183,7 +182,7 @@ fn endure(site: &Site, mut dice: SmallRng, left: &AtomicUsize) -> Vec<Duration> 
                 jobs.suffer(&mut dice);
                 fleet.until_whole();
             }
-            journal::check(site.home(), &jobs.killed.borrow());
+            journal::check(site.home.dir(), &jobs.killed.borrow());
         }
         drop(watching);
         watcher.join().unwrap()

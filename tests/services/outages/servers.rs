@@ -7,11 +7,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use mesh_tests::places::eventually_within;
-use mesh_tests::{Network, Outcome, Process, program};
+use mesh_tests::{Home, Network, Outcome, Process, program};
 use serde_json::Value;
-use tempfile::TempDir;
 
-use crate::trio::{query, spawn};
+use crate::trio::spawn;
 
 pub(super) const FOUNDERS: [&str; 3] = ["alpha", "beta", "gamma"];
 
@@ -26,16 +25,15 @@ const JOB: &str = r#"exec 9>>../lock; flock --nonblock 9 || echo "$FOLKMOOT_NAME
 pub(super) struct Servers {
     members: BTreeMap<String, Process>,
     pub(super) network: Network,
-    home: TempDir,
+    home: Home,
 }
 
 impl Servers {
     /// Returns hosts on which nothing runs yet, or `None` where no network can be made.
     pub(super) fn new() -> Option<Self> {
-        let servers =
-            Self { members: BTreeMap::new(), network: Network::of(HOSTS)?, home: tempfile::tempdir().unwrap() };
-        let mut init = program::clean(program::node());
-        init.args(["init", "ops"]).args(FOUNDERS.map(|host| servers.network.address(host))).current_dir(&servers.home);
+        let servers = Self { members: BTreeMap::new(), network: Network::of(HOSTS)?, home: Home::new() };
+        let mut init = servers.home.node(["init", "ops"]);
+        init.args(FOUNDERS.map(|host| servers.network.address(host)));
         assert_eq!(Outcome::of("init", &mut init).code, 0);
         for host in HOSTS {
             fs::create_dir(servers.path(host)).unwrap();
@@ -117,7 +115,8 @@ impl Servers {
 
     /// Returns a member's status, or null if it does not answer.
     pub(super) fn status(&self, host: &str) -> Value {
-        query(&self.path(host).join("ops.sock"), "status")
+        // `folkmoot init ops` names the socket after the group, and each host has a folder of its own.
+        self.home.query(&format!("{host}/ops"), "status")
     }
 
     #[track_caller]
@@ -151,20 +150,16 @@ impl Servers {
 
     /// Returns the once-keys that have run, in order.
     pub(super) fn runs(&self) -> Vec<String> {
-        self.read("runs").lines().map(String::from).collect()
+        self.home.read("runs").lines().map(String::from).collect()
     }
 
     /// Returns the hosts that have started the job beside a running one.
     pub(super) fn overlaps(&self) -> String {
-        self.read("overlaps")
+        self.home.read("overlaps")
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.path(name)).unwrap_or_default()
+        self.home.path(name)
     }
 
     fn shell(&self, host: &str, line: &str) -> Command {

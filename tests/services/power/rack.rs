@@ -9,10 +9,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use mesh_tests::places::eventually_within;
-use mesh_tests::{Control, Process, ports, program, unique_group};
+use mesh_tests::{Home, Process, ports, program, unique_group};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use super::disk::Disk;
 use crate::faults::{HOSTS, RECOVERY};
@@ -31,7 +30,7 @@ pub(super) struct Rack {
     pub(super) hosts: &'static [&'static str],
     founders: usize,
     group: String,
-    home: TempDir,
+    home: Home,
     _turn: Turn,
 }
 
@@ -43,19 +42,20 @@ struct Machine {
 
 impl Rack {
     pub(super) fn of(founders: usize) -> Self {
-        let (_turn, home) = (Kind::Heavy.wait(), tempfile::tempdir().unwrap());
+        let _turn = Kind::Heavy.wait();
+        let home = Home::new();
         let machine =
-            |host| Machine { disk: Disk::new(home.path().join(host)), port: ports::free(), client_port: ports::free() };
+            |host| Machine { disk: Disk::new(home.path(host)), port: ports::free(), client_port: ports::free() };
         let (machines, hosts) = (HOSTS.map(|host| (host, machine(host))).into(), &HOSTS[..founders]);
         Self { members: BTreeMap::new(), machines, hosts, founders, group: unique_group(), home, _turn }
     }
 
     pub(super) fn home(&self) -> &Path {
-        self.home.path()
+        self.home.dir()
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.home().join(name)
+        self.home.path(name)
     }
 
     pub(super) fn disk(&self, host: &str) -> &Disk {
@@ -143,8 +143,7 @@ impl Rack {
 
     /// Returns the answer at a control socket, or null if there is none.
     pub(super) fn try_ask(&self, host: &str, command: &Value) -> Value {
-        let socket = self.path(&format!("{host}.sock"));
-        Control::connect(&socket).and_then(|mut control| control.ask(command)).unwrap_or_default()
+        self.home.ask(host, command)
     }
 
     /// Waits until a member has started, and returns its answer to a command.

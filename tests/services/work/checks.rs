@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use mesh_tests::PATIENCE;
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -115,8 +115,7 @@ fn unusable_checks_are_refused_with_their_remedy() {
         ("--check-interval", "0.001", true, "from 10ms to 1h"),
         ("--check-interval", "3601", true, "from 10ms to 1h"),
     ] {
-        let mut command = program::clean(program::node());
-        command.current_dir(&trio.home).args(["--name", "alice", "--port", "0", option, value]);
+        let mut command = trio.home.node(["--name", "alice", "--port", "0", option, value]);
         let alice =
             spawn("alice", command.args(has_voters.then_some(["--voters=1", "--data-dir=alice"]).iter().flatten()));
         fails(&alice, 2, why);

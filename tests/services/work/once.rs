@@ -126,8 +126,8 @@ fn a_caller_that_is_interrupted_without_a_quorum_leaves_the_key_free() {
 fn a_run_under_nohup_survives_a_hangup() {
     let trio = Trio::new();
     let _alice = solo(&trio);
-    let mut command = program::clean("nohup");
-    command.current_dir(&trio.home).arg(program::node()).args(["run", "--once", "key", "--control", "alice.sock"]);
+    let mut command = trio.home.command("nohup");
+    command.arg(program::node()).args(["run", "--once", "key", "--control", "alice.sock"]);
     assert_eq!(spawn("runner", command.args(["--", "sh", "-c", "kill -HUP $PPID $$; exit 5"])).exit_code(), 5);
 }
 

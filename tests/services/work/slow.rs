@@ -1,6 +1,6 @@
 //! Job hosts whose disks turn slow or hang.
 
-use std::fs::{self, File};
+use std::fs::File;
 
 use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within};
@@ -47,7 +47,7 @@ impl Hosts {
     }
 
     fn starts(&self) -> String {
-        fs::read_to_string(self.trio.path("starts")).unwrap_or_default()
+        self.trio.home.read("starts")
     }
 }
 

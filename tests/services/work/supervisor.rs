@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::time::Duration;
 
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, Process, program};
+use mesh_tests::{PATIENCE, Process};
 use rustix::process::{Pid, Signal, getuid, kill_process};
 use serde_json::json;
 use transport::clock::uptime;
@@ -119,8 +119,8 @@ fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
     let trio = Trio::new();
     // Without this capability even root cannot signal another user's processes.
     let member = trio.command(0, &["run", "--on-leader", "--voters", "3", "--stop-after", "0.2"]);
-    let mut command = program::clean("setpriv");
-    command.current_dir(&trio.home).args(["--bounding-set=-kill", "--inh-caps=-kill"]);
+    let mut command = trio.home.command("setpriv");
+    command.args(["--bounding-set=-kill", "--inh-caps=-kill"]);
     command.arg(member.get_program()).args(member.get_args());
     command.args(["--", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]).args(STAYS);
     let alice = spawn("alice", &mut command);
@@ -140,8 +140,9 @@ fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
 #[test]
 fn a_job_that_reads_the_terminal_is_stopped_with_the_remedy() {
     let trio = Trio::new();
-    let (member, mut shell) = (trio.solo(&["run", "--on-leader"]), program::clean("sh"));
-    shell.current_dir(&trio.home).args(["-c", r#""$@"; echo "exit code $?""#, "sh"]);
+    let member = trio.solo(&["run", "--on-leader"]);
+    let mut shell = trio.home.command("sh");
+    shell.args(["-c", r#""$@"; echo "exit code $?""#, "sh"]);
     shell.arg(member.get_program()).args(member.get_args()).args(["--", "sh", "-c", "read -r password </dev/tty"]);
     let mut terminal = rexpect::session::spawn_command(shell, Some(PATIENCE.as_millis() as u64)).unwrap();
     for text in ["it used the terminal", "in a file or a variable", "exit code 149"] {
@@ -165,8 +166,8 @@ fn commands_end_with_their_codes_although_sigchld_was_blocked_or_ignored() {
     for inherited in ["--block-signal=CHLD", "--ignore-signal=CHLD"] {
         let trio = Trio::new();
         let code = |command: std::process::Command| {
-            let mut env = program::clean("env");
-            env.current_dir(&trio.home).arg(inherited).arg(command.get_program()).args(command.get_args());
+            let mut env = trio.home.command("env");
+            env.arg(inherited).arg(command.get_program()).args(command.get_args());
             spawn(inherited, env.args(["--", "sh", "-c", "sleep 0.1; exit 9"])).exit_code()
         };
         assert_eq!(code(trio.solo(&["run", "--on-leader", "--host-check", "true"])), 9);
