@@ -2,17 +2,17 @@
 
 use std::fs;
 
-use mesh_tests::{Cluster, Launch, unique_group};
+use mesh_tests::{Cluster, Home, Launch, unique_group};
 
-use super::{Folder, text};
+use super::{secret_file, text};
 
 #[test]
 fn only_members_on_the_list_are_linked_and_a_changed_list_counts_at_once() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let (secret, list) = (folder.secret("secret"), folder.path("allowed"));
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let (secret, list) = (secret_file(&home, "secret"), home.path("allowed"));
     let launch = |mesh: &Cluster, name: &str| {
         let launch = mesh.through_first(name).with("--secret-file", secret.path().display());
-        launch.with("--data-dir", folder.path(name).display())
+        launch.with("--data-dir", home.path(name).display())
     };
     fs::write(&list, "# nobody yet\n01890a5d-ac96-874b-bcce-b302099a8057\n").unwrap();
     let alice = launch(&mesh, "alice").with("--allow-file", list.display()).switch("-v");
@@ -38,11 +38,11 @@ fn only_members_on_the_list_are_linked_and_a_changed_list_counts_at_once() {
 
 #[test]
 fn a_list_that_is_not_usable_ends_the_program_with_2() {
-    let folder = Folder::new();
-    fs::write(folder.path("names"), "# ours\nbob\n").unwrap();
-    fs::write(folder.path("empty"), "").unwrap();
+    let home = Home::new();
+    fs::write(home.path("names"), "# ours\nbob\n").unwrap();
+    fs::write(home.path("empty"), "").unwrap();
     for (name, says) in [("missing", "No such file"), ("names", "line 2: this is not the id"), ("empty", "has no id")] {
-        let path = folder.path(name);
+        let path = home.path(name);
         let outcome = Launch::new("alice", &unique_group()).with("--allow-file", path.display()).run();
         assert_eq!((outcome.code, outcome.stdout.len(), outcome.stderr.len()), (2, 0, 1), "{outcome:?}");
         let why = &outcome.stderr[0];

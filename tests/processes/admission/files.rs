@@ -5,26 +5,26 @@ use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::process::Command;
 
 use folkmoot::{Secret, SecretFile};
-use mesh_tests::{Cluster, Launch, Outcome, unique_group, write_private};
+use mesh_tests::{Cluster, Home, Launch, Outcome, unique_group, write_private};
 use rustix::process::Signal;
 
-use super::{Folder, code, node, text};
+use super::{code, node, secret_file, text};
 
 #[test]
 fn a_secret_file_that_is_not_usable_ends_the_program_with_2_and_is_not_quoted() {
-    let folder = Folder::new();
-    let good = folder.secret("good");
+    let home = Home::new();
+    let good = secret_file(&home, "good");
     let (line, secret) = (good.secrets().to_text(), code(good.secrets().first()));
     let five: String = (0..5).map(|_| format!("{}\n", *Secret::random().to_text())).collect();
     let half = &line[..line.len() - 20];
     for (name, content) in
         [("half", half), ("empty", ""), ("five", &five), ("open", &line), ("foreign", &line), ("huge", "")]
     {
-        write_private(&folder.path(name), content);
+        write_private(&home.path(name), content);
     }
-    fs::set_permissions(folder.path("open"), fs::Permissions::from_mode(0o644)).unwrap();
-    fs::File::options().write(true).open(folder.path("huge")).unwrap().set_len(1 << 30).unwrap();
-    assert!(Command::new("mkfifo").arg(folder.path("pipe")).status().unwrap().success());
+    fs::set_permissions(home.path("open"), fs::Permissions::from_mode(0o644)).unwrap();
+    fs::File::options().write(true).open(home.path("huge")).unwrap().set_len(1 << 30).unwrap();
+    assert!(Command::new("mkfifo").arg(home.path("pipe")).status().unwrap().success());
     let mut cases = vec![
         ("half", "line 3: this is not a secret"),
         ("empty", "no secret in the file"),
@@ -36,22 +36,22 @@ fn a_secret_file_that_is_not_usable_ends_the_program_with_2_and_is_not_quoted() 
         ("", "is a directory"),
     ];
     // Only root can give a file away.
-    if chown(folder.path("foreign"), Some(12_345), None).is_ok() {
+    if chown(home.path("foreign"), Some(12_345), None).is_ok() {
         cases.push(("foreign", "belongs to user 12345"));
     }
     for (name, says) in cases {
-        let outcome = Launch::new("alice", &unique_group()).with("--secret-file", folder.path(name).display()).run();
+        let outcome = Launch::new("alice", &unique_group()).with("--secret-file", home.path(name).display()).run();
         assert_eq!((outcome.code, outcome.stdout.len(), outcome.stderr.len()), (2, 0, 1), "{name}: {outcome:?}");
         let why = &outcome.stderr[0];
-        assert!(why.contains(says) && why.contains(text(&folder.path(name))), "{name}: {why}");
+        assert!(why.contains(says) && why.contains(text(&home.path(name))), "{name}: {why}");
         assert!(!secret.as_bytes().windows(8).any(|part| why.contains(&*String::from_utf8_lossy(part))), "{why}");
     }
 }
 
 #[test]
 fn a_running_member_keeps_its_secrets_while_its_file_is_spoilt() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let (hers, his) = (folder.secret("hers"), folder.path("his"));
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let (hers, his) = (secret_file(&home, "hers"), home.path("his"));
     fs::copy(hers.path(), &his).unwrap();
     let alice = mesh.launch("alice").with("--secret-file", hers.path().display());
     mesh.start(alice).ready();
@@ -65,8 +65,8 @@ fn a_running_member_keeps_its_secrets_while_its_file_is_spoilt() {
 
 #[test]
 fn a_hangup_makes_a_headless_member_read_its_file_and_does_not_end_it() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let mut file = folder.secret("secret");
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let mut file = secret_file(&home, "secret");
     let alice = mesh.launch("alice").with("--secret-file", file.path().display()).switch("-v").switch("--headless");
     mesh.start(alice).ready();
     let mut more = file.secrets().clone();
@@ -83,8 +83,9 @@ fn a_hangup_makes_a_headless_member_read_its_file_and_does_not_end_it() {
 fn a_hangup_does_not_end_a_headless_member_that_has_yet_to_join() {
     use mesh_tests::{Process, places, program};
 
-    let (folder, mut command) = (Folder::new(), program::clean(program::node()));
-    command.args("join --headless --name alice --port 0 --secret-file".split(' ')).arg(folder.path("secret"));
+    let home = Home::new();
+    let mut command = program::command("join --headless --name alice --port 0 --secret-file".split(' '));
+    command.arg(home.path("secret"));
     let alice = Process::start("alice", &mut command, std::sync::Arc::default(), |_| ());
     places::eventually("she waits for the invitation", || {
         let mut threads = fs::read_dir(format!("/proc/{}/task", alice.pid())).unwrap().flatten();
@@ -97,8 +98,8 @@ fn a_hangup_does_not_end_a_headless_member_that_has_yet_to_join() {
 
 #[test]
 fn the_command_makes_a_file_changes_it_and_overwrites_none() {
-    let folder = Folder::new();
-    let path = folder.path("secret");
+    let home = Home::new();
+    let path = home.path("secret");
     let path = text(&path);
     let told = |arguments: &[&str]| {
         let outcome = node(&[&["secret"], arguments].concat());
@@ -133,10 +134,10 @@ fn the_command_makes_a_file_changes_it_and_overwrites_none() {
 
 #[test]
 fn a_dictated_secret_is_the_same_one() {
-    let folder = Folder::new();
-    let secret = folder.secret("here").secrets().first().clone();
+    let home = Home::new();
+    let secret = secret_file(&home, "here").secrets().first().clone();
     let words = secret.to_words().replacen(' ', "\n", 5);
-    let there = folder.path("there");
+    let there = home.path("there");
     let mut command = Command::new("sh");
     let program = mesh_tests::program::node();
     command.args(["-c", "printf '%s\\n' \"$1\" | \"$0\" secret new --words \"$2\""]);

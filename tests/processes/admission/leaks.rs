@@ -3,18 +3,18 @@
 use std::fs;
 use std::path::Path;
 
-use mesh_tests::Cluster;
+use mesh_tests::{Cluster, Home};
 
-use super::{Folder, code};
+use super::{code, secret_file};
 
 #[test]
 fn nothing_that_a_process_writes_or_shows_has_its_secret() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let secret = folder.secret("secret");
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let secret = secret_file(&home, "secret");
     for name in ["alice", "bob"] {
         let launch = mesh.through_first(name).with("--secret-file", secret.path().display()).switch("-vv");
-        let launch = launch.with("--log-dir", folder.path(&format!("{name}-logs")).display());
-        mesh.start(launch.with("--data-dir", folder.path(name).display())).ready();
+        let launch = launch.with("--log-dir", home.path(&format!("{name}-logs")).display());
+        mesh.start(launch.with("--data-dir", home.path(name).display())).ready();
     }
     mesh.say_to_all("bob", "Hi");
     let mut seen = Vec::new();
@@ -33,7 +33,7 @@ fn nothing_that_a_process_writes_or_shows_has_its_secret() {
             [process.stdout(), process.stderr()].concat().join("\n").into(),
         ));
     }
-    files(folder.0.path(), &mut seen);
+    files(home.dir(), &mut seen);
     seen.retain(|(name, _)| name != &secret.path().display().to_string());
     assert!(seen.iter().any(|(name, _)| name.ends_with("history.db")) && seen.len() > 12, "there is much to look at");
     let secret = secret.secrets().first();

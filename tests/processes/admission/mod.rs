@@ -8,29 +8,15 @@ mod removing;
 mod rotation;
 mod service;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use folkmoot::{Secret, SecretFile, Secrets};
-use mesh_tests::{Outcome, program};
-use tempfile::TempDir;
+use mesh_tests::{Home, Outcome, program};
 
-/// A folder with secret files, which is deleted at the end.
-struct Folder(TempDir);
-
-impl Folder {
-    fn new() -> Self {
-        Self(tempfile::tempdir().expect("a folder can be made"))
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    /// Makes a file with a new secret.
-    fn secret(&self, name: &str) -> SecretFile {
-        SecretFile::create(self.path(name), Secrets::new(Secret::random())).expect("a file can be made")
-    }
+/// Makes a file with a random secret.
+fn secret_file(home: &Home, name: &str) -> SecretFile {
+    SecretFile::create(home.path(name), Secrets::new(Secret::random())).expect("a file can be made")
 }
 
 /// Runs the program with these arguments until it ends.

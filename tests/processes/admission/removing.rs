@@ -6,10 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use folkmoot::{Secret, SecretFile, Secrets};
-use mesh_tests::{Cluster, Launch, Peer};
+use mesh_tests::{Cluster, Home, Launch, Peer};
 use serde_json::json;
-
-use super::Folder;
 
 /// The exit code of a member that somebody removed.
 const REMOVED: i32 = 7;
@@ -20,14 +18,14 @@ const HEARTBEAT: Duration = Duration::from_millis(250);
 /// A group whose members keep their identities. Each has a secret file of its own.
 struct Lasting {
     mesh: Cluster,
-    folder: Folder,
+    home: Home,
     secrets: Secrets,
 }
 
 impl Lasting {
     fn of(names: &[&str]) -> Self {
         let secrets = Secrets::new(Secret::random());
-        let mut group = Self { mesh: Cluster::empty(), folder: Folder::new(), secrets };
+        let mut group = Self { mesh: Cluster::empty(), home: Home::new(), secrets };
         names.iter().for_each(|name| _ = group.start(name));
         group.mesh.agree();
         group.mesh.all_linked();
@@ -36,12 +34,12 @@ impl Lasting {
 
     /// Returns the command line of a member that joins through the first that is live.
     fn launch(&self, name: &str) -> Launch {
-        let file = self.folder.path(&format!("{name}-secret"));
+        let file = self.home.path(&format!("{name}-secret"));
         if !file.exists() {
             SecretFile::create(&file, self.secrets.clone()).expect("a file can be made");
         }
         let launch = self.mesh.through_first(name).with("--secret-file", file.display());
-        launch.with("--data-dir", self.folder.path(name).display())
+        launch.with("--data-dir", self.home.path(name).display())
     }
 
     fn start(&mut self, name: &str) -> &Peer {
@@ -102,7 +100,7 @@ fn a_removed_member_loses_its_links_however_much_it_says_and_stays_out_under_its
     assert!(again.code == REMOVED && again.stderr.join("\n").contains("@allow"), "{again:?}");
 
     // With the secret somebody comes back as another peer, until the group changes the secret.
-    fs::remove_dir_all(group.folder.path("bob")).unwrap();
+    fs::remove_dir_all(group.home.path("bob")).unwrap();
     let other = group.start("bob").id();
     assert_ne!(other, id);
     let joined = group.mesh.peer("alice").wait("joined", |event| event.is("joined") && event["id"] == other.as_str());
@@ -110,14 +108,14 @@ fn a_removed_member_loses_its_links_however_much_it_says_and_stays_out_under_its
     group.mesh.peer("bob").kill();
     let new = Secrets::new(Secret::random());
     for name in ["alice", "carol", "dave"] {
-        SecretFile::open(group.folder.path(&format!("{name}-secret"))).unwrap().write(new.clone()).unwrap();
+        SecretFile::open(group.home.path(&format!("{name}-secret"))).unwrap().write(new.clone()).unwrap();
     }
     let id = new.first().id().to_string();
     group.mesh.all("the new secret", |peer| {
         let status = peer.ask(json!({ "do": "status" }));
         status["secrets"] == json!([{ "id": id, "members": 3 }])
     });
-    let old = group.folder.path("bob-secret");
+    let old = group.home.path("bob-secret");
     let late = group.mesh.through_first("bob").with("--secret-file", old.display()).run();
     assert!(late.code == 4 && late.stderr.join("\n").contains("another secret"), "{late:?}");
 }
@@ -156,7 +154,7 @@ fn nobody_gets_a_members_name_by_a_claim_of_its_address() {
         arrivals.map(|event| event["known"] == true).collect::<Vec<_>>()
     };
     let mut claim = group.mesh.through_first("bob").with("--advertise", &address);
-    claim = claim.with("--secret-file", group.folder.path("alice-secret").display());
+    claim = claim.with("--secret-file", group.home.path("alice-secret").display());
     let refused = claim.run();
     assert!(refused.code == 3 && refused.stderr.join("\n").contains("a member has it already"), "{refused:?}");
 

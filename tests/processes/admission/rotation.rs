@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use folkmoot::{SecretFile, SecretId, Secrets};
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::{Cluster, Home, PATIENCE, Peer};
 use serde_json::{Value, json};
 
-use super::Folder;
+use super::secret_file;
 
 const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 
@@ -40,13 +40,13 @@ impl Talk {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_member() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let before = folder.secret("before");
-    let file_of = |name: &str| folder.path(&format!("{name}-secret"));
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let before = secret_file(&home, "before");
+    let file_of = |name: &str| home.path(&format!("{name}-secret"));
     for name in NAMES {
         let file = SecretFile::create(file_of(name), before.secrets().clone()).unwrap();
         let launch = mesh.through_first(name).with("--secret-file", file.path().display());
-        mesh.start(launch.with("--data-dir", folder.path(name).display())).ready();
+        mesh.start(launch.with("--data-dir", home.path(name).display())).ready();
     }
     mesh.agree();
     mesh.all_linked();
@@ -98,15 +98,15 @@ fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_mem
 
 #[test]
 fn doctor_names_a_forgotten_drop_and_status_counts_a_voter_that_is_away() {
-    let folder = Folder::new();
+    let home = Home::new();
     let mut mesh = Cluster::empty();
-    let current = folder.secret("current");
+    let current = secret_file(&home, "current");
     let mut both = current.secrets().clone();
     both.add(folkmoot::Secret::random()).unwrap();
-    let forgotten = SecretFile::create(folder.path("forgotten"), both).unwrap();
+    let forgotten = SecretFile::create(home.path("forgotten"), both).unwrap();
     for (name, file) in [("alice", &current), ("bob", &current), ("carol", &forgotten)] {
         let launch = mesh.through_first(name).with("--secret-file", file.path().display());
-        mesh.start(launch.with("--data-dir", folder.path(name).display())).ready();
+        mesh.start(launch.with("--data-dir", home.path(name).display())).ready();
     }
     let alice = mesh.peer("alice");
     let shown = |command: &str| alice.ask(json!({"do": command, "shown": true})).text("shown");

@@ -6,10 +6,10 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::process::Command;
 use std::sync::Arc;
 
-use mesh_tests::{Cluster, Outcome, Process, program, write_private};
+use mesh_tests::{Cluster, Home, Outcome, Process, program, write_private};
 use serde_json::json;
 
-use super::{Folder, node, text};
+use super::{node, secret_file, text};
 
 /// Returns the system calls behind a name of systemd's, which may be that of a set.
 fn calls(name: &str) -> BTreeSet<String> {
@@ -22,7 +22,7 @@ fn calls(name: &str) -> BTreeSet<String> {
 }
 
 /// Returns a command that runs the program. The calls that the unit forbids fail, and are listed in the file `refused`.
-fn filtered(folder: &Folder) -> Option<Command> {
+fn filtered(home: &Home) -> Option<Command> {
     if ["strace", "systemd-analyze"].iter().any(|tool| Command::new(tool).arg("--version").output().is_err()) {
         testkit::skip("strace or systemd-analyze is missing (apt-get install strace systemd)");
         return None;
@@ -37,20 +37,20 @@ fn filtered(folder: &Folder) -> Option<Command> {
     // The question mark excuses a call that this architecture lacks.
     let others = format!("!?{}", Vec::from_iter(allowed).join(",?"));
     let mut command = program::clean("strace");
-    command.args(["-fqqy", "--signal=none", "-o", text(&folder.path("refused"))]);
+    command.args(["-fqqy", "--signal=none", "-o", text(&home.path("refused"))]);
     command.args([format!("--trace={others}"), format!("--inject={others}:error=EPERM")]).arg(program::node());
     Some(command)
 }
 
 #[test]
 fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
-    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
-    let Some(mut command) = filtered(&folder) else { return };
-    let alice = mesh.start(mesh.launch("alice").with("--secret-file", folder.secret("secret").path().display()));
-    let (invitation, data_dir) = (folder.path("invitation"), folder.path("bob"));
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let Some(mut command) = filtered(&home) else { return };
+    let alice = mesh.start(mesh.launch("alice").with("--secret-file", secret_file(&home, "secret").path().display()));
+    let (invitation, data_dir) = (home.path("invitation"), home.path("bob"));
     write_private(&invitation, alice.ask(json!({"do": "invite"})).text("invitation"));
     let bob = mesh.launch("bob").with("--invite-file", invitation.display()).with("--data-dir", data_dir.display());
-    let bob = bob.with("--web", 0).with("--log-dir", folder.path("logs").display());
+    let bob = bob.with("--web", 0).with("--log-dir", home.path("logs").display());
     let bob = Process::start("bob", command.args(bob.json().get_args()), Arc::default(), |_| ());
     bob.line("it is ready", |line| line.contains(r#""event":"ready""#));
     let send = json!({"do": "send", "path": program::root().join("README.md")});
@@ -64,7 +64,7 @@ fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
     bob.close_stdin();
     assert_eq!(bob.exit_code(), 0);
     // SQLite passes on the owner of its files only as root, which the service is not.
-    let refused = fs::read_to_string(folder.path("refused")).unwrap();
+    let refused = fs::read_to_string(home.path("refused")).unwrap();
     assert!(refused.lines().all(|call| !call.contains("</") || call.contains(".db")), "{refused}");
     assert!(refused.lines().all(|call| call.contains("fchown") || call.contains("???")), "{refused}");
     assert!(data_dir.join("secret").exists() && data_dir.join("tickets").exists());
@@ -72,19 +72,19 @@ fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
 
 #[test]
 fn a_changed_secret_file_keeps_its_group_and_only_a_group_that_reads_it_is_worth_a_failure() {
-    let folder = Folder::new();
-    let path = folder.secret("secret").path().to_owned();
+    let home = Home::new();
+    let path = secret_file(&home, "secret").path().to_owned();
     if chown(&path, None, Some(54321)).is_err() {
         return testkit::skip("only root can give a file to any group");
     }
     let (add, group) = (["secret", "add", text(&path)], || fs::metadata(&path).unwrap().gid());
     for (mode, is_saved) in [(0o640, false), (0o600, true)] {
-        let Some(mut command) = filtered(&folder) else { return };
+        let Some(mut command) = filtered(&home) else { return };
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
         assert_eq!((node(&add).code, group()), (0, 54321));
         let outcome = Outcome::of("node", command.args(add));
         assert_eq!((outcome.code == 0, group() != 54321), (is_saved, is_saved), "{outcome:?}");
-        write_private(&path, fs::read_to_string(folder.secret(&format!("{mode}")).path()).unwrap());
+        write_private(&path, fs::read_to_string(secret_file(&home, &format!("{mode}")).path()).unwrap());
         chown(&path, None, Some(54321)).unwrap();
     }
 }
