@@ -35,8 +35,8 @@ impl Here {
 
     /// Runs a command such as `status`.
     fn ask(&self, arguments: &str) -> Outcome {
-        let mut command = program::clean(program::node());
-        command.args(arguments.split_whitespace()).env("XDG_RUNTIME_DIR", self.path()).env("TMPDIR", self.path());
+        let mut command = program::command(arguments.split_whitespace());
+        command.env("XDG_RUNTIME_DIR", self.path()).env("TMPDIR", self.path());
         Outcome::of(arguments, &mut command)
     }
 
@@ -130,8 +130,8 @@ fn several_members_are_told_apart_and_a_script_learns_which_one_leads() {
 fn events_warns_of_a_stopped_member_and_goes_on_afterwards() {
     let (here, mut mesh) = (Here::new(), Cluster::empty());
     mesh.start(here.launch(mesh.launch("alice"))).ready();
-    let mut command = program::clean(program::node());
-    command.arg("events").env("XDG_RUNTIME_DIR", here.path());
+    let mut command = program::command(["events"]);
+    command.env("XDG_RUNTIME_DIR", here.path());
     let events = Process::start("events", &mut command, Arc::default(), |_| ());
     let shows = |text: &str| {
         here.ask(&format!("say {text}")).code == 0 && events.stdout().iter().any(|line| line.ends_with(text))
@@ -179,8 +179,8 @@ fn events_are_lines_until_the_member_leaves() {
     let here = Here::new();
     let mesh = alice_and_bob(&here);
     let follow = |arguments: &[&str]| {
-        let mut command = program::clean(program::node());
-        command.arg("events").args(arguments).env("XDG_RUNTIME_DIR", here.path());
+        let mut command = program::command(["events"]);
+        command.args(arguments).env("XDG_RUNTIME_DIR", here.path());
         Process::start("events", &mut command, Arc::default(), |_| ())
     };
     let (people, programs) = (follow(&[]), follow(&["--json"]));
@@ -203,8 +203,8 @@ fn events_are_lines_until_the_member_leaves() {
 fn events_fails_when_its_member_is_killed() {
     let here = Here::new();
     let mesh = alice_and_bob(&here);
-    let mut command = program::clean(program::node());
-    command.arg("events").env("XDG_RUNTIME_DIR", here.path());
+    let mut command = program::command(["events"]);
+    command.env("XDG_RUNTIME_DIR", here.path());
     let events = Process::start("events", &mut command, Arc::default(), |_| ());
     eventually("it follows", || {
         mesh.peer("bob").say("bye");

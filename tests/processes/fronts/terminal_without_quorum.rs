@@ -51,8 +51,8 @@ fn a_handle_works_everywhere_and_outlasts_a_restart_and_the_confirmation() {
     let socket = home.path().join("bob.sock");
     let launch = with_disk(&mesh, "Bob", home.path()).with("--control", socket.display());
     let shell = |arguments: &[&str]| {
-        let mut command = program::clean(program::node());
-        command.args(arguments).arg("--control").arg(&socket);
+        let mut command = program::command(arguments);
+        command.arg("--control").arg(&socket);
         command
     };
     let alice = mesh.peer("Alice");

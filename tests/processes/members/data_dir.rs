@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mesh_tests::client::Client;
 use mesh_tests::places::{history, place_of, until_voters};
-use mesh_tests::{Cluster, Event, Launch, Outcome, Peer, ports, unique_group};
+use mesh_tests::{Cluster, Event, Home, Launch, Outcome, Peer, ports, unique_group};
 use rustix::process::Signal;
 
 const NAMES: [&str; 3] = ["alice", "bob", "carol"];
@@ -18,7 +18,7 @@ fn all_are_killed_at_once_and_come_back_with_all_that_was_confirmed() {
     let mut mesh = Cluster::empty();
     let ports: Vec<_> = NAMES.iter().map(|_| ports::free()).collect();
     let launch = |mesh: &Cluster, n: usize| {
-        let mut launch = mesh.launch(NAMES[n]).port(ports[n]).with("--data-dir", home.of(NAMES[n]).display());
+        let mut launch = mesh.launch(NAMES[n]).port(ports[n]).with("--data-dir", home.path(NAMES[n]).display());
         for port in ports.iter().take(n) {
             launch = launch.leader(format!("127.0.0.1:{port}"));
         }
@@ -61,7 +61,7 @@ fn all_are_killed_at_once_and_come_back_with_all_that_was_confirmed() {
 fn lines_that_were_not_confirmed_are_confirmed_after_a_restart() {
     let home = Home::new();
     let mut mesh = Cluster::empty();
-    let launch = |mesh: &Cluster, name: &str| mesh.through_first(name).with("--data-dir", home.of(name).display());
+    let launch = |mesh: &Cluster, name: &str| mesh.through_first(name).with("--data-dir", home.path(name).display());
     for name in NAMES {
         let launch = launch(&mesh, name);
         mesh.start(launch).ready();
@@ -86,7 +86,7 @@ fn a_member_that_is_killed_and_back_at_once_comes_without_the_users_of_its_forme
     let home = Home::new();
     let mut mesh = Cluster::of(["alice", "carol"]);
     let launch = mesh.through_first("bob").port(ports::free()).with("--gateway", 0);
-    let launch = launch.with("--data-dir", home.of("bob").display());
+    let launch = launch.with("--data-dir", home.path("bob").display());
     mesh.start(launch.clone()).ready();
     mesh.agree();
     let _dora = Client::join(mesh.peer("bob"), "dora");
@@ -110,7 +110,7 @@ fn a_member_that_is_killed_and_back_at_once_comes_without_the_users_of_its_forme
 fn without_a_port_a_member_listens_where_it_did_last_time() {
     let home = Home::new();
     let mesh = Cluster::of(["alice"]);
-    let launch = mesh.through_first("bob").with("--data-dir", home.of("bob").display());
+    let launch = mesh.through_first("bob").with("--data-dir", home.path("bob").display());
     let start = |launch: Launch| Peer::start(launch, Arc::default());
     let bob = start(launch.clone().port(ports::free()));
     let address = bob.address();
@@ -127,24 +127,24 @@ fn without_a_port_a_member_listens_where_it_did_last_time() {
 #[test]
 fn a_directory_in_use_ends_with_6() {
     let home = Home::new();
-    let launch = |group: &str| Launch::new("alice", group).with("--data-dir", home.of("alice").display());
+    let launch = |group: &str| Launch::new("alice", group).with("--data-dir", home.path("alice").display());
     let mut mesh = Cluster::empty();
-    let alice = mesh.launch("alice").with("--data-dir", home.of("alice").display());
+    let alice = mesh.launch("alice").with("--data-dir", home.path("alice").display());
     mesh.start(alice).ready();
     let outcome = launch(&unique_group()).run();
-    refused(&outcome, &home.of("alice"));
+    refused(&outcome, &home.path("alice"));
     assert!(outcome.stderr[0].contains("in use"), "{outcome:?}");
 }
 
 #[test]
 fn what_is_no_directory_or_cannot_be_written_ends_with_6() {
     let home = Home::new();
-    let file = home.of("file");
+    let file = home.path("file");
     fs::write(&file, "x").unwrap();
-    let nowhere = home.of("no").join("such").join("directory");
+    let nowhere = home.path("no").join("such").join("directory");
     let mut unusable = vec![file, nowhere, PathBuf::from("/proc/node-data")];
     // The superuser writes everywhere.
-    let locked = home.of("locked");
+    let locked = home.path("locked");
     fs::create_dir(&locked).unwrap();
     fs::set_permissions(&locked, fs::Permissions::from_mode(0o500)).unwrap();
     if fs::write(locked.join("probe"), "x").is_err() {
@@ -159,26 +159,4 @@ fn what_is_no_directory_or_cannot_be_written_ends_with_6() {
 fn refused(outcome: &Outcome, path: &Path) {
     assert_eq!((outcome.code, outcome.stdout.len(), outcome.stderr.len()), (6, 0, 1), "{outcome:?}");
     assert!(outcome.stderr[0].contains(&*path.to_string_lossy()), "{outcome:?}");
-}
-
-/// A place for data directories, removed with all that is in it.
-struct Home(PathBuf);
-
-impl Home {
-    fn new() -> Self {
-        let path = std::env::temp_dir().join(unique_group());
-        fs::create_dir(&path).expect("the scratch directory is writable");
-        Self(path)
-    }
-
-    fn of(&self, name: &str) -> PathBuf {
-        self.0.join(name)
-    }
-}
-
-impl Drop for Home {
-    fn drop(&mut self) {
-        // What a test leaves behind is no reason for another failure.
-        let _ = fs::remove_dir_all(&self.0);
-    }
 }

@@ -75,8 +75,8 @@ fn members_behind_nat_are_warned_and_the_doctor_names_the_host_they_depend_on() 
     let (mut mesh, home) = (Cluster::empty(), tempfile::tempdir().unwrap());
     let socket = home.path().join("control");
     let doctor = || {
-        let mut command = program::clean(program::node());
-        Outcome::of("doctor", command.args(["doctor", "--json", "--control"]).arg(&socket))
+        let mut command = program::command(["doctor", "--json", "--control"]);
+        Outcome::of("doctor", command.arg(&socket))
     };
     mesh.start(network.place(mesh.launch("alice")).with("--control", socket.display())).ready();
     assert_eq!(doctor().code, 0);

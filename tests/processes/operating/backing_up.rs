@@ -3,22 +3,21 @@
 use std::fs;
 
 use mesh_tests::places::{eventually, until_voters};
-use mesh_tests::{Cluster, Outcome, program};
+use mesh_tests::{Cluster, Home};
 
 #[test]
 fn a_backup_of_a_directory_says_when_it_leaves_entries_out() {
-    let home = tempfile::tempdir().unwrap();
+    let home = Home::new();
     let mut mesh = Cluster::empty();
     // The long timeout keeps the leader appending while the others are stopped.
     for name in ["alice", "bob", "carol"] {
         let launch = mesh.through_first(name).with("--timeout", "1m");
-        mesh.start(launch.with("--data-dir", home.path().join(name).display())).ready();
+        mesh.start(launch.with("--data-dir", home.path(name).display())).ready();
     }
     until_voters(&mesh, 3);
     let back_up = || {
-        let _ = fs::remove_file(home.path().join("copy.db"));
-        let mut command = program::clean(program::node());
-        Outcome::of("backup", command.args(["backup", "copy.db", "--from", "alice"]).current_dir(&home))
+        let _ = fs::remove_file(home.path("copy.db"));
+        home.run("backup copy.db --from alice")
     };
     eventually("nothing is left out", || back_up().stderr.concat().contains("only a running member can ask"));
 

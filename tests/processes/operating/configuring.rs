@@ -7,20 +7,19 @@ use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Process, http, ports, program};
-use tempfile::TempDir;
+use mesh_tests::{Home, Outcome, Process, http, ports};
 
 #[test]
 fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
-    let home = tempfile::tempdir().unwrap();
+    let home = Home::new();
     let web = ports::free();
-    fs::create_dir(home.path().join("etc")).unwrap();
+    fs::create_dir(home.path("etc")).unwrap();
     let steps = run(&home, &format!("init ops localhost --dir etc --port {} --web {web}", ports::free())).stdout;
     assert!(steps.concat().contains(&format!("localhost:{web}/ready")), "{steps:?}");
     assert!(steps.concat().contains("Change to that directory"), "{steps:?}");
     let early = run(&home, "status --config etc/ops.env");
     assert!(early.code == 4 && early.stderr.concat().contains("--config"), "{early:?}");
-    let file = home.path().join("etc/ops.env");
+    let file = home.path("etc/ops.env");
     let written = fs::read_to_string(&file).unwrap().replace("0.0.0.0", "127.0.0.1");
     let saved = format!("\u{feff}FOLKMOOT_LOG_DIR=\"my logs\"\n{written}").replace('\n', "\r\n");
     for bytes in [saved.clone().into_bytes(), saved.encode_utf16().flat_map(u16::to_le_bytes).collect()] {
@@ -34,11 +33,11 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     job.line("the job", |line| line == "in ops");
     let request = b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     eventually("it is ready", || http::attempt(web, request).is_ok_and(|answer| answer.status == 200));
-    assert!(home.path().join("etc/ops.data").is_dir() && home.path().join("etc/my logs").is_dir());
+    assert!(home.path("etc/ops.data").is_dir() && home.path("etc/my logs").is_dir());
     assert_eq!(run(&home, "run --once key --config=etc/ops.env -- echo once").stdout, ["once"]);
 
     let mut without_file = command(&home, "status --group ops");
-    let unfound = Outcome::of("status", without_file.env("XDG_RUNTIME_DIR", home.path()).env("HOME", home.path()));
+    let unfound = Outcome::of("status", without_file.env("XDG_RUNTIME_DIR", home.dir()).env("HOME", home.dir()));
     assert!(unfound.code == 4 && unfound.stderr.concat().contains("--config"), "{unfound:?}");
 
     let mut in_other_job = command(&home, "--config etc/ops.env leader --check");
@@ -49,11 +48,11 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
 
 #[test]
 fn a_flag_wins_over_the_file_and_the_file_over_the_environment() {
-    let home = tempfile::tempdir().unwrap();
+    let home = Home::new();
     for (setting, flag, name) in
         [("", "", "inherited"), ("FOLKMOOT_NAME=filed", "", "filed"), ("FOLKMOOT_NAME=filed", "--name typed", "typed")]
     {
-        fs::write(home.path().join("settings"), format!("FOLKMOOT_PORT=0\nFOLKMOOT_VOTER=3\n{setting}")).unwrap();
+        fs::write(home.path("settings"), format!("FOLKMOOT_PORT=0\nFOLKMOOT_VOTER=3\n{setting}")).unwrap();
         let mut member = command(&home, &format!("{flag} --config settings --json"));
         let member = Process::start(name, member.env("FOLKMOOT_NAME", "inherited"), Arc::default(), |_| ());
         member.line("its name", |line| line.contains(&format!(r#""name":"{name}""#)));
@@ -63,8 +62,8 @@ fn a_flag_wins_over_the_file_and_the_file_over_the_environment() {
 
 #[test]
 fn a_member_warns_that_it_ignores_an_exported_socket() {
-    let home = tempfile::tempdir().unwrap();
-    fs::write(home.path().join("ops.env"), "FOLKMOOT_PORT=0\nFOLKMOOT_NAME=alpha\n").unwrap();
+    let home = Home::new();
+    fs::write(home.path("ops.env"), "FOLKMOOT_PORT=0\nFOLKMOOT_NAME=alpha\n").unwrap();
     let mut member = command(&home, "--config ops.env --json");
     let member = Process::start("alpha", member.env("FOLKMOOT_CONTROL", "cron.sock"), Arc::default(), |_| ());
     member.complaint("the warning", |line| line.contains("FOLKMOOT_CONTROL is ignored: set it in ops.env"));
@@ -72,7 +71,7 @@ fn a_member_warns_that_it_ignores_an_exported_socket() {
 
 #[test]
 fn a_missing_or_malformed_file_is_named_with_its_line() {
-    let home = tempfile::tempdir().unwrap();
+    let home = Home::new();
     let assert_refused = |words: &str, says: &str| {
         let outcome = run(&home, &format!("{words} --config ops.env"));
         assert!(outcome.code == 2 && outcome.stderr.concat().contains(says), "{words}: {outcome:?}");
@@ -82,18 +81,18 @@ fn a_missing_or_malformed_file_is_named_with_its_line() {
     }
     assert_refused("dev", "leave out --config");
     for line in [&b"port: 0"[..], b"FOLKMOOT_PORT=eighty", b"FOLKMOOT_NAME=\"al", b"FOLKMOOT_NAME=caf\xe9"] {
-        fs::write(home.path().join("ops.env"), [&b"# Settings\r\n"[..], line].concat()).unwrap();
+        fs::write(home.path("ops.env"), [&b"# Settings\r\n"[..], line].concat()).unwrap();
         assert_refused("--headless", "ops.env:2: ");
         assert_refused("check", "ops.env:2: error");
     }
 }
 
-fn command(home: &TempDir, arguments: &str) -> Command {
-    let mut command = program::clean(program::node());
-    command.args(arguments.split_whitespace()).current_dir(home).env_remove("RUST_LOG");
+fn command(home: &Home, arguments: &str) -> Command {
+    let mut command = home.node(arguments.split_whitespace());
+    command.env_remove("RUST_LOG");
     command
 }
 
-fn run(home: &TempDir, arguments: &str) -> Outcome {
+fn run(home: &Home, arguments: &str) -> Outcome {
     Outcome::of(arguments, &mut command(home, arguments))
 }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Cluster, Outcome, PATIENCE, Process, program};
-use tempfile::TempDir;
 
 #[test]
 fn hooks_people_and_rooms_have_the_usual_verbs() {
@@ -56,7 +55,7 @@ fn the_first_digits_of_an_id_name_a_file_unless_two_share_them() {
     let other = shell.output("printf 8 >note; folkmoot send note");
     assert_eq!(&id[..4], &other[..4], "these contents are chosen for their ids");
     shell.output(&format!("folkmoot fetch {id:.8} --output saved"));
-    assert_eq!(fs::read_to_string(shell.home.path().join("saved")).unwrap(), "304");
+    assert_eq!(fs::read_to_string(shell.mesh.path("saved")).unwrap(), "304");
     for (start, why) in
         [(&id[..4], "2 files"), (&id[..2], "at least"), ("''", "at least"), ("00000000", "unknown_file")]
     {
@@ -94,22 +93,20 @@ fn a_dash_gives_up_on_a_pipe_that_stays_silent() {
 /// A shell in which `folkmoot` asks the member alice.
 struct Shell {
     mesh: Cluster,
-    home: TempDir,
 }
 
 impl Shell {
     fn new() -> Self {
-        let home = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
-        let launch = mesh.launch("alice").with("--web", 0).with("--data-dir", home.path().join("data").display());
-        mesh.start(launch.with("--control", home.path().join("control").display())).ready();
-        Self { mesh, home }
+        let launch = mesh.launch("alice").with("--web", 0).with("--data-dir", mesh.path("data").display());
+        mesh.start(launch.with("--control", mesh.path("control").display())).ready();
+        Self { mesh }
     }
 
     fn command(&self, script: &str) -> Command {
-        let mut command = program::clean("sh");
+        let mut command = self.mesh.home().command("sh");
         command.args(["-ec", &format!(r#"folkmoot() {{ "$0" "$@"; }}; {script}"#)]).arg(program::node());
-        command.env("FOLKMOOT_CONTROL", "control").current_dir(&self.home);
+        command.env("FOLKMOOT_CONTROL", "control");
         command
     }
 
@@ -118,8 +115,6 @@ impl Shell {
     }
 
     fn output(&self, script: &str) -> String {
-        let outcome = self.run(script);
-        assert_eq!(outcome.code, 0, "{script}: {outcome:?}");
-        outcome.stdout.join("\n")
+        self.run(script).expect_success(script)
     }
 }

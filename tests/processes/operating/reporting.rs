@@ -6,23 +6,23 @@ use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, PATIENCE, Process, ports, program};
+use mesh_tests::{Cluster, Home, PATIENCE, Process, ports, program};
 use rustix::process::Signal;
 
 #[test]
 fn a_service_reports_its_leader_quorum_and_work_and_survives_a_reload() {
-    let (home, ports, mut mesh) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| ports::free()), Cluster::empty());
+    let (home, ports, mut mesh) = (Home::new(), [(); 3].map(|()| ports::free()), Cluster::empty());
     let launch = |mesh: &Cluster, name: &str, at: usize| {
         let launch = ports.iter().fold(mesh.launch(name), |launch, port| launch.leader(format!("127.0.0.1:{port}")));
-        launch.port(ports[at]).with("--voters", 3).with("--data-dir", home.path().join(name).display())
+        launch.port(ports[at]).with("--voters", 3).with("--data-dir", home.path(name).display())
     };
-    let (manager, journal) = (home.path().join("notify"), home.path().join("journal"));
+    let (manager, journal) = (home.path("notify"), home.path("journal"));
     let (notices, stream) =
         (UnixDatagram::bind(&manager).unwrap(), File::create(&journal).unwrap().metadata().unwrap());
     notices.set_read_timeout(Some(PATIENCE * 2)).unwrap();
-    let mut service = program::clean("sh");
+    let mut service = home.command("sh");
     service.args(["-c", r#"exec "$0" run --on-leader "$@" -- sleep 600 2>>journal"#]).arg(program::node());
-    service.args(launch(&mesh, "alice", 0).with("--priority", 1).command().get_args()).current_dir(&home);
+    service.args(launch(&mesh, "alice", 0).with("--priority", 1).command().get_args());
     service.env("NOTIFY_SOCKET", manager).env("JOURNAL_STREAM", format!("{}:{}", stream.dev(), stream.ino()));
     let service = Process::start("alice", &mut service, Arc::default(), |_| ());
     let reports = |parts: &[&str]| loop {
@@ -54,13 +54,10 @@ fn a_service_reports_its_leader_quorum_and_work_and_survives_a_reload() {
 
 #[test]
 fn a_new_member_with_the_name_of_a_lost_voter_is_not_called_unreachable() {
-    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
-    let path = |name: &str| home.path().join(name).display().to_string();
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    let path = |name: &str| home.path(name).display().to_string();
     let ask = |arguments: &[&str]| {
-        mesh_tests::Outcome::of(
-            "node",
-            program::clean(program::node()).args(arguments).args(["--control", &path("control")]),
-        )
+        mesh_tests::Outcome::of("node", program::command(arguments).args(["--control", &path("control")]))
     };
     let start = |mesh: &mut Cluster, directory| {
         mesh.start(mesh.launch("alice").with("--data-dir", path(directory)).with("--control", path("control"))).ready();

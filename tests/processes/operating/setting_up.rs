@@ -4,14 +4,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use mesh_tests::{Cluster, Outcome, PATIENCE, ports, program};
-use tempfile::TempDir;
+use mesh_tests::{Cluster, Home, Outcome, PATIENCE, ports, program};
 
-fn run(home: &TempDir, arguments: &str) -> Outcome {
-    Outcome::of(arguments, program::clean(program::node()).args(arguments.split(' ')).current_dir(home))
-}
-
-fn files(home: &TempDir) -> Vec<String> {
+fn files(home: &Home) -> Vec<String> {
     let mut names: Vec<_> =
         fs::read_dir(home).into_iter().flatten().flatten().map(|file| file.file_name().display().to_string()).collect();
     names.sort();
@@ -20,31 +15,31 @@ fn files(home: &TempDir) -> Vec<String> {
 
 #[test]
 fn the_settings_of_init_start_a_group_and_are_never_overwritten() {
-    let (home, port, mut mesh) = (tempfile::tempdir().unwrap(), ports::free(), Cluster::empty());
-    let written = run(&home, &format!("init ops localhost --port {port}"));
+    let (home, port, mut mesh) = (Home::new(), ports::free(), Cluster::empty());
+    let written = home.run(&format!("init ops localhost --port {port}"));
     assert!(written.stdout.iter().any(|line| line.trim() == "sudo systemctl enable --now folkmoot@ops"), "{written:?}");
-    let read = |name: &str| fs::read_to_string(home.path().join(name)).unwrap();
+    let read = |name: &str| fs::read_to_string(home.path(name)).unwrap();
     let (secret, settings) = (read("ops.secret"), read("ops.env"));
-    assert_eq!(fs::metadata(home.path().join("ops.secret")).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!(fs::metadata(home.path("ops.secret")).unwrap().permissions().mode() & 0o777, 0o600);
 
-    let here = settings.replace("/etc/folkmoot", &home.path().to_string_lossy()).replace("0.0.0.0", "127.0.0.1");
-    let launch = mesh.launch("alice").no_port().with("--data-dir", home.path().join("data").display());
+    let here = settings.replace("/etc/folkmoot", &home.dir().to_string_lossy()).replace("0.0.0.0", "127.0.0.1");
+    let launch = mesh.launch("alice").no_port().with("--data-dir", home.path("data").display());
     let variables = here.lines().filter_map(|line| line.split_once('='));
     let alice = mesh.start(variables.fold(launch, |launch, (name, value)| launch.env(name, value)));
     alice.ready();
     assert_eq!(alice.address(), format!("127.0.0.1:{port}"));
     mesh_tests::places::place_of(alice, &alice.say("founded"));
 
-    assert_eq!(run(&home, "init ops a b c").code, 2);
+    assert_eq!(home.run("init ops a b c").code, 2);
     assert_eq!((read("ops.secret"), read("ops.env")), (secret, settings));
-    fs::remove_file(home.path().join("ops.secret")).unwrap();
-    assert_eq!(run(&home, "init ops a b c").code, 2);
+    fs::remove_file(home.path("ops.secret")).unwrap();
+    assert_eq!(home.run("init ops a b c").code, 2);
     assert_eq!(files(&home), ["data", "ops.env"]);
 }
 
 #[test]
 fn init_refuses_what_could_not_work_and_writes_nothing() {
-    let home = tempfile::tempdir().unwrap();
+    let home = Home::new();
     for (arguments, words) in [
         ("init", "name the group"),
         ("init ops", "name the hosts"),
@@ -60,7 +55,7 @@ fn init_refuses_what_could_not_work_and_writes_nothing() {
         ("init ops a --web 8000", "--web"),
         ("init ops a --dir missing", "No such file"),
     ] {
-        let outcome = run(&home, arguments);
+        let outcome = home.run(arguments);
         assert!(outcome.code == 2 && outcome.stderr.concat().contains(words), "{arguments}: {outcome:?}");
     }
     assert_eq!(files(&home), [""; 0]);
@@ -73,15 +68,15 @@ fn init_warns_of_hosts_whose_members_would_share_a_name() {
         ("a.db.example b.db.example c.db.example", false),
         ("192.0.2.1 192.0.2.2 192.0.2.3", false),
     ] {
-        let outcome = run(&tempfile::tempdir().unwrap(), &format!("init ops {hosts}"));
+        let outcome = Home::new().run(&format!("init ops {hosts}"));
         assert_eq!((outcome.code, outcome.stderr.concat().contains("FOLKMOOT_NAME")), (0, is_warned), "{outcome:?}");
     }
 }
 
 #[test]
 fn on_a_terminal_init_asks_until_the_answers_are_valid() -> Result<(), rexpect::error::Error> {
-    let (home, mut init) = (tempfile::tempdir().unwrap(), program::clean(program::node()));
-    init.arg("init").current_dir(&home);
+    let home = Home::new();
+    let init = home.node(["init"]);
     let mut terminal = rexpect::session::spawn_command(init, Some(PATIENCE.as_millis() as u64))?;
     for (question, answer) in
         [("group", "on call"), ("cannot name", "ops"), ("hosts", "a, b"), ("not by 2", "a, b, fd00::1")]
@@ -90,15 +85,15 @@ fn on_a_terminal_init_asks_until_the_answers_are_valid() -> Result<(), rexpect::
         terminal.send_line(answer)?;
     }
     terminal.exp_string("scp -p ops.env ops.secret [fd00::1]:")?;
-    let settings = fs::read_to_string(home.path().join("ops.env")).unwrap();
+    let settings = fs::read_to_string(home.path("ops.env")).unwrap();
     assert!(settings.contains("BIND=::\n") && settings.contains("LEADER=a:8000,b:8000,[fd00::1]:8000\n"), "{settings}");
     Ok(())
 }
 
 fn check(settings: impl AsRef<[u8]>, options: &str) -> (i32, Vec<String>) {
-    let home = tempfile::tempdir().expect("a directory can be made");
-    fs::write(home.path().join("ops.env"), settings).expect("the directory is ours");
-    let outcome = run(&home, format!("check ops.env {options}").trim());
+    let home = Home::new();
+    fs::write(home.path("ops.env"), settings).expect("the directory is ours");
+    let outcome = home.run(format!("check ops.env {options}").trim());
     (outcome.code, outcome.stderr)
 }
 
@@ -160,14 +155,14 @@ fn check_warns_of_a_job_that_needs_a_shell() {
 
 #[test]
 fn every_command_may_follow_the_options_that_choose_a_member() {
-    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
-    run(&home, "secret new secret");
-    let path = |name| home.path().join(name).display().to_string();
+    let (home, mut mesh) = (Home::new(), Cluster::empty());
+    home.run("secret new secret");
+    let path = |name| home.path(name).display().to_string();
     mesh.start(mesh.launch("alice").with("--secret-file", path("secret")).with("--control", path("control"))).ready();
-    assert!(run(&home, "--control control invite --once").stdout.concat().starts_with("folkinvite1"));
+    assert!(home.run("--control control invite --once").stdout.concat().starts_with("folkinvite1"));
     for command in ["invite", "join", "run", "init", "check"] {
-        let help = run(&home, &format!("help {command}"));
-        assert_eq!((help.code, help.stdout), (0, run(&home, &format!("{command} --help")).stdout));
+        let help = home.run(&format!("help {command}"));
+        assert_eq!((help.code, help.stdout), (0, home.run(&format!("{command} --help")).stdout));
     }
 }
 

@@ -1,6 +1,6 @@
 //! `folkmoot open` on a local network, with nothing but its defaults.
 
-use mesh_tests::places::{eventually_within, history, place_of, until_voters};
+use mesh_tests::places::{eventually_within, history, say_confirmed, until_voters};
 use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer};
 use serde_json::json;
 
@@ -11,9 +11,9 @@ const NAMES: [&str; 3] = ["ana", "ben", "cy"];
 #[test]
 fn three_laptops_that_come_and_go_and_change_address_keep_one_history() {
     let Some(mut crew) = Crew::of(&NAMES) else { return };
-    crew.say_confirmed("ana", "together");
+    say_confirmed(&crew.mesh, "ana", "together");
     crew.mesh.peer("ana").leave();
-    crew.say_confirmed("cy", "without the creator");
+    say_confirmed(&crew.mesh, "cy", "without the creator");
     crew.mesh.peer("cy").stop();
     crew.mesh.peer("ben").say("while cy sleeps");
     crew.mesh.peer("cy").resume();
@@ -89,11 +89,6 @@ impl Crew {
 
     fn open(&mut self, name: &str) -> &Peer {
         self.mesh.start(self.launch(name))
-    }
-
-    fn say_confirmed(&self, name: &str, text: &str) {
-        let id = self.mesh.peer(name).say(text);
-        self.mesh.live().iter().for_each(|peer| _ = place_of(peer, &id));
     }
 
     fn until_history_is(&self, expected: &[&str]) {
