@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, history, place_of, until_voters};
-use mesh_tests::{Cluster, Home, Outcome, program};
+use mesh_tests::{Cluster, Home, Outcome, Process, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::each_level::until_level;
 use crate::recording::assert_compatible;
 use crate::release::{V0_1_1, V0_1_3};
 use crate::solo::Solo;
-use crate::trio::{NAMES, Trio, start, stop};
+use crate::trio::{NAMES, Trio, stop};
 use crate::visiting::{file_of, upload};
 
 #[test]
@@ -59,7 +59,7 @@ fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
     let trio = Trio::found([&*released; 3]);
     fs::create_dir(trio.path("dave")).unwrap();
     assert_eq!(trio.run("alice", "backup dave/history.db").code, 0);
-    let restart = || start("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
+    let restart = || Process::spawn("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
     let dave = restart();
     eventually("the original is named", || {
         let found = &trio.ask("dave", "doctor")["findings"][0];

@@ -6,13 +6,13 @@ use std::path::Path;
 
 use mesh_tests::http::exchange;
 use mesh_tests::places::eventually;
-use mesh_tests::{Control, ports, program};
+use mesh_tests::{Control, Process, ports, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
 use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3, V0_1_4};
-use crate::trio::{NAMES, Trio, start, stop};
+use crate::trio::{NAMES, Trio, stop};
 
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
@@ -101,7 +101,7 @@ fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
     let mut trio = Trio::found_with([&released, program::node(), program::node()], |_| "--locks".into());
     let mut command = program::command(["lock", "mail", "--ttl", "1m", "--control"]);
     command.arg(trio.path("bob.sock"));
-    let holder = start("holder", command.args(["--", "sh", "-c", "echo running; cat"]));
+    let holder = Process::spawn("holder", command.args(["--", "sh", "-c", "echo running; cat"]));
     holder.line("its start", |line| line == "running");
     eventually("its age is known", || trio.ask("carol", "locks")["since"]["mail"].is_string());
     trio.restart(1, program::node(), Signal::TERM);
@@ -118,10 +118,10 @@ fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
     assert_eq!((trio.run("alice", "unlock mail").code, holder.exit_code()), (0, 76));
 
     let joining = format!("--port 0 --secret-file secret --leader {}", trio.address(0));
-    let newcomer = start("dave", &mut trio.member("dave", &released, &joining));
+    let newcomer = Process::spawn("dave", &mut trio.member("dave", &released, &joining));
     newcomer.complaint("with the version", |line| line.contains("it speaks version 903"));
     stop(trio.voter(2), Signal::KILL);
-    let rolled_back = start("carol", &mut trio.member("carol", &released, "--port 0 --data-dir carol"));
+    let rolled_back = Process::spawn("carol", &mut trio.member("carol", &released, "--port 0 --data-dir carol"));
     rolled_back.complaint("with the schema", |line| line.contains("(tables 7, known 6)"));
 }
 

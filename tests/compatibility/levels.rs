@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::release::V0_1_1;
-use crate::trio::{NAMES, Trio, start, stop};
+use crate::trio::{NAMES, Trio, stop};
 
 /// The options of a member that has a data directory but no seat.
 const SPARE: &str = "--data-dir dave --port 0";
@@ -24,7 +24,7 @@ fn a_rolled_group_is_raised_while_its_job_runs_and_then_refuses_the_release() {
     roll(&mut trio);
     refuse_the_upgrade_while_a_voter_is_absent(&mut trio);
 
-    let spare = start("dave", &mut trio.worker("dave", &released, SPARE));
+    let spare = Process::spawn("dave", &mut trio.worker("dave", &released, SPARE));
     until_it_follows_alice(&trio, "dave");
     trio.claim_the_used_keys("dave");
     assert_not_upgradable(&trio, "alice", "upgrade or stop dave");
@@ -60,7 +60,7 @@ fn a_current_member_displaces_the_job_of_the_release_only_if_it_has_the_job_too(
     let mut trio = Trio::found([&V0_1_1.node(); 3]);
     let (starts, options) = (trio.starts(), format!("{SPARE} --priority 9"));
     let joining = format!("{options} --voters 3 --secret-file secret --leader {}", trio.address(0));
-    let idle = start("dave", &mut trio.member("dave", program::node(), &joining));
+    let idle = Process::spawn("dave", &mut trio.member("dave", program::node(), &joining));
     until_it_follows_alice(&trio, "dave");
     trio.claim_a_key(&["dave", "alice"]);
     let began = Instant::now();
@@ -73,7 +73,7 @@ fn a_current_member_displaces_the_job_of_the_release_only_if_it_has_the_job_too(
     assert_eq!(trio.starts(), starts, "the job was interrupted");
 
     stop(&idle, Signal::TERM);
-    let _worker = start("dave", &mut trio.worker("dave", program::node(), &options));
+    let _worker = Process::spawn("dave", &mut trio.worker("dave", program::node(), &options));
     trio.until_the_job_runs_at("dave");
     trio.claim_the_used_keys("dave");
 }
@@ -136,19 +136,19 @@ fn raise(trio: &mut Trio) {
 /// The newcomer dials only alice, because a member warns once a minute and the others have yet to.
 fn refuse_a_released_newcomer(trio: &Trio) {
     let options = format!("--data-dir erin --port 0 --secret-file secret --leader {}", trio.address(0));
-    let newcomer = start("erin", &mut trio.member("erin", &V0_1_1.node(), &options));
+    let newcomer = Process::spawn("erin", &mut trio.member("erin", &V0_1_1.node(), &options));
     assert_eq!(newcomer.exit_code(), 4);
     assert_both_report_the_refusal(&newcomer, trio.voter(0));
 }
 
 fn refuse_the_spare_until_it_is_upgraded(trio: &mut Trio) {
-    let spare = start("dave", &mut trio.worker("dave", &V0_1_1.node(), SPARE));
+    let spare = Process::spawn("dave", &mut trio.worker("dave", &V0_1_1.node(), SPARE));
     assert_both_report_the_refusal(&spare, trio.voter(1));
     assert_eq!(trio.ask("dave", "status")["quorum"], false);
     assert!(!trio.ask("alice", "members").to_string().contains("dave"));
     stop(&spare, Signal::TERM);
 
-    let spare = start("dave", &mut trio.worker("dave", program::node(), SPARE));
+    let spare = Process::spawn("dave", &mut trio.worker("dave", program::node(), SPARE));
     until_it_takes_part(trio, "dave");
     trio.claim_the_used_keys("dave");
     assert!(!spare.stderr().concat().contains("of the protocol"), "it was turned away first");
@@ -164,7 +164,7 @@ fn admit_current_newcomers(trio: &mut Trio) {
         ("grace", joining),
         ("heidi", "--data-dir heidi --invite-file invitation".into()),
     ] {
-        let newcomer = start(name, &mut trio.member(name, program::node(), &format!("--port 0 {options}")));
+        let newcomer = Process::spawn(name, &mut trio.member(name, program::node(), &format!("--port 0 {options}")));
         until_it_takes_part(trio, name);
         stop(&newcomer, Signal::TERM);
     }
@@ -186,7 +186,7 @@ fn keep_the_level_on_disk(trio: &Trio) {
     }
     for name in ["carol", "restored"] {
         let options = format!("--port 0 --secret-file secret --data-dir {name}");
-        let _alone = start(name, &mut trio.member(name, program::node(), &options));
+        let _alone = Process::spawn(name, &mut trio.member(name, program::node(), &options));
         until_level_3(trio, name);
     }
 }

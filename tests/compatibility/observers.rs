@@ -1,12 +1,12 @@
 //! A laptop that opens the group of a release, even of 0.1.2, which knows nothing of observers.
 
 use mesh_tests::places::eventually;
-use mesh_tests::program;
+use mesh_tests::{Process, program};
 use rustix::process::Signal;
 use serde_json::json;
 
 use crate::release::V0_1_2;
-use crate::trio::{Trio, start, stop};
+use crate::trio::{Trio, stop};
 
 #[test]
 fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
@@ -14,7 +14,8 @@ fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
         let trio = Trio::found_with([&*release.node(); 3], |_| locks.into());
         eventually("the group has its level", || trio.ask("alice", "status")["level"] == release.level);
         let options = "open --headless --data-dir ana --secret-file secret --bind 127.0.0.1 --discover=false";
-        let _ana = start("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));
+        let _ana =
+            Process::spawn("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));
         eventually("the laptop has the log", || {
             trio.ask("alice", "status")["confirmed"].as_u64() <= trio.ask("ana", "status")["confirmed"].as_u64()
         });

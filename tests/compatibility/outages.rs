@@ -5,7 +5,7 @@ use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::Signal;
 
 use crate::release::V0_1_4;
-use crate::trio::{Trio, start, stop};
+use crate::trio::{Trio, stop};
 
 #[test]
 fn an_older_leader_is_named_for_the_takeover_and_the_hosts_that_it_removes_do_no_work() {
@@ -13,7 +13,7 @@ fn an_older_leader_is_named_for_the_takeover_and_the_hosts_that_it_removes_do_no
     for at in [1, 2] {
         stop(trio.voter(at), Signal::KILL);
     }
-    let _dave = start("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
+    let _dave = Process::spawn("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
     eventually("dave names the leader", || {
         let refused = trio.run("dave", "takeover bob carol --json");
         let reply = refused.stdout.concat();
@@ -30,7 +30,10 @@ fn an_older_leader_is_named_for_the_takeover_and_the_hosts_that_it_removes_do_no
     assert!(trio.voter(0).stop());
     let lost = [(1, "bob"), (2, "carol")].map(|(at, name)| {
         let port = trio.address(at).rsplit(':').next().unwrap().to_owned();
-        start(name, &mut trio.worker(name, program::node(), &format!("--data-dir {name} --port {port} --timeout 8s")))
+        Process::spawn(
+            name,
+            &mut trio.worker(name, program::node(), &format!("--data-dir {name} --port {port} --timeout 8s")),
+        )
     });
     eventually("they have met", || trio.ask("bob", "status")["members"] == 2);
     trio.voter(0).signal(Signal::CONT);

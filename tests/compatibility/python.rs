@@ -56,7 +56,7 @@ fn run_tests(first: Release, modules: &[&str]) {
 
 /// Runs a command that must succeed, and returns its output.
 fn run(command: &mut Command) -> String {
-    let process = Process::start("python", command, Default::default(), |_| ());
+    let process = Process::spawn("python", command);
     assert_eq!(process.exit_code_within(18 * PATIENCE), 0);
     process.stdout().concat()
 }

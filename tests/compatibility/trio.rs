@@ -80,7 +80,7 @@ impl Trio {
     fn start_voter(&self, at: usize, version: &Path) -> (Process, PathBuf) {
         let options = format!("--data-dir {} --port {} --priority {}", NAMES[at], self.ports[at], 3 - at);
         let options = format!("{options} {}", self.options[at]);
-        (start(NAMES[at], &mut self.worker(NAMES[at], version, &options)), version.into())
+        (Process::spawn(NAMES[at], &mut self.worker(NAMES[at], version, &options)), version.into())
     }
 
     /// Returns the command of a member that has the job, the secret and the addresses of all voters.
@@ -199,10 +199,6 @@ impl Trio {
     fn lines(&self, file: &str) -> Vec<String> {
         self.home.read(file).lines().map(String::from).collect()
     }
-}
-
-pub(crate) fn start(name: &str, command: &mut Command) -> Process {
-    Process::start(name, command, Default::default(), |_| ())
 }
 
 pub(crate) fn stop(member: &Process, signal: Signal) {

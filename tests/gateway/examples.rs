@@ -169,8 +169,8 @@ fn both_clients_say_the_token_that_a_gateway_asks_for() {
     else {
         return;
     };
-    let _dora = Process::start("dora", python.args(["--token-file", &token, "dora", &address]), Arc::default(), |_| ());
-    let _erin = Process::start("erin", bash.args(["erin", "127.0.0.1", &port, &token]), Arc::default(), |_| ());
+    let _dora = Process::spawn("dora", python.args(["--token-file", &token, "dora", &address]));
+    let _erin = Process::spawn("erin", bash.args(["erin", "127.0.0.1", &port, &token]));
     users_are(&mesh, &["dora", "erin"]);
 }
 

@@ -118,12 +118,7 @@ fn a_windows_member_joins_takes_the_lead_and_keeps_its_history() {
     let bob = mesh.start(windows);
     assert_eq!((bob.id(), &history(bob)[..2]), (id, &before[..2]));
 
-    let console = Process::start(
-        "console",
-        &mut Cluster::empty().launch("erin").using(&wine.program()).command(),
-        Arc::default(),
-        |_| (),
-    );
+    let console = Process::spawn("console", &mut Cluster::empty().launch("erin").using(&wine.program()).command());
     console.write(b"@calc 6*7\r\n");
     console.line("the answer", |line| line.contains("42"));
 }

@@ -5,7 +5,7 @@ use mesh_tests::{Process, ports};
 use serde_json::{Value, json};
 
 use crate::locks::http::Api;
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 /// Works at every member but carol, where it fails and repeats its input.
 const PAGER: &str = r#"test "$FOLKMOOT_NAME" != carol || { cat >&2; exit 3; } # pager-password"#;
@@ -35,7 +35,8 @@ fn the_log_tells_who_was_paged_and_who_may_post_without_private_text_or_tokens()
 #[test]
 fn the_detailed_log_of_a_headless_member_has_no_private_text() {
     let trio = Trio::new();
-    let start = |at| spawn("member", &mut trio.command(at, &["--headless", "-vv", "--web", "0", "--voters", "3"]));
+    let start =
+        |at| Process::spawn("member", &mut trio.command(at, &["--headless", "-vv", "--web", "0", "--voters", "3"]));
     let members = [0, 1, 2].map(start);
     trio.until_leads(0);
     eventually("bob is here", || trio.status(0)["members"] == 3);
@@ -51,12 +52,16 @@ fn the_log_tells_who_held_a_lock_and_a_restart_does_not_tell_it_again() {
     let trio = Trio::new();
     let api = Api(ports::free());
     let start = || {
-        let alice = spawn("alice", &mut trio.solo(&["--json", "-v", "--web", "0", "--consul", &api.0.to_string()]));
+        let alice =
+            Process::spawn("alice", &mut trio.solo(&["--json", "-v", "--web", "0", "--consul", &api.0.to_string()]));
         eventually("locks have begun", || trio.status(0)["locks"]["begun"] == true);
         alice
     };
     let run = |words: &[&str]| {
-        spawn("holder", trio.shell(0, words).args(["--", "sh", "-c", "echo $FOLKMOOT_FENCE; read code; exit $code"]))
+        Process::spawn(
+            "holder",
+            trio.shell(0, words).args(["--", "sh", "-c", "echo $FOLKMOOT_FENCE; read code; exit $code"]),
+        )
     };
     let alice = start();
     let session = api.session(r#"{"Name":"db\nforged","TTL":"1s"}"#);
@@ -71,7 +76,7 @@ fn the_log_tells_who_held_a_lock_and_a_restart_does_not_tell_it_again() {
         holder.write(b"0\n");
         logs(&alice, &["a lock is released", &fence]);
     }
-    let _once = spawn("once", trio.shell(0, &["run", "--once", "backup"]).args(["--", "sh", "-c", "exit 3"]));
+    let _once = Process::spawn("once", trio.shell(0, &["run", "--once", "backup"]).args(["--", "sh", "-c", "exit 3"]));
     logs(&alice, &[r#"a run has finished key="backup" code=3"#]);
     logs(&alice, &[r#"a session has expired session="db\nforged""#]);
     omits(&alice, &[&session]);

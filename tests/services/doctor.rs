@@ -1,11 +1,12 @@
 //! `doctor` and `status` say what only another host knows.
 
+use mesh_tests::Process;
 use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::hosts::Hosts;
-use crate::trio::{Trio, event, spawn};
+use crate::trio::{Trio, event};
 
 #[test]
 fn a_failing_pager_is_named_once_with_its_host_and_fails_only_the_cluster() {
@@ -25,7 +26,10 @@ fn a_hung_spare_is_named_even_after_the_group_has_dropped_it() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
     let mut command = trio.home.node("--json --name dave --port 0 --voters 3 --data-dir dave".split(' '));
-    let dave = spawn("dave", command.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[0])]));
+    let dave = Process::spawn(
+        "dave",
+        command.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[0])]),
+    );
     event(&dave, "ready");
     assert!(dave.stop());
     assert!(elsewhere(&trio).contains(&json!(["dave", "no_answer"])));

@@ -1,7 +1,6 @@
 //! The examples of leader election, as real processes whose leader is killed.
 
 use std::fs;
-use std::sync::Arc;
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Process, ports, program};
@@ -28,7 +27,7 @@ fn one_successor_of_a_killed_service_works_with_a_greater_token() {
     let start = |at: usize| {
         let mut command = program::clean(program::example("leading"));
         command.arg(NAMES[at]).arg(home.path().join(NAMES[at])).arg(&addresses[at]).args(&addresses);
-        Process::start(NAMES[at], &mut command, Arc::default(), |_| ())
+        Process::spawn(NAMES[at], &mut command)
     };
     let mut members = Vec::from([0, 1, 2].map(start));
     // The lead may still move just after the founding, so a single piece of work does not show the leader.
@@ -53,7 +52,7 @@ fn the_election_alone_replaces_a_killed_leader_and_never_repeats_an_epoch() {
     let start = |at: usize| {
         let mut command = program::clean(program::example("udp_election"));
         command.arg(home.path().join(NAMES[at])).arg(&addresses[at]).args(&addresses);
-        Process::start(NAMES[at], &mut command, Arc::default(), |_| ())
+        Process::spawn(NAMES[at], &mut command)
     };
     let [ann, bob, eve] = [0, 1, 2].map(start);
     let first = until_led_by(&addresses[0], &[&ann, &bob, &eve]);

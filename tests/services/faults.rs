@@ -11,8 +11,6 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use rustix::process::Signal;
 
-use crate::trio::spawn;
-
 use crate::load::{Kind, Turn};
 
 pub(crate) const HOSTS: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -173,6 +171,6 @@ impl<'a, S: Service> Fleet<'a, S> {
         command.args(&self.site.network.within(host)[1..]);
         let start = Start { host, priority, timeout_ms: [500, 500, 700, 1_500][self.dice.random_range(0..4)] };
         self.service.complete(&mut command, &start, &mut self.dice);
-        spawn(host, &mut command)
+        Process::spawn(host, &mut command)
     }
 }

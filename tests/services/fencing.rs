@@ -9,7 +9,7 @@ use mesh_tests::{Outcome, Process, program};
 use rustix::process::{Signal, getuid, kill_process_group};
 
 use crate::jobs::{Paused, pids};
-use crate::trio::{NAMES, Trio, spawn};
+use crate::trio::{NAMES, Trio};
 
 /// A server that listens on a socket in its own directory only.
 struct Postgres {
@@ -39,7 +39,7 @@ impl Postgres {
         };
         let made = Outcome::of("initdb", command("initdb").args(["--no-sync", "--auth=trust", "--username=postgres"]));
         assert_eq!(made.code, 0, "{made:?}");
-        let server = spawn("postgres", command("postgres").args(["-h", "", "-k"]).arg(home.path()));
+        let server = Process::spawn("postgres", command("postgres").args(["-h", "", "-k"]).arg(home.path()));
         server.complaint("that it is ready", |line| line.contains("ready to accept connections"));
         Self { server, home }
     }
@@ -74,7 +74,7 @@ fn a_paused_leaders_late_write_is_refused() {
     let start = |at: usize| {
         let mut command = trio.command(at, &["run", "--on-leader", "--voters", "3", "--stop-after", "0.2"]);
         command.args(["--", "sh", "-c", r#"echo "pids $PPID $$"; exec "$0""#]).arg(example.join("job.sh"));
-        spawn(NAMES[at], postgres.client(&mut command))
+        Process::spawn(NAMES[at], postgres.client(&mut command))
     };
     let [alice, bob, _carol] = [0, 1, 2].map(start);
     alice.line("a write", |line| line.starts_with("wrote"));

@@ -5,11 +5,11 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Launch, ports, program};
+use mesh_tests::{Launch, Process, ports, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::trio::{NAMES, Trio, event, fails, spawn};
+use crate::trio::{NAMES, Trio, event, fails};
 
 fn get(port: u16, path: &str) -> String {
     let (mut stream, mut answer) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
@@ -30,7 +30,7 @@ fn the_directory_of_a_waiting_founder_yields_no_backup() {
     alice.complaint("that it waits", |line| line.contains("waiting for"));
     let mut backup = program::command(["backup", "--from"]);
     backup.arg(trio.path("alice")).arg(trio.path("blank.db"));
-    fails(&spawn("backup", &mut backup), 1, "no confirmed history");
+    fails(&Process::spawn("backup", &mut backup), 1, "no confirmed history");
     assert!(!trio.path("blank.db").exists());
 }
 
@@ -126,7 +126,7 @@ fn stepping_down_ends_one_lease_before_the_next_and_tags_show_the_service() {
 #[test]
 fn unusable_settings_are_refused_with_their_remedy() {
     let trio = Trio::new();
-    let alone = |words: &str| spawn("alone", &mut trio.home.node(words.split(' ')));
+    let alone = |words: &str| Process::spawn("alone", &mut trio.home.node(words.split(' ')));
     for (words, code, why) in [
         ("--name a --port 0 --voters 2 --data-dir a", 2, "1, 3, 5 or 7"),
         ("--name a --port 0 --voters 3", 2, "--voters needs --data-dir"),
@@ -152,16 +152,16 @@ fn another_history_is_refused_and_both_stay_whole() {
     let trio = Trio::new();
     let [_alice, _bob, carol] = trio.found(&[]);
     let chat = Launch::new("dave", &trio.group).with("--data-dir", trio.path("dave").display());
-    let dave = spawn("dave", &mut chat.json());
+    let dave = Process::spawn("dave", &mut chat.json());
     dave.write(b"{\"do\":\"say\",\"text\":\"elsewhere\"}\n");
     event(&dave, "confirmed");
     dave.close_stdin();
     dave.exit_code();
-    fails(&spawn("dave", &mut chat.clone().with("--voters", 1).json()), 6, "without --voters");
+    fails(&Process::spawn("dave", &mut chat.clone().with("--voters", 1).json()), 6, "without --voters");
     let joining = chat.clone().leader(format!("127.0.0.1:{}", trio.ports[0]));
-    fails(&spawn("dave", &mut joining.json()), 4, "another history");
+    fails(&Process::spawn("dave", &mut joining.json()), 4, "another history");
     assert!(!has_line(&trio, 0, "elsewhere"));
-    spawn("dave", &mut chat.json()).line("its line", |line| line.contains("elsewhere"));
+    Process::spawn("dave", &mut chat.json()).line("its line", |line| line.contains("elsewhere"));
 
     carol.close_stdin();
     carol.exit_code();
@@ -178,7 +178,7 @@ fn a_takeover_needs_a_majority_of_disks() {
     alice.write(takeover);
     assert_eq!(event(&alice, "error")["code"], "too_few_disks");
     let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
-    let dave = spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
+    let dave = Process::spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");
     eventually("the takeover begins, and says what to check", || {
         let ran = trio.ask(0, &["takeover", "bob", "carol"]);

@@ -10,7 +10,6 @@ use mesh_tests::{Home, Outcome, Process, ports, unique_group};
 use serde_json::Value;
 
 use crate::locks::http::Api;
-use crate::trio::spawn;
 
 pub(crate) struct Hosts {
     members: BTreeMap<char, Process>,
@@ -69,7 +68,7 @@ impl Hosts {
         self.members.remove(&host);
         let port = self.ports[&host];
         let line = format!("{words} --headless --name {host} --bind 127.0.0.1 --port {port} --control {host}.sock");
-        self.members.insert(host, spawn(&host.to_string(), &mut self.home.node(line.split(' '))));
+        self.members.insert(host, Process::spawn(&host.to_string(), &mut self.home.node(line.split(' '))));
     }
 
     pub(crate) fn wipe(&mut self, hosts: &str) {

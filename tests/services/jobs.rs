@@ -7,7 +7,7 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Launch, Process, program};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::trio::{Trio, event, fails, spawn};
+use crate::trio::{Trio, event, fails};
 
 /// A stopped supervisor, which goes on when this is dropped, so that it can end its job.
 pub(crate) struct Paused(Pid);
@@ -29,7 +29,10 @@ fn alone(trio: &Trio, options: &str, script: &str) -> Process {
     let mut command = trio.home.command("sh");
     command.args(["-c", r#"umask 027; exec "$@""#, "sh"]).arg(program::node());
     command.args("run --on-leader --name solo --port 0 --voters 1 --data-dir solo".split(' '));
-    spawn("solo", command.args(options.split_whitespace()).args(["--", "sh", "-c", script]).arg(program::node()))
+    Process::spawn(
+        "solo",
+        command.args(options.split_whitespace()).args(["--", "sh", "-c", script]).arg(program::node()),
+    )
 }
 
 /// Waits for a line `pids A B ...` of a job.
@@ -103,7 +106,7 @@ fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
 #[test]
 fn a_job_that_always_restarts_and_succeeds_at_once_gets_a_warning() {
     let trio = Trio::new();
-    let alice = spawn("alice", trio.solo(&["run", "--on-leader", "--restart", "always"]).args(["--", "true"]));
+    let alice = Process::spawn("alice", trio.solo(&["run", "--on-leader", "--restart", "always"]).args(["--", "true"]));
     alice.complaint("about the brief run", |line| line.contains("ended at once with 0"));
 }
 
@@ -111,8 +114,9 @@ fn a_job_that_always_restarts_and_succeeds_at_once_gets_a_warning() {
 fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
-    let once =
-        |at, key, script: &str| spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]));
+    let once = |at, key, script: &str| {
+        Process::spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
+    };
     let callers = [0, 1, 2, 0, 1, 2].map(|at| once(at, "backup", "echo ran >>journal; exit 3"));
     assert_eq!(callers.iter().map(Process::exit_code).sum::<i32>(), 3);
     assert_eq!(fs::read_to_string(trio.path("journal")).unwrap(), "ran\n");
@@ -129,14 +133,18 @@ fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
     });
 
     fails(
-        &spawn("missing", trio.shell(0, &["run", "--once", "later"]).args(["--", "no-such-program"])),
+        &Process::spawn("missing", trio.shell(0, &["run", "--once", "later"]).args(["--", "no-such-program"])),
         127,
         "cannot run",
     );
     for (script, code, why) in [("#!/bin/sh\r\n", 126, "Windows line ends"), ("#!/no/such/shell\n", 127, "cannot run")]
     {
         assert_eq!(once(0, why, &format!("printf '{script}' >script; chmod +x script")).exit_code(), 0);
-        fails(&spawn("script", trio.shell(0, &["run", "--once", "later"]).args(["--", "./script"])), code, why);
+        fails(
+            &Process::spawn("script", trio.shell(0, &["run", "--once", "later"]).args(["--", "./script"])),
+            code,
+            why,
+        );
     }
     assert_eq!(once(0, "later", "exit 5").exit_code(), 5);
 }
@@ -155,7 +163,7 @@ fn members_with_a_job_say_when_they_are_removed_and_keep_the_lead_from_an_outsid
     });
 
     let chat = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0])).with("--priority", 9);
-    let dave = spawn("dave", &mut chat.json());
+    let dave = Process::spawn("dave", &mut chat.json());
     event(&dave, "ready");
     // Dave outranks both, but has no job.
     assert_eq!(trio.ask(0, &["step-down"]).stdout, ["bob leads now"]);
@@ -167,10 +175,10 @@ fn members_with_a_job_say_when_they_are_removed_and_keep_the_lead_from_an_outsid
 #[test]
 fn running_once_needs_fixed_voters() {
     let trio = Trio::new();
-    let alice = spawn(
+    let alice = Process::spawn(
         "alice",
         &mut Launch::new("alice", &trio.group).with("--control", trio.path("alice.sock").display()).json(),
     );
     event(&alice, "ready");
-    fails(&spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "true"])), 1, "--voters");
+    fails(&Process::spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "true"])), 1, "--voters");
 }

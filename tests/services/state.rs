@@ -10,7 +10,7 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Outcome, Process, program};
 use rustix::process::Signal;
 
-use crate::trio::{NAMES, Trio, spawn};
+use crate::trio::{NAMES, Trio};
 
 const KEYS: usize = 200;
 const VALUE_BYTES: usize = 2_000;
@@ -19,7 +19,10 @@ const ROUNDS: usize = 25;
 fn start(trio: &Trio, at: usize) -> Process {
     let [own, a, b, c] = [at, 0, 1, 2].map(|at| format!("127.0.0.1:{}", trio.ports[at]));
     let mut command = trio.home.command(program::example("kv"));
-    spawn(NAMES[at], command.env("KV_KEEP_MIB", "1").args([NAMES[at], NAMES[at], &own, "127.0.0.1:0", &a, &b, &c]))
+    Process::spawn(
+        NAMES[at],
+        command.env("KV_KEEP_MIB", "1").args([NAMES[at], NAMES[at], &own, "127.0.0.1:0", &a, &b, &c]),
+    )
 }
 
 fn ask(member: &Process, lines: impl Iterator<Item = String>) -> Vec<String> {
@@ -151,7 +154,7 @@ fn a_member_without_a_data_directory_has_a_program_take_over() {
 
     let folkmoot = |words: &str| trio.home.shell("rescue", words.split(' '));
     let options = format!("--headless --name rescue --port 0 --leader 127.0.0.1:{}", trio.ports[0]);
-    let rescue = spawn("rescue", &mut folkmoot(&options));
+    let rescue = Process::spawn("rescue", &mut folkmoot(&options));
     eventually("a quorum follows the takeover", || {
         let outcome = Outcome::of("takeover", &mut folkmoot("takeover bob carol"));
         outcome.code == 0 && outcome.stdout.concat().contains("has a quorum again")

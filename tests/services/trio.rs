@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Control, Home, Outcome, Process, ports, unique_group};
@@ -44,7 +43,7 @@ impl Trio {
     }
 
     pub(crate) fn start(&self, at: usize, options: &[&str]) -> Process {
-        spawn(NAMES[at], self.command(at, &["--json"]).args(options))
+        Process::spawn(NAMES[at], self.command(at, &["--json"]).args(options))
     }
 
     /// Starts all three, and waits until alice holds the lease.
@@ -56,7 +55,10 @@ impl Trio {
     }
 
     pub(crate) fn start_job(&self, at: usize, options: &[&str], job: &[&str]) -> Process {
-        spawn(NAMES[at], self.command(at, &["run", "--on-leader", "--voters", "3"]).args(options).arg("--").args(job))
+        Process::spawn(
+            NAMES[at],
+            self.command(at, &["run", "--on-leader", "--voters", "3"]).args(options).arg("--").args(job),
+        )
     }
 
     /// Returns a shell command for a member, with `words` before the option that chooses it.
@@ -85,10 +87,6 @@ impl Trio {
     pub(crate) fn until_leads(&self, at: usize) {
         eventually(&format!("{} holds the lease", NAMES[at]), || self.ask(at, &["leader", "--check"]).code == 0);
     }
-}
-
-pub(crate) fn spawn(label: &str, command: &mut Command) -> Process {
-    Process::start(label, command, Arc::default(), |_| ())
 }
 
 /// Waits for the first event of a kind.

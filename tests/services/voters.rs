@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use crate::faults::RECOVERY;
-use crate::trio::{Trio, event, fails, spawn};
+use crate::trio::{Trio, event, fails};
 
 fn start(trio: &Trio, at: usize, voters: &str) -> Process {
     let member = trio.start(at, &["--voters", voters]);
@@ -40,7 +40,7 @@ fn alone(trio: &Trio) -> Launch {
 #[test]
 fn one_voter_grows_to_three_that_outlive_it() {
     let trio = Trio::new();
-    let alice = spawn("alice", &mut alone(&trio).with("--voters", 1).json());
+    let alice = Process::spawn("alice", &mut alone(&trio).with("--voters", 1).json());
     trio.until_leads(0);
     refuses(&trio, "2", "1, 3, 5 or 7");
     refuses(&trio, "3", "start 2 more");
@@ -79,7 +79,7 @@ fn a_voter_whose_disk_fails_is_never_taken_for_a_new_member() {
 #[test]
 fn the_log_reports_a_disk_that_fails_again_and_a_stop_that_loses_changes() {
     let trio = Trio::new();
-    let alice = spawn("alice", &mut trio.solo(&["--headless"]));
+    let alice = Process::spawn("alice", &mut trio.solo(&["--headless"]));
     trio.until_leads(0);
     let move_until = |from, to, text, count| {
         std::fs::rename(trio.path(from), trio.path(to)).unwrap();
@@ -103,20 +103,21 @@ fn a_backup_without_a_quorum_is_written_with_a_warning() {
     });
     assert!(others.iter().all(|member| member.signal(Signal::KILL)));
     eventually("the quorum is lost", || trio.status(0)["quorum"] == false);
-    fails(&spawn("backup", &mut trio.shell(0, &["backup", "alone.db"])), 0, "may lack the latest");
+    fails(&Process::spawn("backup", &mut trio.shell(0, &["backup", "alone.db"])), 0, "may lack the latest");
 }
 
 #[test]
 fn growth_waits_until_an_absent_founder_is_removed() {
     let trio = Trio::new();
-    let alice = spawn("alice", &mut alone(&trio).with("--voters", 1).json());
+    let alice = Process::spawn("alice", &mut alone(&trio).with("--voters", 1).json());
     trio.until_leads(0);
     let _spares = [1, 2].map(|at| start(&trio, at, "1"));
     let dave = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[1]));
-    let dave = spawn("dave", &mut dave.with("--data-dir", trio.path("dave").display()).with("--voters", 1).json());
+    let dave =
+        Process::spawn("dave", &mut dave.with("--data-dir", trio.path("dave").display()).with("--voters", 1).json());
     event(&dave, "ready");
     refuses(&trio, "3", "alice would found a second group");
-    fails(&spawn("remove", &mut trio.shell(1, &["remove", "alice"])), 1, "if it is the only voter, stop it");
+    fails(&Process::spawn("remove", &mut trio.shell(1, &["remove", "alice"])), 1, "if it is the only voter, stop it");
     stop(alice);
     trio.until_leads(1);
 
@@ -144,7 +145,7 @@ fn a_member_that_missed_a_change_returns_under_the_new_number() {
 #[test]
 fn a_group_without_fixed_voters_is_refused() {
     let trio = Trio::new();
-    let _alice = spawn("alice", &mut alone(&trio).json());
+    let _alice = Process::spawn("alice", &mut alone(&trio).json());
     trio.until_leads(0);
     refuses(&trio, "3", "only a group with --voters");
 }
@@ -154,11 +155,11 @@ fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
     let trio = Trio::new();
     for file in ["current", "outdated"] {
         let mut command = program::command(["secret", "new"]);
-        assert_eq!(spawn("secret", command.arg(trio.path(file))).exit_code(), 0);
+        assert_eq!(Process::spawn("secret", command.arg(trio.path(file))).exit_code(), 0);
     }
     let [alice, bob, carol] = trio.found(&["--secret-file", "current"]);
     // A confirmed claim shows that carol has the history.
-    assert_eq!(spawn("once", trio.shell(2, &["run", "--once", "key"]).args(["--", "true"])).exit_code(), 0);
+    assert_eq!(Process::spawn("once", trio.shell(2, &["run", "--once", "key"]).args(["--", "true"])).exit_code(), 0);
     stop(carol);
     let _carol = trio.start(2, &["--voters", "3", "--secret-file", "outdated"]);
     let advice = || {
@@ -205,7 +206,7 @@ fn a_member_that_lacks_the_promoted_secret_is_not_told_to_open_its_port() {
     let trio = Trio::new();
     let secret = |verb: &str| {
         let mut command = program::command(["secret", verb]);
-        assert_eq!(spawn("secret", command.arg(trio.path("current"))).exit_code(), 0);
+        assert_eq!(Process::spawn("secret", command.arg(trio.path("current"))).exit_code(), 0);
     };
     secret("new");
     std::fs::copy(trio.path("current"), trio.path("outdated")).unwrap();

@@ -93,7 +93,7 @@ impl Browser {
         let name = command.get_program().to_string_lossy().into_owned();
         // With port 0, Chromium's driver takes a free port of IPv6, and exits if a connection has that number in IPv4.
         let port = ports::free();
-        let driver = Process::start(&name, command.arg(format!("--port={port}")), Arc::default(), |_| ());
+        let driver = Process::spawn(&name, command.arg(format!("--port={port}")));
         let began = Instant::now();
         // Not every driver says when it is ready.
         while TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_err() {

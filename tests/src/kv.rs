@@ -3,7 +3,6 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
-use std::sync::Arc;
 use std::thread;
 
 use crate::{PATIENCE, Process, program};
@@ -19,7 +18,7 @@ impl Kv {
         let mut command = program::clean(kv);
         command.current_dir(home).env("KV_KEEP_MIB", keep_mib.to_string());
         command.args([name, name, &address(&port), &address(&0)]).args(founders.iter().map(address));
-        Self(Process::start(name, &mut command, Arc::default(), |_| ()))
+        Self(Process::spawn(name, &mut command))
     }
 
     /// The process underneath.

@@ -3,13 +3,12 @@
 use std::ops::Deref;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use crate::{Bell, Outcome, PATIENCE, Process, program};
+use crate::{Outcome, PATIENCE, Process, program};
 
 /// A row of the table it prints.
 #[derive(Debug)]
@@ -73,7 +72,7 @@ pub fn spawn_mesh(arguments: &[&str]) -> Script {
 
 /// Starts a command that becomes the script.
 pub fn start(command: &mut Command) -> Script {
-    Script(Process::start("spawn_mesh.sh", command, Arc::new(Bell::default()), |_| ()))
+    Script(Process::spawn("spawn_mesh.sh", command))
 }
 
 /// Runs it to its end.

@@ -6,7 +6,6 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::http::{Hook, Visitor, attempt, exchange};
 use mesh_tests::places::{eventually, eventually_within, until_voters};
@@ -127,7 +126,7 @@ pub(crate) fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str
     let mut command = Command::new(PROGRAM);
     command.args(["--config.file=config.yml", "--storage.path=data", "--cluster.listen-address="]);
     command.arg(format!("--web.listen-address=127.0.0.1:{port}")).current_dir(home);
-    let process = Process::start(PROGRAM, &mut command, Arc::default(), |_| ());
+    let process = Process::spawn(PROGRAM, &mut command);
     let is_ready = || attempt(port, b"GET /-/ready HTTP/1.0\r\n\r\n").is_ok_and(|answer| answer.status == 200);
     eventually("Alertmanager is ready", is_ready);
     process

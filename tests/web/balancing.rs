@@ -2,12 +2,11 @@
 
 use std::fs;
 use std::process::Command;
-use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use mesh_tests::http::{Visitor, exchange};
-use mesh_tests::{Bell, PATIENCE, Process, ports, program};
+use mesh_tests::{PATIENCE, Process, ports, program};
 use serde_json::Value;
 
 use crate::{has, mesh};
@@ -34,8 +33,7 @@ fn haproxy_sends_clients_to_the_next_leader_within_a_moment() {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(file.path(), config).unwrap();
     let mut command = Command::new("haproxy");
-    let _proxy =
-        Process::start("haproxy", command.arg("-db").arg("-f").arg(file.path()), Arc::<Bell>::default(), |_| ());
+    let _proxy = Process::spawn("haproxy", command.arg("-db").arg("-f").arg(file.path()));
     let server = || {
         let answer = exchange(port, b"GET /leader HTTP/1.0\r\nHost: localhost\r\n\r\n");
         serde_json::from_str::<Value>(&answer.body).ok()?["name"].as_str().map(ToOwned::to_owned)

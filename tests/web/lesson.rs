@@ -2,10 +2,9 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::sync::Arc;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::{Bell, Process, ports, program, unique_group};
+use mesh_tests::{Process, ports, program, unique_group};
 use tempfile::TempDir;
 
 /// A machine with the program on its path, and a directory in which the teacher works.
@@ -29,7 +28,7 @@ impl Laptop {
         let mut shell = program::clean("sh");
         shell.args(["-c", &format!("exec {here}")]).current_dir(self.home.path());
         shell.env("PATH", path).env("FOLKMOOT_PORT", "0").env("FOLKMOOT_GROUP", &self.group);
-        Process::start(line, &mut shell, Arc::<Bell>::default(), |_| ())
+        Process::spawn(line, &mut shell)
     }
 }
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::{Command, Stdio};
-use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::eventually;
-use mesh_tests::{Bell, Cluster, Process, ports, program};
+use mesh_tests::{Cluster, Process, ports, program};
 use serde_json::Value;
 
 use crate::has;
@@ -135,7 +134,7 @@ fn every_panel_of_the_dashboard_shows_something() {
     let mut command = Command::new("prometheus");
     command.current_dir(home.path()).args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"]);
     command.arg(format!("--web.listen-address=127.0.0.1:{port}"));
-    let _prometheus = Process::start("prometheus", &mut command, Arc::<Bell>::default(), |_| ());
+    let _prometheus = Process::spawn("prometheus", &mut command);
     let dashboard: Value = serde_json::from_str(&fs::read_to_string(folder.join("dashboard.json")).unwrap()).unwrap();
     let mut silent: BTreeSet<_> = queries(&dashboard).map(|query| query.replace("$group", ".*")).collect();
     assert!(silent.len() > 10, "{silent:?}");

@@ -6,7 +6,6 @@ use std::io::{self, Read as _, Write as _};
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
 use std::{env, fs, thread};
 
 use mesh_tests::http::{Hook, attempt, exchange};
@@ -186,7 +185,7 @@ impl Ntfy {
         if settings.is_empty() {
             command.args(["--visitor-request-limit-exempt-hosts", "127.0.0.1"]);
         }
-        let process = Process::start("ntfy", &mut command, Arc::default(), |_| ());
+        let process = Process::spawn("ntfy", &mut command);
         eventually("ntfy listens", || attempt(port, b"GET /v1/health HTTP/1.0\r\n\r\n").is_ok());
         Self { port, _process: process }
     }

@@ -3,7 +3,6 @@
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
 use std::{fs, io};
 
 use mesh_tests::http::Visitor;
@@ -53,7 +52,7 @@ fn chat_through(
         .replace(" 443", &format!(" 127.0.0.1:{port}"))
         .replace("/etc/ssl/private", &home.path().to_string_lossy());
     fs::write(&file, complete(config, home.path()))?;
-    let _proxy = Process::start(proxy, Command::new(proxy).args(arguments).arg(file), Arc::default(), |_| ());
+    let _proxy = Process::spawn(proxy, Command::new(proxy).args(arguments).arg(file));
     eventually("the proxy listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
 
     let Some(browser) = join(alice, "dora", DESK) else { return Ok(()) };

@@ -4,7 +4,6 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
-use std::sync::Arc;
 use std::time::Duration;
 
 use mesh_tests::http::exchange;
@@ -30,7 +29,7 @@ fn a_barred_host_is_ready_but_does_not_lead_and_its_job_is_reported_as_stalled()
     let mut command = home.node(["run", "--on-leader", "--name", "alice", "--group", mesh.group()]);
     command.args(["--voters", "1", "--data-dir", "data", "--port", "0", "--web", &port.to_string()]);
     command.args(["--host-check", "test -e fit", "--check-interval", "0.5", "--", "sleep", "1000"]);
-    let _alice = Process::start("alice", &mut command, Arc::default(), |_| ());
+    let _alice = Process::spawn("alice", &mut command);
     eventually("the page is served", || TcpStream::connect(("127.0.0.1", port)).is_ok());
     let get = |path: &str| exchange(port, format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes());
     let value = |name, label| sample(&get("/metrics").body, name, label);

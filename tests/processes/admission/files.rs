@@ -86,7 +86,7 @@ fn a_hangup_does_not_end_a_headless_member_that_has_yet_to_join() {
     let home = Home::new();
     let mut command = program::command("join --headless --name alice --port 0 --secret-file".split(' '));
     command.arg(home.path("secret"));
-    let alice = Process::start("alice", &mut command, std::sync::Arc::default(), |_| ());
+    let alice = Process::spawn("alice", &mut command);
     places::eventually("she waits for the invitation", || {
         let mut threads = fs::read_dir(format!("/proc/{}/task", alice.pid())).unwrap().flatten();
         threads.any(|thread| fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name == "stdin\n"))

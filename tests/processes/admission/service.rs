@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::{Cluster, Home, Outcome, Process, program, write_private};
 use serde_json::json;
@@ -51,7 +50,7 @@ fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
     write_private(&invitation, alice.ask(json!({"do": "invite"})).text("invitation"));
     let bob = mesh.launch("bob").with("--invite-file", invitation.display()).with("--data-dir", data_dir.display());
     let bob = bob.with("--web", 0).with("--log-dir", home.path("logs").display());
-    let bob = Process::start("bob", command.args(bob.json().get_args()), Arc::default(), |_| ());
+    let bob = Process::spawn("bob", command.args(bob.json().get_args()));
     bob.line("it is ready", |line| line.contains(r#""event":"ready""#));
     let send = json!({"do": "send", "path": program::root().join("README.md")});
     let commands = [json!({"do": "invite"}), json!({"do": "invite"}), json!({"do": "web", "new": true}), send];

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, eventually_within, place_of};
@@ -319,7 +318,7 @@ fn a_retracted_call_is_not_tried_again() {
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
-    let _host = Process::start("host", &mut command, Arc::default(), |_| ());
+    let _host = Process::spawn("host", &mut command);
     for peer in mesh.peers() {
         let id = peer.wait("the host", |event| event.is("joined") && event["name"] == "host").text("id");
         eventually("only the host is headless", || peer.ask(json!({"do": "status"}))["headless"] == json!([id]));
@@ -336,7 +335,7 @@ fn a_headless_member_without_a_page_pages_private_messages() {
     for (name, launch) in [("bob", mesh.through_first("bob")), ("carol", with_disk)] {
         let paged = home.path().join(name);
         let launch = launch.switch("--headless").with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display());
-        members.push(Process::start(name, &mut launch.command(), Arc::default(), |_| ()));
+        members.push(Process::spawn(name, &mut launch.command()));
         alice.meets(name);
         assert_eq!(alice.ask(json!({"do": "msg", "to": name, "text": "psst"}))["delivered"], true);
         eventually("the message is paged", || fs::read_to_string(&paged).is_ok_and(|calls| calls.contains("psst")));
@@ -351,7 +350,7 @@ fn a_private_message_that_only_a_failing_pager_has_seen_outlasts_a_restart() {
     let launch = mesh.through_first("bob").switch("--headless").with("--data-dir", home.path().join("data").display());
     let start = |pager: &str| {
         let launch = launch.clone().with("--notify", pager).env("PAGER_HOME", home.path().display());
-        Process::start("bob", &mut launch.command(), Arc::default(), |_| ())
+        Process::spawn("bob", &mut launch.command())
     };
     let has_message = |file: &str| fs::read_to_string(home.path().join(file)).is_ok_and(|calls| calls.contains("psst"));
     let bob = start(r#"cat >>"$PAGER_HOME/failed"; exit 3"#);
@@ -390,7 +389,7 @@ fn a_member_that_runs_a_job_pages_private_messages() {
     let member = host(&mesh, "bob").with("--notify", r#"cat >>"$PAGED""#).command();
     let mut command = program::command(["run", "--on-leader"]);
     command.args(member.get_args()).args(["--", "sleep", "60"]).env("PAGED", &paged);
-    let _bob = Process::start("bob", &mut command, Arc::default(), |_| ());
+    let _bob = Process::spawn("bob", &mut command);
     let alice = mesh.peer("alice");
     alice.meets("bob");
     assert_eq!(alice.ask(json!({"do": "msg", "to": "bob", "text": "psst"}))["delivered"], true);

@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history, place_of, until_merged};
@@ -129,7 +128,7 @@ fn retracting_the_last_message_never_takes_a_public_one_for_a_private_one() {
 #[test]
 fn a_headless_member_takes_a_private_message_only_while_somebody_follows_its_events() {
     let mesh = Cluster::durable(&["alice"]);
-    let start = |command: &mut Command| Process::start("bob", command, Arc::default(), |_| ());
+    let start = |command: &mut Command| Process::spawn("bob", command);
     let _bob = start(&mut mesh.diskless("bob").switch("--headless").command());
     let alice = mesh.peer("alice");
     alice.meets("bob");

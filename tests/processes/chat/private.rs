@@ -5,7 +5,6 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
-use std::sync::Arc;
 use std::time::Instant;
 
 use mesh_tests::http::Visitor;
@@ -33,7 +32,7 @@ impl Headless {
         let (alice, port) = (mesh.peer("alice"), ports::free());
         let (before, launch) = (alice.events().len(), mesh.diskless("bob").with("--web", port).switch("--headless"));
         let mut command = launch.with("--data-dir", mesh.path("bob").display()).command();
-        let process = Process::start("bob", &mut command, Arc::default(), |_| ());
+        let process = Process::spawn("bob", &mut command);
         alice.wait_after(before, PATIENCE, "bob", |event| event.is("joined"));
         let link = || {
             let links = fs::read_to_string(mesh.path("bob/web-link")).ok()?;

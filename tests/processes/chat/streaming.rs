@@ -4,7 +4,6 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::process::{Command, Stdio};
-use std::sync::Arc;
 
 use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Cluster, Outcome, Process, program};
@@ -28,7 +27,7 @@ fn line(from: &mut BufReader<&UnixStream>) -> Value {
 /// Starts a subcommand whose member is the test, and answers its first question.
 fn against_a_mock(mesh: &Cluster, arguments: &[&str]) -> (Process, UnixStream) {
     let member = UnixListener::bind(mesh.path("mock.sock")).expect("the directory is ours");
-    let process = Process::start(arguments[0], &mut mesh.shell("mock", arguments), Arc::default(), |_| ());
+    let process = Process::spawn(arguments[0], &mut mesh.shell("mock", arguments));
     let (socket, _) = member.accept().expect("it connects");
     assert_eq!(line(&mut BufReader::new(&socket))["do"], "leader");
     writeln!(&socket, "{}", json!({"event": "reply"})).expect("it waits");

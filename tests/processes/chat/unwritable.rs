@@ -4,7 +4,6 @@
 
 use std::fs;
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, place_of};
@@ -68,7 +67,7 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
         exec $0 --name alice --port 0 --json --data-dir disk/data --control alice.sock";
     let mut unshare = mesh.home().command("unshare");
     unshare.args(["--mount", "sh", "-ec", script]).arg(program::node());
-    let alice = Process::start("alice", &mut unshare, Arc::default(), |_| ());
+    let alice = Process::spawn("alice", &mut unshare);
     let filler = format!("/proc/{}/cwd/disk/filler", alice.line("with its process id", |_| true));
     eventually("it is healthy", || mesh.run("alice", &["doctor"]).code == 0);
 
@@ -80,7 +79,7 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
 
     let status: Value = serde_json::from_str(&mesh.output("alice", &["status", "--json"])).unwrap();
     let mut command = mesh.home().node("--name bob --port 0 --json --control bob.sock --leader".split(' '));
-    let _bob = Process::start("bob", command.arg(status["address"].as_str().unwrap()), Arc::default(), |_| ());
+    let _bob = Process::spawn("bob", command.arg(status["address"].as_str().unwrap()));
     (0..100).for_each(|number| fs::write(format!("{filler}{number}"), "").unwrap());
     fs::write(&filler, vec![0; 16 << 20]).unwrap();
     eventually("another host knows of the bytes and the inodes", || {

@@ -1,8 +1,6 @@
 //! The console through pipes: exact lines, no prompt.
 
-use std::sync::Arc;
-
-use mesh_tests::{Bell, Cluster, Launch, Process};
+use mesh_tests::{Cluster, Launch, Process};
 
 #[test]
 fn a_chat_reads_as_it_should() {
@@ -96,7 +94,7 @@ fn an_indented_line_is_text_unless_its_first_word_is_exactly_msg() {
 }
 
 fn console(launch: &Launch) -> Process {
-    Process::start(launch.name(), &mut launch.command(), Arc::new(Bell::default()), |_| ())
+    Process::spawn(launch.name(), &mut launch.command())
 }
 
 /// Returns the port on which a console's peer listens: `@members` says it.

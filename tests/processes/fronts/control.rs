@@ -5,7 +5,6 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mesh_tests::places::{eventually, eventually_within, until_voters};
@@ -132,7 +131,7 @@ fn events_warns_of_a_stopped_member_and_goes_on_afterwards() {
     mesh.start(here.launch(mesh.launch("alice"))).ready();
     let mut command = program::command(["events"]);
     command.env("XDG_RUNTIME_DIR", here.path());
-    let events = Process::start("events", &mut command, Arc::default(), |_| ());
+    let events = Process::spawn("events", &mut command);
     let shows = |text: &str| {
         here.ask(&format!("say {text}")).code == 0 && events.stdout().iter().any(|line| line.ends_with(text))
     };
@@ -181,7 +180,7 @@ fn events_are_lines_until_the_member_leaves() {
     let follow = |arguments: &[&str]| {
         let mut command = program::command(["events"]);
         command.args(arguments).env("XDG_RUNTIME_DIR", here.path());
-        Process::start("events", &mut command, Arc::default(), |_| ())
+        Process::spawn("events", &mut command)
     };
     let (people, programs) = (follow(&[]), follow(&["--json"]));
     // Whoever follows is told of what comes after that, and says nothing before.
@@ -205,7 +204,7 @@ fn events_fails_when_its_member_is_killed() {
     let mesh = alice_and_bob(&here);
     let mut command = program::command(["events"]);
     command.env("XDG_RUNTIME_DIR", here.path());
-    let events = Process::start("events", &mut command, Arc::default(), |_| ());
+    let events = Process::spawn("events", &mut command);
     eventually("it follows", || {
         mesh.peer("bob").say("bye");
         !events.stdout().is_empty()

@@ -1,11 +1,10 @@
 //! The history as a person reads it, through pipes and in a terminal.
 
-use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use mesh_tests::places::{eventually, until_voters};
-use mesh_tests::{Bell, Cluster, Launch, PATIENCE, Process};
+use mesh_tests::{Cluster, Launch, PATIENCE, Process};
 use rexpect::session::spawn_command;
 use rustix::process::Signal;
 
@@ -123,7 +122,7 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
 }
 
 fn console(launch: &Launch) -> Process {
-    Process::start(launch.name(), &mut launch.command(), Arc::new(Bell::default()), |_| ())
+    Process::spawn(launch.name(), &mut launch.command())
 }
 
 /// Says a line and waits until it has its place.

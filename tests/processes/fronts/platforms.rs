@@ -6,7 +6,6 @@ use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixStream;
 use std::process::Stdio;
-use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ use serde_json::json;
 fn limited(limit: &str, launch: &Launch) -> Process {
     let mut command = program::clean("sh");
     command.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\"")]).arg(program::node());
-    let process = Process::start(launch.name(), command.args(launch.json().get_args()), Arc::default(), |_| ());
+    let process = Process::spawn(launch.name(), command.args(launch.json().get_args()));
     process.line("ready", |line| line.contains("ready"));
     process
 }
@@ -49,8 +48,7 @@ fn a_quoted_invitation_in_utf16_works_and_so_does_a_volume_with_fs_group() {
 #[test]
 fn piped_utf16_is_read_as_text_and_piped_members_have_whole_ids() {
     let mesh = Cluster::of(["alice"]);
-    let (alice, bob) =
-        (mesh.peer("alice"), Process::start("bob", &mut mesh.through_first("bob").command(), Arc::default(), |_| ()));
+    let (alice, bob) = (mesh.peer("alice"), Process::spawn("bob", &mut mesh.through_first("bob").command()));
     bob.write(&utf16("@members\r\n@msg alice psst\r\n/var/log 👋\r\n"));
     assert_eq!(alice.wait("a message", |event| event.is("message")).text("text"), "/var/log 👋");
     bob.line("alice's id", |line| line.contains(&alice.id()));

@@ -1,7 +1,6 @@
 //! `scripts/spawn_mesh.sh`, as a person runs it.
 
 use std::process::Command;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mesh_tests::script::{is_node, run, spawn_mesh, table};
@@ -33,7 +32,7 @@ fn the_line_it_prints_lets_somebody_join() {
     let join = mesh.line("how to join", |line| line.contains("--leader"));
     let words = join.split_whitespace().skip_while(|word| !word.ends_with("/node"));
     let words: Vec<_> = words.map(|word| if word == "YOU" { "alice" } else { word }).collect();
-    let alice = Process::start("alice", Command::new(words[0]).args(&words[1..]).arg("--json"), Arc::default(), |_| ());
+    let alice = Process::spawn("alice", Command::new(words[0]).args(&words[1..]).arg("--json"));
     alice.line("ready", |line| line.contains(r#""ready""#) && line.contains("ada") && line.contains("bob"));
 }
 

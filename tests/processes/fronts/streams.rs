@@ -63,7 +63,7 @@ fn headless_takes_no_input_and_runs_until_a_signal() {
 fn headless_without_json_says_nothing_on_stdout() {
     let mesh = Cluster::of(["alice"]);
     let launch = mesh.through_first("bob").switch("--headless");
-    let bob = Process::start("bob", &mut launch.command(), std::sync::Arc::default(), |_| ());
+    let bob = Process::spawn("bob", &mut launch.command());
     mesh.peer("alice").wait("joined", |event| event.is("joined") && event["name"] == "bob");
     mesh.peer("alice").say("Hi");
     bob.signal(Signal::TERM);

@@ -1,7 +1,6 @@
 //! The console in a real terminal.
 
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::places::place_of;
 use mesh_tests::{Cluster, Launch, PATIENCE, Peer, Process, program};
@@ -186,7 +185,7 @@ fn names_have_colours_lines_have_times_and_ones_own_name_rings() {
 fn a_terminal_shows_the_index_for_a_reply_and_a_pipe_shows_none() {
     let mesh = Cluster::of(["Alice"]);
     let (alice, mut bob) = (mesh.peer("Alice"), terminal(&mesh.through_first("Bob")));
-    let pipe = Process::start("Carol", &mut mesh.through_first("Carol").command(), Arc::default(), |_| ());
+    let pipe = Process::spawn("Carol", &mut mesh.through_first("Carol").command());
     pipe.line("who leads", |line| line == "**Alice is now the leader**");
     bob.exp_string("Bob> ").unwrap();
     let row = numbered(alice, "who is on call?", &mut bob, r"\[Alice\] who is on call\? +(#\d+|%[a-z]{6})\r?\n");

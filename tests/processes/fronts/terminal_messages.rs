@@ -4,7 +4,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::place_of;
@@ -187,7 +186,7 @@ fn a_short_file_id_works_unless_it_is_unknown_or_ambiguous() {
 fn a_pipe_gets_every_text_as_it_was_sent() {
     let mesh = with_page();
     let alice = mesh.peer("Alice");
-    let pipe = Process::start("Bob", &mut mesh.through_first("Bob").command(), Arc::default(), |_| ());
+    let pipe = Process::spawn("Bob", &mut mesh.through_first("Bob").command());
     let shows = |expected: &str| pipe.line(expected, |line| line == expected);
     shows("**Alice is now the leader**");
     alice.ask(json!({"do": "room", "new": "db"}));

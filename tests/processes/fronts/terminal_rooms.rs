@@ -1,7 +1,6 @@
 //! Rooms in the console: where typed lines go, and what becomes of refused ones.
 
 use std::fs;
-use std::sync::Arc;
 
 use mesh_tests::places::place_of;
 use mesh_tests::{Cluster, Process};
@@ -83,7 +82,7 @@ fn lines_after_a_mistyped_room_do_not_go_to_the_previous_one() {
     let alice = mesh.peer("Alice");
     let mut bob = open(&mesh.through_first("Bob"));
     bob.send_line("/room bd\nnot here\nnor this\n\x15/room db\ntyped").unwrap();
-    let pipe = Process::start("Carol", &mut mesh.through_first("Carol").command(), Arc::default(), |_| ());
+    let pipe = Process::spawn("Carol", &mut mesh.through_first("Carol").command());
     pipe.write(b"/room bd\nnot here\n/room db\npiped\n");
     for (from, text) in [("Bob", "[#db] typed"), ("Carol", "[#db] piped")] {
         assert_eq!(alice.wait(text, |event| event.is("message") && event["from"] == from)["text"], text);
@@ -94,7 +93,7 @@ fn lines_after_a_mistyped_room_do_not_go_to_the_previous_one() {
 fn the_last_message_is_the_one_before_the_command_however_soon_another_follows() {
     let mesh = with_room();
     let alice = mesh.peer("Alice");
-    let pipe = Process::start("Carol", &mut mesh.through_first("Carol").command(), Arc::default(), |_| ());
+    let pipe = Process::spawn("Carol", &mut mesh.through_first("Carol").command());
     pipe.write(b"one\n/edit last uno\ntwo\nthree\n/retract\nfour\n");
     alice.hears("four");
     let history = alice.ask(json!({"do": "history"}));

@@ -1,7 +1,6 @@
 //! Members that find each other on their network, without an address from a person.
 
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer, Process};
 
@@ -138,7 +137,7 @@ fn false_announcements_hide_no_member_and_lead_to_one_complaint() {
     let [ip, netns, exec, host] = network.within("eve");
     let mut announcer = Command::new(ip);
     announcer.args([&netns, &exec, &host]).args(["/usr/bin/python3", "-c", FALSE_ANNOUNCER, "10.77.0.3"]);
-    let eve = Process::start("eve", &mut announcer, Arc::default(), |_| ());
+    let eve = Process::spawn("eve", &mut announcer);
     eve.line("announced", |line| line == "announced");
     mesh.start(searching(&network, &mesh, "bob")).ready();
     told(mesh.peer("bob"), "found the group of alice at 10.77.0.1:8000");

@@ -1,7 +1,6 @@
 //! Somebody who reads the whole traffic of a group.
 
 use std::process::Command;
-use std::sync::Arc;
 use std::{fs, thread};
 
 use mesh_tests::{Cluster, Launch, Network, Process};
@@ -35,7 +34,7 @@ fn the_wire_shows_no_text_no_name_no_group_and_no_secret() {
     let secret = fs::read_to_string(&secrets).unwrap();
     let mut tap = Command::new("ip");
     tap.args(&network.within_switch()[1..]).args(["/usr/bin/python3", "-c", TAP]).arg(&packets);
-    let tap = Process::start("tap", &mut tap, Arc::default(), |_| ());
+    let tap = Process::spawn("tap", &mut tap);
     tap.line("the tap", |line| line == "listening");
 
     let mut mesh = Cluster::empty();

@@ -54,7 +54,7 @@ fn a_flag_wins_over_the_file_and_the_file_over_the_environment() {
     {
         fs::write(home.path("settings"), format!("FOLKMOOT_PORT=0\nFOLKMOOT_VOTER=3\n{setting}")).unwrap();
         let mut member = command(&home, &format!("{flag} --config settings --json"));
-        let member = Process::start(name, member.env("FOLKMOOT_NAME", "inherited"), Arc::default(), |_| ());
+        let member = Process::spawn(name, member.env("FOLKMOOT_NAME", "inherited"));
         member.line("its name", |line| line.contains(&format!(r#""name":"{name}""#)));
         member.complaint("the typing mistake", |line| line.contains("settings:2: FOLKMOOT_VOTER is ignored"));
     }
@@ -65,7 +65,7 @@ fn a_member_warns_that_it_ignores_an_exported_socket() {
     let home = Home::new();
     fs::write(home.path("ops.env"), "FOLKMOOT_PORT=0\nFOLKMOOT_NAME=alpha\n").unwrap();
     let mut member = command(&home, "--config ops.env --json");
-    let member = Process::start("alpha", member.env("FOLKMOOT_CONTROL", "cron.sock"), Arc::default(), |_| ());
+    let member = Process::spawn("alpha", member.env("FOLKMOOT_CONTROL", "cron.sock"));
     member.complaint("the warning", |line| line.contains("FOLKMOOT_CONTROL is ignored: set it in ops.env"));
 }
 

@@ -4,7 +4,6 @@
 
 use std::fs;
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Cluster, Outcome, PATIENCE, Process, program};
@@ -85,7 +84,7 @@ fn a_dash_sends_what_is_piped_in_and_is_otherwise_a_message() {
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_dash_gives_up_on_a_pipe_that_stays_silent() {
     let shell = Shell::new();
-    let say = Process::start("say", &mut shell.command("folkmoot say -"), Arc::default(), |_| ());
+    let say = Process::spawn("say", &mut shell.command("folkmoot say -"));
     assert_eq!(say.exit_code_within(PATIENCE * 3), 2);
     say.complaint("the remedy", |line| line.contains("--stdin"));
 }

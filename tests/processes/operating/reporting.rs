@@ -3,7 +3,6 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::net::UnixDatagram;
-use std::sync::Arc;
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Home, PATIENCE, Process, ports, program};
@@ -24,7 +23,7 @@ fn a_service_reports_its_leader_quorum_and_work_and_survives_a_reload() {
     service.args(["-c", r#"exec "$0" run --on-leader "$@" -- sleep 600 2>>journal"#]).arg(program::node());
     service.args(launch(&mesh, "alice", 0).with("--priority", 1).command().get_args());
     service.env("NOTIFY_SOCKET", manager).env("JOURNAL_STREAM", format!("{}:{}", stream.dev(), stream.ino()));
-    let service = Process::start("alice", &mut service, Arc::default(), |_| ());
+    let service = Process::spawn("alice", &mut service);
     let reports = |parts: &[&str]| loop {
         let mut notice = [0; 1024];
         let length = notices.recv(&mut notice).unwrap_or_else(|_| panic!("no status has {parts:?}"));

@@ -13,7 +13,6 @@ mod opening;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
 
 use mesh_tests::{Launch, Outcome, Process, program, write_private};
 use tempfile::TempDir;
@@ -79,7 +78,7 @@ impl User {
 const OFFLINE: &str = "--bind=127.0.0.1 --discover=false";
 
 fn start(command: &mut Command) -> Process {
-    Process::start(&format!("{:?}", command.get_args()), command, Arc::default(), |_| ())
+    Process::spawn(&format!("{:?}", command.get_args()), command)
 }
 
 #[track_caller]

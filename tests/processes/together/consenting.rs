@@ -1,9 +1,7 @@
 //! A proposal is accepted when all consent, and rejected by the first that does not.
 
-use std::sync::Arc;
-
 use mesh_tests::votes::{is, is_put_to, list, names, propose, vote};
-use mesh_tests::{Bell, Cluster, Process};
+use mesh_tests::{Cluster, Process};
 use serde_json::{Value, json};
 
 #[test]
@@ -81,7 +79,7 @@ fn only_what_is_proposed_is_voted_on() {
 fn a_person_proposes_and_votes_by_number() {
     let mesh = Cluster::of(["Alice"]);
     let mut command = mesh.through_first("Bob").command();
-    let bob = Process::start("Bob", &mut command, Arc::new(Bell::default()), |_| ());
+    let bob = Process::spawn("Bob", &mut command);
     bob.line("who leads", |line| line.contains("is now the leader"));
     let id = propose(mesh.peer("Alice"), "tea?");
     bob.line("the proposal", |line| line == "**Alice proposes #1: tea?** (type @consent 1 or @reject 1)");

@@ -1,17 +1,17 @@
 //! `--join-only`.
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Launch, ports};
+use mesh_tests::{Launch, Process, ports};
 use rustix::process::Signal;
 
-use crate::trio::{Trio, event, fails, spawn};
+use crate::trio::{Trio, event, fails};
 
 #[test]
 fn replicas_that_only_join_say_for_whom_they_wait_and_found_nothing() {
     let trio = Trio::new();
     let start = |at| {
         let mut command = trio.command(at, &["--json", "--voters=3", "--join-timeout=0.1"]);
-        spawn("replica", command.env("FOLKMOOT_JOIN_ONLY", "1"))
+        Process::spawn("replica", command.env("FOLKMOOT_JOIN_ONLY", "1"))
     };
     let replicas = [0, 1, 2].map(start);
     // Once the other two have answered, the reason no longer has an error for them. Founders would begin at that point.
@@ -32,9 +32,9 @@ fn a_member_that_only_joins_outlasts_its_timeout_and_later_opens_its_stored_grou
         command
     };
     let joiner = ["--port=0", "--join-only", "--join-timeout=0.1"];
-    let bob = spawn("bob", member("bob").args(joiner).arg(format!("--leader=127.0.0.1:{port}")));
+    let bob = Process::spawn("bob", member("bob").args(joiner).arg(format!("--leader=127.0.0.1:{port}")));
     bob.complaint("for whom he waits", |line| line.contains("waiting for a member") && line.contains("nobody listens"));
-    let alice = spawn("alice", member("alice").arg(format!("--port={port}")));
+    let alice = Process::spawn("alice", member("alice").arg(format!("--port={port}")));
     event(&bob, "ready");
     bob.write(b"{\"do\":\"say\",\"text\":\"hello\"}\n");
     event(&bob, "confirmed");
@@ -43,13 +43,13 @@ fn a_member_that_only_joins_outlasts_its_timeout_and_later_opens_its_stored_grou
         assert_eq!(member.exit_code(), 0);
     }
 
-    event(&spawn("bob", member("bob").args(joiner)), "ready");
+    event(&Process::spawn("bob", member("bob").args(joiner)), "ready");
 }
 
 #[test]
 fn a_member_that_only_joins_needs_an_address_or_a_stored_group() {
     let trio = Trio::new();
     let advice = "--join-only needs a group to join, and this member knows none";
-    fails(&spawn("voter", &mut trio.solo(&["--headless", "--join-only"])), 2, advice);
-    fails(&spawn("chat", &mut Launch::new("alice", &trio.group).switch("--join-only").json()), 2, advice);
+    fails(&Process::spawn("voter", &mut trio.solo(&["--headless", "--join-only"])), 2, advice);
+    fails(&Process::spawn("chat", &mut Launch::new("alice", &trio.group).switch("--join-only").json()), 2, advice);
 }

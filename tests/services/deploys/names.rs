@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use mesh_tests::{Outcome, program};
+use mesh_tests::{Outcome, Process, program};
 
-use crate::trio::{Trio, event, fails, spawn};
+use crate::trio::{Trio, event, fails};
 
 const POD: &str = "payment-reconciler-7d9f8b6c5d-x2k4q";
 
@@ -14,7 +14,8 @@ fn a_long_host_name_is_shortened_and_still_finds_its_member() {
         return;
     }
     let trio = Trio::new();
-    let member = spawn("pod", on_pod(&trio).args(["--json", "--port=0", "--name", POD, "--group", &trio.group]));
+    let member =
+        Process::spawn("pod", on_pod(&trio).args(["--json", "--port=0", "--name", POD, "--group", &trio.group]));
     // A member's name is stored and shown, so the way to shorten it must never change.
     let short = "payment-reconcile-dfee6a0a-x2k4q";
     assert_eq!(event(&member, "ready")["name"], short);
@@ -32,10 +33,14 @@ fn any_other_long_name_is_refused_and_a_settings_file_cuts_the_host_name_as_befo
     }
     let trio = Trio::new();
     let other = POD.replace("x2k4q", "zzzzz");
-    fails(&spawn("other", on_pod(&trio).args(["--json", "--port=0", "--name", &other])), 3, "at most 32 characters");
+    fails(
+        &Process::spawn("other", on_pod(&trio).args(["--json", "--port=0", "--name", &other])),
+        3,
+        "at most 32 characters",
+    );
 
     std::fs::write(trio.path("settings"), format!("FOLKMOOT_GROUP={}\nFOLKMOOT_PORT=0\n", trio.group)).unwrap();
-    let member = spawn("pod", on_pod(&trio).args(["--json", "--config", "settings"]));
+    let member = Process::spawn("pod", on_pod(&trio).args(["--json", "--config", "settings"]));
     assert_eq!(event(&member, "ready")["name"], POD[..32]);
 }
 

@@ -11,7 +11,6 @@ use mesh_tests::{Home, Process, ports, program};
 use rustix::process::Signal;
 
 use crate::preload::SLOW_DISK;
-use crate::trio::spawn;
 
 /// The longest wait for a replica. A start takes dozens of syncs.
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -37,7 +36,7 @@ impl Platform {
         let founders = [(); 3].map(|()| ports::free());
         for port in founders {
             let name = platform.next_name();
-            let process = spawn(&name, &mut platform.command(&name, port, &founders));
+            let process = Process::spawn(&name, &mut platform.command(&name, port, &founders));
             platform.replicas.push(Replica { name, port, process });
         }
         platform.await_ready();
@@ -105,7 +104,7 @@ impl Platform {
     fn start(&mut self, name: String, port: u16) {
         let mut addresses: Vec<_> = self.replicas.iter().map(|replica| replica.port).collect();
         addresses.push(port);
-        let process = spawn(&name, self.command(&name, port, &addresses).env("FOLKMOOT_JOIN_ONLY", "1"));
+        let process = Process::spawn(&name, self.command(&name, port, &addresses).env("FOLKMOOT_JOIN_ONLY", "1"));
         self.replicas.push(Replica { name, port, process });
     }
 

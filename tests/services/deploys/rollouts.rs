@@ -4,14 +4,14 @@ use std::fs;
 
 use folkmoot::Name;
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Seed, ports, program};
+use mesh_tests::{Outcome, Process, Seed, ports, program};
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, rngs::SmallRng};
 use rustix::process::Signal;
 
 use super::platform::Platform;
 use crate::load::Kind;
-use crate::trio::{NAMES, Trio, spawn};
+use crate::trio::{NAMES, Trio};
 
 /// The safe rows of the guide's table.
 const ROWS: [fn(&mut Platform, &mut SmallRng); 4] = [restart_each, roll, blue_green, scale];
@@ -59,7 +59,8 @@ fn a_leader_gives_its_seat_away_while_its_job_is_still_stopping() {
     trio.until_leads(0);
     eventually("the job runs", || trio.path("runs").exists());
     let mut spare = trio.home.node(["--headless", "--name=dora", "--port=0", "--data-dir=dora", "--control=none"]);
-    let _spare = spawn("dora", spare.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[1])]));
+    let _spare =
+        Process::spawn("dora", spare.args(["--group", &trio.group, &format!("--leader=127.0.0.1:{}", trio.ports[1])]));
     eventually("dora has joined", || trio.status(1)["members"] == 4);
 
     assert!(members[0].signal(Signal::TERM));
@@ -80,7 +81,7 @@ fn a_visiting_member_shows_the_status_of_an_embedded_group_and_takes_over() {
     let mut visitor = program::clean(program::node());
     let socket = platform.path("admin.sock");
     visitor.args(["--headless", "--name=admin", &format!("--port={}", ports::free()), "--control"]).arg(&socket);
-    let _visitor = spawn("admin", visitor.arg(format!("--leader=127.0.0.1:{}", platform.replicas[0].port)));
+    let _visitor = Process::spawn("admin", visitor.arg(format!("--leader=127.0.0.1:{}", platform.replicas[0].port)));
     let ask = |words: &[&str]| Outcome::of(words[0], program::command(words).arg("--control").arg(&socket));
     let quorum_is = |answer: &str| {
         let says_so = |line: &String| line.strip_prefix("quorum").is_some_and(|rest| rest.trim().starts_with(answer));

@@ -1,10 +1,10 @@
 //! Alice and bob acknowledge a write while carol is down. Bob loses it, and comes back with carol alone.
 
+use mesh_tests::Process;
 use serde_json::json;
 
 use super::site::{ALL, Site, flip, spoil};
 use crate::preload;
-use crate::trio::spawn;
 
 #[test]
 fn a_voter_with_a_damaged_log_and_mark_waits_for_the_one_that_has_the_write() {
@@ -55,7 +55,7 @@ fn an_old_copy_whose_clock_stays_behind_exits_once_and_then_votes_again() {
     site.revert(1);
     site.until("bob is missed", || [0, 2].iter().all(|at| site.trio.status(*at)["missing"] == json!(["bob"])));
 
-    let start = || spawn("bob", site.command(1).env("LD_PRELOAD", &*preload::SLOW_CLOCK));
+    let start = || Process::spawn("bob", site.command(1).env("LD_PRELOAD", &*preload::SLOW_CLOCK));
     let outdated = start();
     assert_eq!(outdated.exit_code(), 1);
     assert!(outdated.stderr().concat().contains("this data directory is an old copy"), "{:?}", outdated.stderr());

@@ -3,12 +3,13 @@
 use std::fs;
 use std::process::Command;
 
+use mesh_tests::Process;
 use mesh_tests::places::eventually;
 use serde_json::json;
 
 use super::site::{ALL, Site, spoil};
 use crate::hosts::Hosts;
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -78,7 +79,7 @@ fn a_read_that_meets_rot_does_not_end_a_voter_that_is_needed() {
 #[test]
 fn a_sole_voter_that_has_lost_its_history_starts_empty_only_when_told_to() {
     let trio = Trio::new();
-    let start = || spawn("alice", &mut trio.solo(&["--headless", "--join-timeout", "1"]));
+    let start = || Process::spawn("alice", &mut trio.solo(&["--headless", "--join-timeout", "1"]));
     let first = start();
     eventually("it takes a message", || trio.ask(0, &["say", "precious"]).code == 0);
     eventually("that is confirmed", || trio.status(0)["unconfirmed"] == 0);
@@ -119,7 +120,7 @@ fn a_sole_voter_that_its_spare_has_repaired_is_not_told_to_restore_a_backup() {
 #[test]
 fn doctor_says_that_its_audit_has_not_finished() {
     let trio = Trio::new();
-    let _alice = spawn("alice", &mut trio.solo(&["--headless"]));
+    let _alice = Process::spawn("alice", &mut trio.solo(&["--headless"]));
     eventually("it is up", || trio.status(0)["quorum"] == true);
     // The audit waits for ever to read this.
     let key = trio.path("alice/identity");

@@ -13,7 +13,7 @@ use mesh_tests::{Process, ports};
 use serde_json::{Value, json};
 
 use crate::locks::http::Api;
-use crate::trio::{NAMES, Trio, spawn};
+use crate::trio::{NAMES, Trio};
 
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
 
@@ -40,7 +40,7 @@ impl Site {
 
     pub(super) fn start(&self, hosts: &[usize]) {
         for &at in hosts {
-            self.members.borrow_mut()[at] = Some(spawn(NAMES[at], &mut self.command(at)));
+            self.members.borrow_mut()[at] = Some(Process::spawn(NAMES[at], &mut self.command(at)));
         }
     }
 

@@ -5,25 +5,30 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::Command;
 
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE, side_by_side};
+use mesh_tests::{Outcome, PATIENCE, Process, side_by_side};
 use rustix::process::Signal;
 use serde_json::json;
 
 use super::{locked, solo};
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 #[test]
 fn commands_take_turns_through_a_killed_leader() {
     let trio = Trio::new();
     let [alice, _bob, _carol] = trio.found(&["--locks"]);
-    let first = spawn("first", &mut locked(&trio, 1, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE; read code; exit $code"));
+    let first =
+        Process::spawn("first", &mut locked(&trio, 1, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE; read code; exit $code"));
     let token = first.line("its token", |line| line.len() == 96);
-    fails(&spawn("impatient", &mut locked(&trio, 2, &["--no-wait"], "true")), 75, "the lock `a` is held by bob");
+    fails(
+        &Process::spawn("impatient", &mut locked(&trio, 2, &["--no-wait"], "true")),
+        75,
+        "the lock `a` is held by bob",
+    );
     let waiting =
         |names: &[&str]| eventually("they wait", || trio.json(1, "locks")["locks"][0]["waiting"] == json!(names));
-    let quitter = spawn("quitter", &mut locked(&trio, 1, &["--ttl", "1m"], "true"));
+    let quitter = Process::spawn("quitter", &mut locked(&trio, 1, &["--ttl", "1m"], "true"));
     waiting(&["bob"]);
-    let second = spawn("second", &mut locked(&trio, 2, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE"));
+    let second = Process::spawn("second", &mut locked(&trio, 2, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE"));
     waiting(&["bob", "carol"]);
     assert!(quitter.signal(Signal::TERM) && alice.signal(Signal::KILL));
     waiting(&["carol"]);
@@ -43,10 +48,13 @@ fn the_next_holder_waits_until_the_command_of_a_killed_one_has_stopped() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
     let slow_to_stop = "trap 'sleep 1; touch stopped; exit' TERM; echo running; sleep 600 & wait";
-    let first = spawn("first", &mut locked(&trio, 0, &["--ttl", "3", "--stop-after", "3"], slow_to_stop));
+    let first = Process::spawn("first", &mut locked(&trio, 0, &["--ttl", "3", "--stop-after", "3"], slow_to_stop));
     first.line("its start", |line| line == "running");
     assert!(first.signal(Signal::KILL));
-    assert_eq!(spawn("second", &mut locked(&trio, 0, &[], "test -e stopped")).exit_code_within(2 * PATIENCE), 0);
+    assert_eq!(
+        Process::spawn("second", &mut locked(&trio, 0, &[], "test -e stopped")).exit_code_within(2 * PATIENCE),
+        0
+    );
 }
 
 #[test]
@@ -55,7 +63,7 @@ fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
         let trio = Trio::new();
         let (alice, _) = solo(&trio, &[]);
         let script = "trap 'touch stopped; exit 0' TERM; echo running; sleep 600 & wait";
-        let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "3"], script));
+        let holder = Process::spawn("holder", &mut locked(&trio, 0, &["--ttl", "3"], script));
         holder.line("its start", |line| line == "running");
         assert!(alice.signal(signal));
         fails(&holder, 76, "the lock `a` was lost");
@@ -67,13 +75,13 @@ fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
 fn a_suspended_waiter_is_passed_over_and_runs_later() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
-    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; read line"));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &[], "echo running; read line"));
     holder.line("its start", |line| line == "running");
-    let suspended = spawn("suspended", &mut locked(&trio, 0, &["--ttl", "2", "--stop-after", "0"], "exit 7"));
+    let suspended = Process::spawn("suspended", &mut locked(&trio, 0, &["--ttl", "2", "--stop-after", "0"], "exit 7"));
     eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
     assert!(suspended.stop());
     holder.close_stdin();
-    assert_eq!(spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code_within(2 * PATIENCE), 8);
+    assert_eq!(Process::spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code_within(2 * PATIENCE), 8);
     assert!(suspended.signal(Signal::CONT));
     assert_eq!(suspended.exit_code(), 7);
 }
@@ -82,9 +90,9 @@ fn a_suspended_waiter_is_passed_over_and_runs_later() {
 fn a_waiter_that_dies_as_it_gets_the_lock_holds_nobody_up() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
-    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
     holder.line("its start", |line| line == "running");
-    let waiter = spawn("waiter", &mut locked(&trio, 0, &["--ttl", "1h"], "true"));
+    let waiter = Process::spawn("waiter", &mut locked(&trio, 0, &["--ttl", "1h"], "true"));
     eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
     assert!(waiter.stop());
     holder.close_stdin();
@@ -92,7 +100,7 @@ fn a_waiter_that_dies_as_it_gets_the_lock_holds_nobody_up() {
     // This takes several rounds of the log, by which time the grant is on the waiter's connection.
     assert_eq!(Outcome::of("other", trio.shell(0, &["lock", "b"]).args(["--", "true"])).code, 0);
     assert!(waiter.signal(Signal::KILL));
-    assert_eq!(spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code(), 8);
+    assert_eq!(Process::spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code(), 8);
 }
 
 #[test]
@@ -104,7 +112,7 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
         holder.ask(&json!({ "do": "lock", "name": "a", "ttl_ms": 3_000, "stop_after_ms": 0 })).unwrap()["held"],
         true
     );
-    let waiter = spawn("waiter", &mut locked(&trio, 0, &[], "echo running; sleep 600"));
+    let waiter = Process::spawn("waiter", &mut locked(&trio, 0, &[], "echo running; sleep 600"));
     eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
     assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
     let _alice = solo(&trio, &[]);
@@ -121,7 +129,7 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
 fn processes_that_a_command_leaves_may_finish_and_are_not_cut_short_in_silence() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
-    let code = |options: &[&str], script| spawn("lock", &mut locked(&trio, 0, options, script)).exit_code();
+    let code = |options: &[&str], script| Process::spawn("lock", &mut locked(&trio, 0, options, script)).exit_code();
     // This outlasts the TTL, so the lock must be renewed meanwhile.
     assert_eq!(code(&["--ttl", "2", "--stop-after", "1m"], "(sleep 3; touch whole) &"), 0);
     assert!(trio.path("whole").exists());
@@ -141,7 +149,8 @@ fn the_helpers_of_ssh_gpg_and_git_are_stopped_at_once_and_excuse_no_other_proces
     let _alice = solo(&trio, &[]);
     let helpers = r#"set -e; cd "$(mktemp -d -p .)"; ssh-agent -a "$PWD/../agent"; gpg-agent --homedir . --daemon
         printf 'url=https://example.org\nusername=a\npassword=b\n' | git credential-cache --socket "$PWD/cache" store"#;
-    let code = |time, script: &str| spawn("lock", &mut locked(&trio, 0, &["--stop-after", time], script)).exit_code();
+    let code =
+        |time, script: &str| Process::spawn("lock", &mut locked(&trio, 0, &["--stop-after", time], script)).exit_code();
     assert_eq!(code("1m", helpers), 0);
     assert!(!trio.path("agent").exists(), "the agent removes its socket when it is stopped");
     assert_eq!(code("0.5", &format!("{helpers}; setsid sleep 600 &")), 77);
@@ -151,11 +160,15 @@ fn the_helpers_of_ssh_gpg_and_git_are_stopped_at_once_and_excuse_no_other_proces
 fn the_wait_and_the_command_can_be_limited() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
-    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
     holder.line("its start", |line| line == "running");
-    fails(&spawn("waiter", &mut locked(&trio, 0, &["--wait", "300ms", "--ttl", "1h"], "true")), 75, "within --wait");
+    fails(
+        &Process::spawn("waiter", &mut locked(&trio, 0, &["--wait", "300ms", "--ttl", "1h"], "true")),
+        75,
+        "within --wait",
+    );
     let options = ["--wait", "1h", "--max-time", "300ms", "--ttl", "1h"];
-    let limited = spawn("limited", &mut locked(&trio, 0, &options, "trap 'exit 0' TERM; sleep 600 & wait"));
+    let limited = Process::spawn("limited", &mut locked(&trio, 0, &options, "trap 'exit 0' TERM; sleep 600 & wait"));
     holder.close_stdin();
     fails(&limited, 124, "--max-time");
     assert_eq!(trio.json(0, "locks")["locks"], json!([]));

@@ -1,11 +1,12 @@
 //! One user of a shared limit does not starve the others.
 
+use mesh_tests::Process;
 use mesh_tests::places::eventually;
 use serde_json::json;
 
 use super::http::{HOST, receive};
 use super::{locked, solo};
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 #[test]
 fn a_burst_of_waiters_behind_a_hung_lock_blocks_no_other_work() {
@@ -20,8 +21,11 @@ fn a_burst_of_waiters_behind_a_hung_lock_blocks_no_other_work() {
     }
     eventually("all are in the queue", || trio.status(0)["locks"]["waiting"] == 255);
     assert_eq!(trio.connect(0).ask(&request).unwrap()["code"], "busy");
-    assert_eq!(spawn("lock", &mut locked(&trio, 0, &[], "exit 5")).exit_code(), 5);
-    assert_eq!(spawn("once", trio.shell(0, &["run", "--once", "k"]).args(["--", "sh", "-c", "exit 6"])).exit_code(), 6);
+    assert_eq!(Process::spawn("lock", &mut locked(&trio, 0, &[], "exit 5")).exit_code(), 5);
+    assert_eq!(
+        Process::spawn("once", trio.shell(0, &["run", "--once", "k"]).args(["--", "sh", "-c", "exit 6"])).exit_code(),
+        6
+    );
     let findings = trio.json(0, "doctor").to_string();
     assert!(findings.contains("256 for the lock `dump`") && findings.contains("which alice holds"), "{findings}");
 }

@@ -11,7 +11,7 @@ use serde_json::json;
 use super::http::Api;
 use super::{locked, solo};
 use crate::faults::RECOVERY;
-use crate::trio::{Trio, event, fails, spawn};
+use crate::trio::{Trio, event, fails};
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -29,8 +29,8 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
     };
     until_deleted(&trio, 3);
     restart(&mut members, 2, false);
-    fails(&spawn("early", &mut locked(&trio, 2, &[], "true")), 1, "restart alice, bob");
-    fails(&spawn("plain", &mut locked(&trio, 0, &[], "true")), 1, "without --locks");
+    fails(&Process::spawn("early", &mut locked(&trio, 2, &[], "true")), 1, "restart alice, bob");
+    fails(&Process::spawn("plain", &mut locked(&trio, 0, &[], "true")), 1, "without --locks");
     eventually("doctor names them", || {
         let findings = trio.json(0, "doctor")["findings"].as_array().cloned().unwrap();
         findings.iter().any(|it| it["kind"] == "lacks_locks" && it["members"] == json!(["alice", "bob"]))
@@ -43,7 +43,7 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
     for api in apis {
         eventually_within(RECOVERY, "the key is there", || api.call("GET kv/k?raw", "").body == "kept");
     }
-    assert_eq!(spawn("late", &mut locked(&trio, 2, &[], "exit 9")).exit_code(), 9);
+    assert_eq!(Process::spawn("late", &mut locked(&trio, 2, &[], "exit 9")).exit_code(), 9);
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn doctor_reports_a_damaged_or_missing_snapshot_and_the_keys_then_survive_a_rest
 /// Founds a group whose keyspace has been used, and is now only in snapshots.
 fn found_with_snapshots(trio: &Trio) -> [Process; 3] {
     let members = trio.found(&["--keep", "1s", "--locks"]);
-    assert_eq!(spawn("holder", &mut locked(trio, 0, &[], "true")).exit_code(), 0);
+    assert_eq!(Process::spawn("holder", &mut locked(trio, 0, &[], "true")).exit_code(), 0);
     until_deleted(trio, 3);
     members
 }

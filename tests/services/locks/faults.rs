@@ -17,7 +17,6 @@ use crate::faults::{self, Fleet, RECOVERY, Service, Site, Start};
 use crate::linearizable::clients::Clients;
 use crate::linearizable::connect;
 use crate::one_at_a_time::journal::{self, JOB};
-use crate::trio::spawn;
 
 const LOCKS: usize = 10;
 
@@ -97,7 +96,7 @@ fn contend<'a>(site: &'a Site, scope: &'a thread::Scope<'a, '_>, mut dice: Small
                 "obeys",
                 &dice.random_range(0..8).to_string(),
             ]);
-            *slot = Some(spawn(&name, &mut command));
+            *slot = Some(Process::spawn(&name, &mut command));
         }
         if let Some(host) = site.hosts.choose(&mut dice).filter(|_| dice.random_bool(0.3)) {
             let freed: Vec<_> = ends.iter().filter_map(|(_, token)| token.clone()).collect();

@@ -5,13 +5,13 @@ use folkmoot::{LockError, LockOptions, LockRefusal};
 use futures::FutureExt as _;
 use futures::future::join3;
 use mesh_tests::kv::Kv;
-use mesh_tests::{Launch, program};
+use mesh_tests::{Launch, Process, program};
 use rustix::process::Signal;
 
 use super::solo;
 use crate::library::{builder, soon};
 use crate::load::on_own_event_loop;
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 #[test]
 fn a_lock_passes_on_when_its_guard_is_dropped_and_ends_with_its_member() {
@@ -53,6 +53,6 @@ fn a_data_directory_keeps_its_kind_of_state_machine() {
     assert_eq!(["set k 1", "set k 2"].map(|request| bob.ask(request)), ["ok"; 2]);
     drop(bob);
     let with_locks = Launch::new("bob", &trio.group).with("--data-dir", trio.path("bob").display()).switch("--locks");
-    fails(&spawn("bob", &mut with_locks.json()), 2, "a program's own state machine");
+    fails(&Process::spawn("bob", &mut with_locks.json()), 2, "a program's own state machine");
     assert_eq!(kv("bob").ask("get k"), "value 2");
 }

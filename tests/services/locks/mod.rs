@@ -17,12 +17,12 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Process, ports};
 
 use self::http::Api;
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 /// Starts alice as the only voter, and waits until her API answers reads.
 fn solo(trio: &Trio, options: &[&str]) -> (Process, Api) {
     let api = Api(ports::free());
-    let alice = spawn("alice", trio.solo(&["--headless", "--consul", &api.0.to_string()]).args(options));
+    let alice = Process::spawn("alice", trio.solo(&["--headless", "--consul", &api.0.to_string()]).args(options));
     eventually("locks have begun", || trio.status(0)["locks"]["begun"] == true);
     (alice, api)
 }

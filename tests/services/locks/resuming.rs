@@ -2,20 +2,21 @@
 
 use std::fs::File;
 
+use mesh_tests::Process;
 use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::json;
 
 use super::{locked, solo};
 use crate::preload::SLOW_DISK;
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 #[test]
 fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
     let trio = Trio::new();
     let mut members = trio.found(&["--locks"]);
     let script = "echo $FOLKMOOT_FENCE; read line; sleep 9; exit 3";
-    let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "8"], script));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &["--ttl", "8"], script));
     let token = holder.line("its token", |line| line.len() == 96);
     for signal in [Signal::TERM, Signal::KILL] {
         members[0].signal(signal);
@@ -33,14 +34,15 @@ fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
 fn a_holder_outlasts_a_restart_on_a_disk_that_makes_ten_syncs_in_its_ttl() {
     let trio = Trio::new();
     let [_alice, _bob, carol] = trio.found(&["--locks"]);
-    let holder = spawn("holder", &mut locked(&trio, 2, &["--ttl", "12"], "echo running; read line; sleep 13; exit 3"));
+    let holder =
+        Process::spawn("holder", &mut locked(&trio, 2, &["--ttl", "12"], "echo running; read line; sleep 13; exit 3"));
     holder.line("its start", |line| line == "running");
     carol.signal(Signal::TERM);
     carol.exit_code();
     holder.write(b"\n");
     File::create(trio.path("sync")).unwrap().set_len(1_200).unwrap();
     let mut command = trio.command(2, &["--json", "--locks"]);
-    let _carol = spawn("carol", command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
+    let _carol = Process::spawn("carol", command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
     assert_eq!(holder.exit_code_within(3 * mesh_tests::PATIENCE), 3);
 }
 
@@ -48,7 +50,7 @@ fn a_holder_outlasts_a_restart_on_a_disk_that_makes_ten_syncs_in_its_ttl() {
 fn a_command_that_ends_while_its_member_is_away_frees_the_lock() {
     let trio = Trio::new();
     let (alice, _) = solo(&trio, &[]);
-    let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "1h"], "echo running; cat; echo ends"));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &["--ttl", "1h"], "echo running; cat; echo ends"));
     holder.line("its start", |line| line == "running");
     alice.signal(Signal::TERM);
     alice.exit_code();
@@ -61,8 +63,8 @@ fn a_command_that_ends_while_its_member_is_away_frees_the_lock() {
 #[test]
 fn a_wait_covers_a_member_that_has_yet_to_start() {
     let trio = Trio::new();
-    let waiter = spawn("waiter", &mut locked(&trio, 0, &["--wait", "10m"], "exit 9"));
-    fails(&spawn("impatient", &mut locked(&trio, 0, &["--wait", "1"], "exit 9")), 4, "no member listens");
+    let waiter = Process::spawn("waiter", &mut locked(&trio, 0, &["--wait", "10m"], "exit 9"));
+    fails(&Process::spawn("impatient", &mut locked(&trio, 0, &["--wait", "1"], "exit 9")), 4, "no member listens");
     let _alice = solo(&trio, &[]);
     assert_eq!(waiter.exit_code(), 9);
 }
@@ -96,10 +98,10 @@ fn unlock_stops_a_hung_command_and_the_next_one_runs() {
     let trio = Trio::new();
     let _members = trio.found(&["--locks"]);
     let script = "trap 'sleep 0.3; touch stopped; exit' TERM; echo running; sleep 600 & wait";
-    let holder = spawn("holder", &mut locked(&trio, 1, &["--ttl", "10m"], script));
+    let holder = Process::spawn("holder", &mut locked(&trio, 1, &["--ttl", "10m"], script));
     holder.line("its start", |line| line == "running");
-    let next = spawn("next", &mut locked(&trio, 0, &[], "test -e stopped"));
-    fails(&spawn("unlock", &mut trio.shell(2, &["unlock", "b"])), 1, "nobody holds a lock of that name");
+    let next = Process::spawn("next", &mut locked(&trio, 0, &[], "test -e stopped"));
+    fails(&Process::spawn("unlock", &mut trio.shell(2, &["unlock", "b"])), 1, "nobody holds a lock of that name");
     let told = trio.ask(2, &["unlock", "a"]).stdout.concat();
     assert!(told.contains("bob's hold") && told.contains("at most 10 min 15 s"), "{told}");
     fails(&holder, 76, "was revoked");
@@ -110,7 +112,7 @@ fn unlock_stops_a_hung_command_and_the_next_one_runs() {
 fn the_default_ttl_covers_the_pauses_that_a_group_sits_out() {
     let trio = Trio::new();
     let _alice = solo(&trio, &["--timeout", "20s"]);
-    let holder = spawn("holder", &mut locked(&trio, 0, &["--stop-after", "0"], "echo running; cat"));
+    let holder = Process::spawn("holder", &mut locked(&trio, 0, &["--stop-after", "0"], "echo running; cat"));
     holder.line("its start", |line| line == "running");
     assert_eq!(trio.connect(0).ask(&json!({ "do": "unlock", "name": "a" })).unwrap()["wait_ms"], 61_200);
 }

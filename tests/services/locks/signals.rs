@@ -3,11 +3,11 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{PATIENCE, program};
+use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::solo;
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 /// Prints a line for each SIGTERM, and ends a second after the last one.
 const COUNTER: &str = r#"trap 'echo "term $1"; left=1' TERM
@@ -32,7 +32,7 @@ fn one_sigterm_reaches_every_process_once() {
         for wrapper in nesting {
             command.arg(program::node()).args(wrapper.split(' ')).args(["--control", "alice.sock", "--"]);
         }
-        let outer = spawn("outer", command.args(["sh", "-c", FAMILY]));
+        let outer = Process::spawn("outer", command.args(["sh", "-c", FAMILY]));
         let count = |word| outer.stdout().iter().filter(|line| line.starts_with(word)).count();
         eventually("all are ready", || count("ready") == 3);
         if nth == 1 {
@@ -52,7 +52,7 @@ fn with_signal_first_a_script_finishes_its_current_step() {
     let _alice = solo(&trio, &[]);
     let script = "exec 3<&0; (read code <&3; exit $code) & trap 'echo asked; wait $!; exit $?' TERM; echo ready; wait";
     let mut command = trio.shell(0, &["run", "--once", "k", "--signal", "first"]);
-    let run = spawn("run", command.args(["--", "sh", "-c", script]));
+    let run = Process::spawn("run", command.args(["--", "sh", "-c", script]));
     run.line("its start", |line| line == "ready");
     assert!(run.signal(Signal::TERM));
     run.line("the signal", |line| line == "asked");
@@ -64,7 +64,7 @@ fn with_signal_first_a_script_finishes_its_current_step() {
 fn signal_takes_only_its_two_values_and_needs_once() {
     let trio = Trio::new();
     for (options, why) in [("--once k --signal TERM", "all or first"), ("--on-leader --signal first", "needs --once")] {
-        fails(&spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);
+        fails(&Process::spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);
     }
 }
 
@@ -75,7 +75,7 @@ fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
     let script = "trap 'timeout 60 sleep 1 && exit 9' TERM; (echo ready; exec sleep 600) & wait";
     let mut command = trio.home.command("setsid");
     command.arg(program::node()).args(["run", "--once", "k", "--control", "alice.sock", "--", "sh", "-c", script]);
-    let run = spawn("run", &mut command);
+    let run = Process::spawn("run", &mut command);
     run.line("its start", |line| line == "ready");
     kill_process_group(Pid::from_raw(run.pid()).unwrap(), Signal::TERM).unwrap();
     assert_eq!(run.exit_code(), 9);
@@ -94,6 +94,6 @@ fn a_run_keeps_the_terminal_and_leaves_its_daemon_running() {
     terminal.send_line("password").unwrap();
     terminal.exp_string("got password").unwrap();
     eventually("the run has ended", || trio.json(0, "runs")["runs"][0]["code"] == 0);
-    assert_eq!(spawn("echo", trio.home.command("sh").args(["-c", "echo >in"])).exit_code(), 0);
+    assert_eq!(Process::spawn("echo", trio.home.command("sh").args(["-c", "echo >in"])).exit_code(), 0);
     eventually("the daemon has lived", || trio.path("alive").exists());
 }

@@ -1,10 +1,10 @@
 //! `doctor` mentions a set-up that will fail, without failing itself.
 
-use mesh_tests::Outcome;
 use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, Process};
 
 use crate::preload;
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 #[test]
 fn a_job_that_only_one_host_has_is_mentioned_until_a_second_has_it() {
@@ -24,7 +24,7 @@ fn a_wrong_clock_is_mentioned_on_every_host() {
     let trio = Trio::new();
     let _others = [0, 1].map(|at| trio.start(at, &["--voters", "3"]));
     let mut carol = trio.command(2, &["--json", "--voters", "3"]);
-    let _carol = spawn("carol", carol.env("LD_PRELOAD", &*preload::SLOW_CLOCK));
+    let _carol = Process::spawn("carol", carol.env("LD_PRELOAD", &*preload::SLOW_CLOCK));
     until_advised(&trio, "the clock of carol is about 60 min behind");
 }
 

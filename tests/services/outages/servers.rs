@@ -10,8 +10,6 @@ use mesh_tests::places::eventually_within;
 use mesh_tests::{Home, Network, Outcome, Process, program};
 use serde_json::Value;
 
-use crate::trio::spawn;
-
 pub(super) const FOUNDERS: [&str; 3] = ["alpha", "beta", "gamma"];
 
 const HOSTS: [&str; 5] = ["alpha", "beta", "gamma", "spare", "extra"];
@@ -69,7 +67,7 @@ impl Servers {
     /// Runs a member's command line in the background.
     pub(super) fn launch(&mut self, host: &str, line: &str) {
         self.members.remove(host);
-        let member = spawn(host, &mut self.shell(host, &line.replacen("folkmoot", r#"exec "$0""#, 1)));
+        let member = Process::spawn(host, &mut self.shell(host, &line.replacen("folkmoot", r#"exec "$0""#, 1)));
         self.members.insert(host.into(), member);
     }
 

@@ -17,7 +17,6 @@ use super::disk::Disk;
 use crate::faults::{HOSTS, RECOVERY};
 use crate::linearizable::clients::ask;
 use crate::load::{Kind, Turn};
-use crate::trio::spawn;
 
 /// The longest wait for one answer of `examples/kv`.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -103,7 +102,7 @@ impl Rack {
     pub(super) fn start(&mut self, command: impl Fn(&Self, &str) -> Command) {
         for host in self.hosts {
             if !self.members.contains_key(host) {
-                self.members.insert(host, spawn(host, &mut command(self, host)));
+                self.members.insert(host, Process::spawn(host, &mut command(self, host)));
             }
         }
     }

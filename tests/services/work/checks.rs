@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::Path;
 
-use mesh_tests::PATIENCE;
 use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{PATIENCE, Process};
 use rustix::process::Signal;
 use serde_json::json;
 
 use super::STAYS;
 use crate::jobs::{is_gone, pids};
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -29,7 +29,8 @@ fn a_check_that_hangs_floods_or_is_missing_bars_its_member_which_keeps_voting() 
         assert!(!trio.status(1).to_string().contains("hunter2"), "the group has learnt a check's output");
 
         drop(carol);
-        let confirmed = spawn("once", trio.shell(1, &["run", "--once", "key"]).args(["--", "sh", "-c", "exit 5"]));
+        let confirmed =
+            Process::spawn("once", trio.shell(1, &["run", "--once", "key"]).args(["--", "sh", "-c", "exit 5"]));
         assert_eq!(confirmed.exit_code(), 5, "alice does not vote");
         assert_eq!(alice.stdout(), [""; 0]);
         let log = alice.stderr().concat();
@@ -44,7 +45,7 @@ fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
         // A member with a job adopts orphans, so nobody else would collect them.
         // On a busy machine, a shorter interval can end each check before its shell has started.
         let options = ["run", "--on-leader", "--check-interval", "1", "--host-check", check];
-        let alice = spawn("alice", trio.solo(&options).arg("--").args(STAYS));
+        let alice = Process::spawn("alice", trio.solo(&options).arg("--").args(STAYS));
         let children = || fs::read_to_string(trio.path("children")).unwrap_or_default();
         eventually("the check has run four times", || children().lines().count() >= 4);
         for id in children().lines().take(3) {
@@ -61,7 +62,7 @@ fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
     let trio = Trio::new();
     let check = "[ ! -e children ] || { : >again; exit; }; while :; do setsid sleep 60 & echo $! >>children; done";
     let options = ["run", "--on-leader", "--check-interval", "0.2", "--host-check", check];
-    let alice = spawn("alice", trio.solo(&options).arg("--").args(STAYS));
+    let alice = Process::spawn("alice", trio.solo(&options).arg("--").args(STAYS));
     // On a busy host, many runs reach their deadline before the shell has started.
     eventually_within(3 * PATIENCE, "the check has run again", || trio.path("again").exists());
     let children = fs::read_to_string(trio.path("children")).unwrap();
@@ -116,8 +117,10 @@ fn unusable_checks_are_refused_with_their_remedy() {
         ("--check-interval", "3601", true, "from 10ms to 1h"),
     ] {
         let mut command = trio.home.node(["--name", "alice", "--port", "0", option, value]);
-        let alice =
-            spawn("alice", command.args(has_voters.then_some(["--voters=1", "--data-dir=alice"]).iter().flatten()));
+        let alice = Process::spawn(
+            "alice",
+            command.args(has_voters.then_some(["--voters=1", "--data-dir=alice"]).iter().flatten()),
+        );
         fails(&alice, 2, why);
         fails(&alice, 2, option);
     }

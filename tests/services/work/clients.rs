@@ -7,10 +7,10 @@ use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::trio::{Trio, event, spawn};
+use crate::trio::{Trio, event};
 
 fn client(trio: &Trio) -> Process {
-    spawn("client", Command::new(env!("CARGO_BIN_EXE_lead_client")).arg(trio.path("alice.sock")))
+    Process::spawn("client", Command::new(env!("CARGO_BIN_EXE_lead_client")).arg(trio.path("alice.sock")))
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_client_that_crashes_in_a_loop_loses_the_work_to_another_member() {
 #[test]
 fn a_release_counts_as_a_failure_only_if_it_says_so() {
     let trio = Trio::new();
-    let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+    let _alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
     trio.until_leads(0);
     let mut control = trio.connect(0);
     assert_eq!(control.ask(&json!({ "do": "release" })).unwrap()["event"], "error");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::LIMIT;
 use super::once::{is_waiting, once, solo};
 use crate::preload::SLOW_DISK;
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -45,7 +45,7 @@ fn an_outage_delays_a_caller_that_waits_and_leaves_the_others_run_on_record() {
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_clean_stop_during_a_claim_frees_the_key_even_on_a_slow_disk() {
     let trio = Trio::new();
-    let alice = spawn("alice", trio.solo(&["--json"]).env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
+    let alice = Process::spawn("alice", trio.solo(&["--json"]).env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
     trio.until_leads(0);
     assert_eq!(once(&trio, 0, "first", "true").exit_code(), 0);
     File::create(trio.path("sync")).unwrap().set_len(3_000).unwrap();
@@ -96,7 +96,7 @@ fn a_command_that_cannot_start_is_on_record() {
     trio.write_program("inner", "#!/no/such/shell\n");
     trio.write_program("outer", "#!./inner\n");
     for program in ["./absent", "./outer"] {
-        let caller = spawn(program, trio.shell(0, &["run", "--once", program]).args(["--", program]));
+        let caller = Process::spawn(program, trio.shell(0, &["run", "--once", program]).args(["--", program]));
         assert_eq!(caller.exit_code(), 127);
         assert_eq!(until_missed(&trio, 0, "its command cannot start")["key"], program);
         assert_eq!(once(&trio, 0, program, "exit 5").exit_code(), 5);
@@ -120,11 +120,11 @@ fn a_wait_covers_a_member_that_has_yet_to_start_and_ends_with_its_caller() {
 fn a_wait_needs_once_and_is_at_most_an_hour() {
     let trio = Trio::new();
     for (options, why) in [("--once k --wait 2h", "at most 1h"), ("--on-leader --wait 1m", "needs --once")] {
-        fails(&spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);
+        fails(&Process::spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);
     }
     let _alice = solo(&trio);
     let mut command = trio.shell(0, &["run", "--once", "k"]);
-    assert_eq!(spawn("run", command.env("FOLKMOOT_WAIT", "2h").args(["--", "true"])).exit_code(), 0);
+    assert_eq!(Process::spawn("run", command.env("FOLKMOOT_WAIT", "2h").args(["--", "true"])).exit_code(), 0);
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn an_exit_code_reaches_a_member_that_returns_after_the_caller_has_gone() {
 
 /// Starts a patient caller at alice, whose command exits with 9.
 fn waiting(trio: &Trio, key: &str) -> Process {
-    spawn(key, trio.shell(0, &["run", "--once", key, "--wait", "10m"]).args(["--", "sh", "-c", "exit 9"]))
+    Process::spawn(key, trio.shell(0, &["run", "--once", key, "--wait", "10m"]).args(["--", "sh", "-c", "exit 9"]))
 }
 
 /// Waits until a member lists a missed run with this reason, and returns that.

@@ -7,14 +7,14 @@ use mesh_tests::{PATIENCE, Process, http, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 pub(super) fn once(trio: &Trio, at: usize, key: &str, script: &str) -> Process {
-    spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
+    Process::spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
 }
 
 pub(super) fn solo(trio: &Trio) -> Process {
-    let alice = spawn("alice", &mut trio.solo(&["--json"]));
+    let alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
     trio.until_leads(0);
     alice
 }
@@ -128,7 +128,7 @@ fn a_run_under_nohup_survives_a_hangup() {
     let _alice = solo(&trio);
     let mut command = trio.home.command("nohup");
     command.arg(program::node()).args(["run", "--once", "key", "--control", "alice.sock"]);
-    assert_eq!(spawn("runner", command.args(["--", "sh", "-c", "kill -HUP $PPID $$; exit 5"])).exit_code(), 5);
+    assert_eq!(Process::spawn("runner", command.args(["--", "sh", "-c", "kill -HUP $PPID $$; exit 5"])).exit_code(), 5);
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! What `status`, `doctor` and the log say about the work and the voters.
 
 use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Launch, PATIENCE};
+use mesh_tests::{Launch, PATIENCE, Process};
 use serde_json::json;
 
 use super::STAYS;
-use crate::trio::{Trio, event, spawn};
+use crate::trio::{Trio, event};
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
@@ -54,7 +54,7 @@ fn status_names_the_voters_and_no_spare() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
     let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
-    let dave = spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
+    let dave = Process::spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");
     let status = trio.json(0, "status");
     assert_eq!((&status["voter_names"], &status["level"]), (&json!(["alice", "bob", "carol"]), &json!(3)));
@@ -69,7 +69,7 @@ fn a_waiting_founder_says_where_a_name_leads_and_why_nobody_answers_there() {
     let launch = Launch::new("alice", &trio.group).port(own).with("--voters", 3);
     let launch = launch.leader(format!("127.0.0.1:{own}")).leader(format!("127.0.0.1:{second}"));
     let launch = launch.leader(format!("localhost:{third}")).with("--data-dir", trio.path("alice").display());
-    let alice = spawn("alice", &mut launch.json());
+    let alice = Process::spawn("alice", &mut launch.json());
     alice.complaint("with the causes of its wait", |line| {
         let cause = |start: String| line.split("; ").find(|part| part.starts_with(&start)).unwrap_or_default();
         let (address, name) = (cause(format!("127.0.0.1:{second}: ")), cause(format!("localhost:{third}, which is ")));

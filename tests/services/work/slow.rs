@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::LIMIT;
 use crate::preload::SLOW_DISK;
-use crate::trio::{NAMES, Trio, spawn};
+use crate::trio::{NAMES, Trio};
 
 struct Hosts {
     members: [Process; 3],
@@ -26,7 +26,7 @@ impl Hosts {
             let mut command =
                 trio.command(at, &["run", "--on-leader", "--voters", "3", "--web", &pages[at].to_string()]);
             command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", format!("{at}.sync"));
-            spawn(NAMES[at], command.args(["--", "sh", "-c", "echo $FOLKMOOT_NAME >>starts; exec sleep 600"]))
+            Process::spawn(NAMES[at], command.args(["--", "sh", "-c", "echo $FOLKMOOT_NAME >>starts; exec sleep 600"]))
         });
         trio.until_works(0);
         let hosts = Self { members, trio, pages };
@@ -96,13 +96,13 @@ fn a_backup_gives_up_on_a_hung_disk_and_works_once_that_recovers() {
     let hosts = Hosts::start();
     hosts.set_sync_time(1, 600_000);
     let mut command = hosts.trio.shell(1, &["backup", "backup.db"]);
-    let backup = spawn("backup", &mut command);
+    let backup = Process::spawn("backup", &mut command);
     eventually_within(LIMIT * 2, "it gives up", || backup.stderr().concat().contains("back up another member"));
     assert_eq!(backup.exit_code(), 1);
 
     hosts.set_sync_time(1, 0);
     eventually_within(LIMIT, "the disk works", || hosts.trio.status(1)["disk"]["fit"] == true);
-    assert_eq!(spawn("backup", &mut command).exit_code(), 0);
+    assert_eq!(Process::spawn("backup", &mut command).exit_code(), 0);
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members(
     let trio = Trio::new();
     let members = [0, 1, 2].map(|at| {
         let mut command = trio.command(at, &["--json", "--voters", "3"]);
-        spawn(NAMES[at], command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"))
+        Process::spawn(NAMES[at], command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"))
     });
     trio.until_leads(0);
     eventually("all can vote", || trio.status(0)["missing"] == json!([]));

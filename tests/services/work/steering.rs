@@ -11,7 +11,7 @@ use transport::clock::uptime;
 
 use super::STAYS;
 use crate::jobs::{is_gone, pids};
-use crate::trio::{Trio, spawn};
+use crate::trio::Trio;
 
 #[test]
 fn a_follower_names_the_heir_which_ends_its_rest_but_not_its_bar() {
@@ -37,7 +37,7 @@ fn a_follower_names_the_heir_which_ends_its_rest_but_not_its_bar() {
 fn a_founder_that_restarts_does_not_claim_to_have_founded_the_group_again() {
     let trio = Trio::new();
     for founds in [true, false] {
-        let alice = spawn("alice", &mut trio.solo(&["--json"]));
+        let alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
         trio.until_leads(0);
         let reason = trio.json(0, "leader")["reason"].to_string();
         assert_eq!(reason.contains("founded"), founds, "{reason}");

@@ -12,10 +12,10 @@ use transport::clock::uptime;
 
 use super::{LIMIT, STAYS};
 use crate::jobs::{Paused, is_gone, pids};
-use crate::trio::{Trio, fails, spawn};
+use crate::trio::{Trio, fails};
 
 fn solo(trio: &Trio, options: &[&str], job: &[&str]) -> Process {
-    spawn("alice", trio.solo(&["run", "--on-leader"]).args(options).arg("--").args(job))
+    Process::spawn("alice", trio.solo(&["run", "--on-leader"]).args(options).arg("--").args(job))
 }
 
 #[test]
@@ -53,9 +53,9 @@ fn a_script_without_an_interpreter_line_is_run_by_the_shell() {
     let alice = solo(&trio, &[], &["./job", "two words"]);
     assert_eq!((alice.exit_code(), alice.stdout()), (9, vec!["got two words".to_owned()]));
 
-    let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+    let _alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
     trio.until_leads(0);
-    let once = spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "./job", "a key"]));
+    let once = Process::spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "./job", "a key"]));
     assert_eq!((once.exit_code(), once.stdout()), (9, vec!["got a key".to_owned()]));
 }
 
@@ -64,8 +64,10 @@ fn a_job_and_all_its_children_die_when_member_and_supervisor_are_killed_together
     let trio = Trio::new();
     let script =
         r#"trap '' TERM HUP; sleep 60 & child=$!; setsid sh -c "echo pids $PPID $$ $child \$\$; exec sleep 60" & wait"#;
-    let alice =
-        spawn("alice", trio.solo(&["run", "--on-leader"]).args(["--", "sh", "-c", script]).env("RUST_LOG", "info"));
+    let alice = Process::spawn(
+        "alice",
+        trio.solo(&["run", "--on-leader"]).args(["--", "sh", "-c", script]).env("RUST_LOG", "info"),
+    );
     let ids = pids(&alice);
     alice.complaint("that the supervisor has the job", |line| line.contains("the command runs"));
     // Neither gets the time to act on the other's death.
@@ -83,7 +85,7 @@ fn a_job_whose_supervisor_is_paused_ends_before_the_next_begins() {
     trio.until_works(0);
     let [supervisor, job] = pids(&alice)[..] else { panic!("two ids") };
     let paused = Paused::new(supervisor);
-    let _asking = spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
+    let _asking = Process::spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
     pids(&bob);
     assert!(is_gone(&job) && !bob.stdout().contains(&"overlap".into()));
     drop(paused);
@@ -123,12 +125,12 @@ fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
     command.args(["--bounding-set=-kill", "--inh-caps=-kill"]);
     command.arg(member.get_program()).args(member.get_args());
     command.args(["--", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]).args(STAYS);
-    let alice = spawn("alice", &mut command);
+    let alice = Process::spawn("alice", &mut command);
     let [bob, _carol] = [1, 2].map(|at| trio.start_job(at, &[], &STAYS));
     let survivor = Survivor(pids(&alice)[1]);
     trio.until_works(0);
 
-    let _asking = spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
+    let _asking = Process::spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
     alice.complaint("that its job survives", |line| line.contains("killing it is not permitted"));
     pids(&bob);
     trio.until_state(2, 0, "barred", "cannot stop its last job");
@@ -168,10 +170,10 @@ fn commands_end_with_their_codes_although_sigchld_was_blocked_or_ignored() {
         let code = |command: std::process::Command| {
             let mut env = trio.home.command("env");
             env.arg(inherited).arg(command.get_program()).args(command.get_args());
-            spawn(inherited, env.args(["--", "sh", "-c", "sleep 0.1; exit 9"])).exit_code()
+            Process::spawn(inherited, env.args(["--", "sh", "-c", "sleep 0.1; exit 9"])).exit_code()
         };
         assert_eq!(code(trio.solo(&["run", "--on-leader", "--host-check", "true"])), 9);
-        let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+        let _alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
         trio.until_leads(0);
         assert_eq!(code(trio.shell(0, &["run", "--once", "key"])), 9);
     }
