@@ -92,13 +92,4 @@ impl Member {
             _ => {}
         }
     }
-
-    /// Returns true if there was work.
-    pub(super) fn poll_board(&mut self, now: Now) -> bool {
-        let has_worked = self.board.poll(self.chat.get(), &self.group, &mut self.outbox, now);
-        if let Some(missed) = self.board.take_missed() {
-            self.with_people(now, |people, cx| people.handle_missed(missed, cx));
-        }
-        has_worked
-    }
 }

@@ -9,6 +9,7 @@ use keyspace::SessionId;
 use overlay::PeerId;
 
 use super::Member;
+use super::parts::{Departure, Part as _};
 use crate::alerts::posting;
 use crate::identity;
 use crate::locks::{LockError, LockEvent, LockOptions, Request};
@@ -158,17 +159,7 @@ impl Member {
         }
         self.claims.leave(now.instant);
         self.claims.poll(&self.work, &mut self.group, &mut self.outbox, now);
-        self.depart(now);
-    }
-
-    /// Goes on with a departure once the claims allow that. Returns true if it did.
-    pub(super) fn depart(&mut self, now: Now) -> bool {
-        let is_due = self.claims.poll_departure(now.instant);
-        if is_due {
-            self.with_people(now, |people, cx| people.devices.leave(cx));
-            self.group.leave(now);
-        }
-        is_due
+        Departure::poll(self, now);
     }
 
     /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.

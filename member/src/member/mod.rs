@@ -3,6 +3,7 @@
 mod alerts;
 mod commands;
 mod files;
+mod parts;
 mod people;
 mod polling;
 mod private;
@@ -16,7 +17,6 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use chat::{Chat, SecretTag};
-use group::extension::Extension;
 use group::{Group, Name, Now, Settings};
 use history::Ballot;
 use keyspace::{SessionId, Terms};
@@ -248,31 +248,5 @@ impl Member {
     /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
     pub fn has_facts(&self) -> bool {
         holdback::has_facts(self.chat(), &self.group)
-    }
-
-    /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.
-    fn route(&mut self, extension: Extension, now: Now) {
-        if let Extension::Skipped(session, numbers) = extension {
-            return self.board.handle_skipped(session, numbers);
-        }
-        self.embargo.handle_extension(&extension);
-        if self.with_people(now, |people, cx| people.handle_extension(&extension, cx)) {
-            return;
-        }
-        let Self { group, chat, work, claims, replica, locks, alerts, files, outbox, .. } = self;
-        self.incidents.handle_extension(&extension);
-        let is_taken = work.handle_extension(&extension, outbox, now.instant)
-            || claims.handle_extension(&extension, group, outbox, now)
-            || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
-            || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
-            || alerts.handle_extension(&extension, group, outbox, now.instant)
-            || self.edits.handle_extension(&extension)
-            || self.takeovers.handle_extension(&extension, chat.get_mut(), group, outbox, now)
-            || self.durability.handle_extension(&extension, now.instant)
-            || self.inquiries.handle_extension(&extension, work, group, outbox, now)
-            || files.handle_extension(&extension, group, now.instant);
-        if !is_taken {
-            chat.handle_extension(extension, group, outbox, now);
-        }
     }
 }

@@ -1,51 +1,41 @@
-//! The order in which a member's parts are polled.
+//! How a member finds its next output and its next timer, and routes what other members send.
 //!
-//! Most parts serve requests, and are *idle* without any: a poll would change nothing, and they have no timer. Each tells
-//! that from its own queues, so there is no flag that an input could forget to set.
+//! The group and the [parts](super::parts) put their outputs into one queue, the outbox. The driver calls `poll_output`
+//! until it returns `None`. Whenever the outbox is empty, the member takes one more step: it handles the group's next
+//! output, or else polls the parts in their order until one has work.
+//!
+//! For example, the group reports that a claim of a once-key is confirmed. One step handles that event. The next finds the
+//! group quiet and polls the parts, and the claims put their verdict into the outbox.
 
 use std::time::Instant;
 
 use group::Now;
+use group::extension::Extension;
 use history::Earliest as _;
 
 use super::Member;
-use crate::locks::Locks;
+use super::parts::{Part, for_each_part};
 use crate::output::Output;
-use crate::people::People;
-use crate::retention::Retention;
-use crate::state::Replica;
-
-/// Which parts are asked.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Scope {
-    Busy,
-    Idle,
-}
 
 impl Member {
     /// Returns the next thing to do.
     ///
     /// # Polling order
     ///
-    /// A step runs only when all before it are idle, and polling starts over after each step that did something.
-    ///
     /// 1. **The group, one output at a time.** The chat takes its envelopes and acts first, so a message never overtakes
-    ///    its own annotation or retraction. The later steps see a group that has handled all its log's events.
-    /// 2. **Older messages** go on once the peers' facts are here, and **waiting messages** go to those who are back.
-    /// 3. **Work:** the member judges its fitness, announces it, and steers the lead. One that must not work has given
-    ///    up the lease by the next step.
-    /// 4. **Guards** follow the lease, before anything that may take long.
-    /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
-    /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
-    /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, the **board** of
-    ///    open alerts, and guests' **devices** and **pages** go on.
-    /// 8. Changes get their verdict on **durability**, now that all records are out, and **inquiries** their answers.
-    /// 9. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
+    ///    its own annotation or retraction.
+    /// 2. **The other parts,** in the order of `member/src/member/parts.rs`. They see a group that has handled all its
+    ///    log's events, because polling starts over whenever a part has done something.
     ///
     /// Content for a peer that may not know of a removal waits, and comes first once that peer is cleared.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         loop {
-            while self.outbox.is_empty() && self.step(now) {}
+            while self.outbox.is_empty() {
+                let has_worked = self.step(now);
+                if !has_worked {
+                    break;
+                }
+            }
             if let Some(released) = self.embargo.poll(&self.group) {
                 return Some(released);
             }
@@ -60,26 +50,31 @@ impl Member {
 
     /// Returns the next moment at which work is due.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        self.group
-            .poll_timeout()
-            .earliest(self.chat.poll_timeout())
-            .earliest(self.people.poll_timeout())
-            .earliest(self.work.poll_timeout())
-            .earliest(self.board.poll_timeout())
-            .earliest(self.replica.as_ref().and_then(Replica::poll_timeout))
-            .earliest(self.locks.as_ref().and_then(Locks::poll_timeout))
-            .earliest(self.retention.as_ref().and_then(Retention::poll_timeout))
-            .earliest(self.request_timeout(Scope::Busy))
+        let mut earliest = self.group.poll_timeout();
+        for_each_part!(P, {
+            if !<P as Part>::is_idle(self) {
+                earliest = earliest.earliest(<P as Part>::poll_timeout(self));
+            }
+        });
+        earliest
     }
 
     /// Asks the idle parts, and returns true if one has work or a timer after all. The simulator calls this whenever
     /// [`poll_output`](Self::poll_output) has returned `None`.
     #[doc(hidden)]
     pub fn has_skipped_work(&mut self, now: Now) -> bool {
-        self.poll_parts(Scope::Idle, now) || self.request_timeout(Scope::Idle).is_some()
+        for_each_part!(P, {
+            if <P as Part>::is_idle(self) {
+                let has_worked = <P as Part>::poll(self, now);
+                if has_worked || <P as Part>::poll_timeout(self).is_some() {
+                    return true;
+                }
+            }
+        });
+        !self.outbox.is_empty()
     }
 
-    /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
+    /// Takes the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
         self.choice.refuse_other(&self.work, &self.group, &mut self.outbox);
         let output = self.group.poll_output();
@@ -87,92 +82,76 @@ impl Member {
             self.route(extension, now);
         }
         self.chat.drain_actions(&mut self.outbox);
-        if let Some(output) = output {
-            match (&output, &mut self.replica, &mut self.retention) {
-                (group::Output::Write(write), Some(replica), _) => replica.handle_write(write.ticket),
-                (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
-                (group::Output::News(news), ..) => {
-                    if let Some(event) = news.event() {
-                        self.inquiries.handle_event(event, now.instant);
-                    }
+        match output {
+            Some(output) => {
+                self.handle_group_output(output, now);
+                true
+            }
+            None => self.poll_parts(now),
+        }
+    }
+
+    /// Shows an output of the group to the parts that follow it, and sends it on its way to the driver.
+    fn handle_group_output(&mut self, output: group::Output, now: Now) {
+        match &output {
+            group::Output::Write(write) => {
+                if let Some(replica) = &mut self.replica {
+                    replica.handle_write(write.ticket);
                 }
-                _ => {}
             }
-            if !self.takeovers.handle_output(&output, now.instant) {
-                self.route_output(output, now);
+            group::Output::Admitted(_) => {
+                if let Some(retention) = &mut self.retention {
+                    retention.schedule(true, now.instant);
+                }
             }
+            group::Output::News(news) => {
+                if let Some(event) = news.event() {
+                    self.inquiries.handle_event(event, now.instant);
+                }
+            }
+            _ => {}
+        }
+        let is_taken = self.takeovers.handle_output(&output, now.instant);
+        if !is_taken {
+            self.route_output(output, now);
+        }
+    }
+
+    /// Polls the parts until one has work, and returns true if one had.
+    fn poll_parts(&mut self, now: Now) -> bool {
+        // A member whose keyspace is still behind the log is not fit for work.
+        self.work.is_loading = match &mut self.locks {
+            Some(locks) => locks.is_loading(&self.group, now.instant),
+            None => false,
+        };
+        // Routing may have produced outputs. They go out first, and the parts can rely on an empty outbox.
+        if !self.outbox.is_empty() {
             return true;
         }
-        let has_worked = self.poll_parts(Scope::Busy, now);
-        if !has_worked {
-            let Self { group, replica, retention, outbox, .. } = self;
-            let output = None
-                .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
-                .or_else(|| group.poll_duty().map(Output::Duty))
-                .or_else(|| group.poll_disk_probe().then_some(Output::ProbeDisk))
-                .or_else(|| self.audits.as_mut()?.poll(replica.as_ref().map(Replica::saved), now.instant))
-                .or_else(|| group.poll_displaced().map(Output::ReadDisplaced));
-            outbox.extend(output);
+        for_each_part!(P, {
+            if !<P as Part>::is_idle(self) {
+                let has_worked = <P as Part>::poll(self, now);
+                if has_worked {
+                    return true;
+                }
+            }
+        });
+        false
+    }
+
+    /// Gives a message from another member to the part that it is for, and a change of the reachable members to all.
+    fn route(&mut self, extension: Extension, now: Now) {
+        if let Extension::Skipped(session, numbers) = extension {
+            return self.board.handle_skipped(session, numbers);
         }
-        has_worked
-    }
-
-    /// Runs steps 2 to 8 until one has work, and returns true if one had.
-    fn poll_parts(&mut self, scope: Scope, now: Now) -> bool {
-        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, outbox, .. } = self;
-        // The parts that watch the group or the clock are never idle.
-        let is_regular = scope == Scope::Busy;
-        if is_regular {
-            work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
-        }
-        !outbox.is_empty()
-            || is_regular && chat.poll(group, outbox, now)
-            || is_regular && work.poll(guards, group, outbox, now)
-            || is_regular && guards.poll(group, outbox, now)
-            || is_regular && choice.poll(work, group, now)
-            || is_regular
-                && replica.as_mut().is_some_and(|replica| match locks {
-                    Some(locks) => locks.poll(replica, work, group, outbox, now),
-                    None => replica.poll(group, outbox, now),
-                })
-            || scope.covers(requests.is_idle()) && requests.poll(group, outbox, now)
-            || scope.covers(claims.is_idle()) && claims.poll(work, group, outbox, now)
-            || is_regular && self.incidents.poll(work, claims, chat.get(), group, now)
-            || scope.covers(self.alerts.is_idle())
-                && self.alerts.poll(&self.board.table, chat.get_mut(), group, outbox, now)
-            || scope.covers(self.edits.is_idle()) && self.edits.poll(chat.get_mut(), group, outbox, now.instant)
-            || scope.covers(self.operations.is_idle()) && self.operations.poll(work, group, outbox, now)
-            || scope.covers(self.takeovers.is_idle()) && self.takeovers.poll(chat.get_mut(), group, outbox, now)
-            || scope.covers(self.files.is_idle(group)) && self.files.poll(chat.get(), group, outbox, now)
-            || scope.covers(self.board.is_idle(group)) && self.poll_board(now)
-            || is_regular && self.with_people(now, People::poll)
-            || scope.covers(self.durability.is_idle())
-                && self.durability.poll(self.chat.get(), &self.group, &mut self.outbox, now)
-            || scope.covers(self.inquiries.is_idle()) && self.inquiries.poll(&self.group, &mut self.outbox, now)
-            || is_regular && self.depart(now)
-    }
-
-    /// Returns the earliest timer of the parts that serve requests.
-    fn request_timeout(&self, scope: Scope) -> Option<Instant> {
-        scope
-            .timeout(self.requests.is_idle(), || self.requests.poll_timeout())
-            .earliest(scope.timeout(self.claims.is_idle(), || self.claims.poll_timeout()))
-            .earliest(scope.timeout(self.alerts.is_idle(), || self.alerts.poll_timeout()))
-            .earliest(scope.timeout(self.edits.is_idle(), || self.edits.poll_timeout()))
-            .earliest(scope.timeout(self.operations.is_idle(), || self.operations.poll_timeout()))
-            .earliest(scope.timeout(self.takeovers.is_idle(), || self.takeovers.poll_timeout()))
-            .earliest(scope.timeout(self.files.is_idle(&self.group), || self.files.poll_timeout()))
-            .earliest(scope.timeout(self.durability.is_idle(), || self.durability.poll_timeout()))
-            .earliest(scope.timeout(self.inquiries.is_idle(), || self.inquiries.poll_timeout()))
-    }
-}
-
-impl Scope {
-    fn covers(self, is_idle: bool) -> bool {
-        is_idle == (self == Self::Idle)
-    }
-
-    fn timeout(self, is_idle: bool, poll: impl FnOnce() -> Option<Instant>) -> Option<Instant> {
-        if self.covers(is_idle) { poll() } else { None }
+        self.embargo.handle_extension(&extension);
+        for_each_part!(P, {
+            let is_taken = <P as Part>::handle_extension(self, &extension, now);
+            if is_taken {
+                return;
+            }
+        });
+        // The chat comes last, because it passes on to the driver whatever it does not take itself.
+        self.chat.handle_extension(extension, &self.group, &mut self.outbox, now);
     }
 }

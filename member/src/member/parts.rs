@@ -1,0 +1,459 @@
+//! The parts of a [`Member`], and the one list that puts them in order.
+//!
+//! A member consists of small state machines. Each does one job, such as claiming once-keys or copying files. The member
+//! must poll each part, wake it for its timers, and give it the messages from other members. [`Part`] is the interface for
+//! that, and `for_each_part!` lists everything that has it.
+//!
+//! For example, an author corrects a message. [`Edits`] is then no longer idle, so it is polled. It asks another member
+//! whether that has stored the correction, and sets a timer of 5 s. The answer arrives in `handle_extension`, and the next
+//! poll tells the author. Then the part is idle again, and the member skips it.
+//!
+//! To add a part, give `Member` a field for it, implement [`Part`] here, and put it in the list.
+
+use std::time::Instant;
+
+use group::Now;
+use group::extension::Extension;
+use history::Earliest as _;
+
+use super::Member;
+use crate::alerts::Alerts;
+use crate::board::Board;
+use crate::chat_layer::ChatLayer;
+use crate::claims::Claims;
+use crate::durability::Durability;
+use crate::edits::Edits;
+use crate::files::Files;
+use crate::guards::Guards;
+use crate::incidents::Incidents;
+use crate::inquiries::Inquiries;
+use crate::locks::Locks;
+use crate::machine::Choice;
+use crate::operations::Operations;
+use crate::output::Output;
+use crate::people::People;
+use crate::state::{Replica, Requests};
+use crate::takeovers::Takeovers;
+use crate::work::Work;
+
+/// Runs a block once for each part, in polling order. In the block, `$part` names the type of that part.
+///
+/// A member goes through this list several times for each message. With a macro the calls are direct, so skipping an idle
+/// part costs only a comparison or two.
+macro_rules! for_each_part {
+    ($part:ident, $body:block) => {
+        $crate::member::parts::for_each_part!($part, $body, [
+            crate::chat_layer::ChatLayer,
+            // A member that must not work gives up the lease here, before the guards look at it.
+            crate::work::Work,
+            // The guards follow the lease before any part that may take long.
+            crate::guards::Guards,
+            crate::machine::Choice,
+            crate::state::Replica,
+            crate::state::Requests,
+            crate::claims::Claims,
+            crate::incidents::Incidents,
+            crate::alerts::Alerts,
+            crate::edits::Edits,
+            crate::operations::Operations,
+            crate::takeovers::Takeovers,
+            crate::files::Files,
+            crate::board::Board,
+            crate::people::People,
+            // This judges whether changes are stored, so it follows every part that has records to store.
+            crate::durability::Durability,
+            crate::inquiries::Inquiries,
+            crate::member::parts::Departure,
+            crate::member::parts::Housekeeping
+        ])
+    };
+    ($part:ident, $body:block, [$($each:ty),*]) => {
+        $({
+            type $part = $each;
+            $body
+        })*
+    };
+}
+
+pub(super) use for_each_part;
+
+/// What a member needs of each of its parts.
+///
+/// The functions get the whole member, because parts use each other: claims ask [`Work`] whether this host is fit, for
+/// example. Each implementation hands its part exactly the fields that it may read or change.
+pub(super) trait Part {
+    /// Returns true if the part has no timer and a poll would change nothing, so that the member can skip it.
+    ///
+    /// A part that serves requests tells this from its own queues, so there is no flag that an input could forget to set.
+    /// A part that watches the group or the clock is never idle.
+    fn is_idle(_member: &Member) -> bool {
+        false
+    }
+
+    /// Does the work that is due, and returns true if there was any.
+    fn poll(member: &mut Member, now: Now) -> bool;
+
+    /// Returns the time at which the part must be polled, even if no input arrives.
+    fn poll_timeout(member: &Member) -> Option<Instant>;
+
+    /// Looks at a message from another member, or at a change of the reachable members.
+    ///
+    /// Returns true if the message was for this part alone. A change of the members always goes on to the other parts.
+    fn handle_extension(_member: &mut Member, _extension: &Extension, _now: Now) -> bool {
+        false
+    }
+}
+
+/// The chat sends older and waiting messages. It gets the extensions that no other part has taken, in `Member::route`.
+impl Part for ChatLayer {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.chat.poll(&mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.chat.poll_timeout()
+    }
+}
+
+/// The member judges whether it is fit for the group's job, announces that, and steers the lead.
+impl Part for Work {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.work.poll(&member.guards, &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.work.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.work.handle_extension(extension, &mut member.outbox, now.instant)
+    }
+}
+
+/// The application's guards begin and end with the leader's lease.
+impl Part for Guards {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.guards.poll(&mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        // The lease has its timer in the group.
+        None
+    }
+}
+
+/// The leader records which kind of state machine the group has, once all voters agree.
+impl Part for Choice {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.choice.poll(&member.work, &mut member.group, now)
+    }
+
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        None
+    }
+}
+
+/// The state machine gets its next task. With `--locks` the machine is the keyspace, and the locks run its tasks.
+impl Part for Replica {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        let Some(replica) = &mut member.replica else {
+            return false;
+        };
+        match &mut member.locks {
+            Some(locks) => locks.poll(replica, &member.work, &mut member.group, &mut member.outbox, now),
+            None => replica.poll(&mut member.group, &mut member.outbox, now),
+        }
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        let of_replica = member.replica.as_ref().and_then(Replica::poll_timeout);
+        let of_locks = member.locks.as_ref().and_then(Locks::poll_timeout);
+        of_replica.earliest(of_locks)
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+        if let Some(replica) = &mut member.replica
+            && replica.handle_extension(extension)
+        {
+            return true;
+        }
+        match &mut member.locks {
+            Some(locks) => locks.handle_extension(extension),
+            None => false,
+        }
+    }
+}
+
+/// The application's reads and writes of the state machine wait for a quorum.
+impl Part for Requests {
+    fn is_idle(member: &Member) -> bool {
+        member.requests.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.requests.poll(&mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.requests.poll_timeout()
+    }
+}
+
+/// Callers learn whether they have won a once-key, and the ends of their runs go into the log.
+impl Part for Claims {
+    fn is_idle(member: &Member) -> bool {
+        member.claims.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.claims.poll(&member.work, &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.claims.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.claims.handle_extension(extension, &member.group, &mut member.outbox, now)
+    }
+}
+
+/// The operator hears of failed, lost and missed runs.
+impl Part for Incidents {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.incidents.poll(&member.work, &mut member.claims, member.chat.get(), &mut member.group, now)
+    }
+
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        // Other parts wake the member every second, which is often enough for a report.
+        None
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+        member.incidents.handle_extension(extension);
+        false
+    }
+}
+
+/// Alerts from webhooks are posted, here or at another member.
+impl Part for Alerts {
+    fn is_idle(member: &Member) -> bool {
+        member.alerts.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.alerts.poll(&member.board.table, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.alerts.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.alerts.handle_extension(extension, &member.group, &mut member.outbox, now.instant)
+    }
+}
+
+/// An edited message is retracted once its correction is safe.
+impl Part for Edits {
+    fn is_idle(member: &Member) -> bool {
+        member.edits.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.edits.poll(member.chat.get_mut(), &member.group, &mut member.outbox, now.instant)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.edits.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+        member.edits.handle_extension(extension)
+    }
+}
+
+/// An operator's handovers, upgrades and changes of the voters get their verdicts.
+impl Part for Operations {
+    fn is_idle(member: &Member) -> bool {
+        member.operations.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.operations.poll(&member.work, &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.operations.poll_timeout()
+    }
+}
+
+/// The leader is asked to go on without lost voters.
+impl Part for Takeovers {
+    fn is_idle(member: &Member) -> bool {
+        member.takeovers.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.takeovers.poll(member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.takeovers.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.takeovers.handle_extension(extension, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    }
+}
+
+/// Files get their copies at other members.
+impl Part for Files {
+    fn is_idle(member: &Member) -> bool {
+        member.files.is_idle(&member.group)
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.files.poll(member.chat.get(), &member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.files.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.files.handle_extension(extension, &member.group, now.instant)
+    }
+}
+
+/// The list of open alerts follows the log.
+impl Part for Board {
+    fn is_idle(member: &Member) -> bool {
+        member.board.is_idle(&member.group)
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        let has_worked = member.board.poll(member.chat.get(), &member.group, &mut member.outbox, now);
+        // The log may have had messages that this member never showed, and somebody may still need a page about them.
+        if let Some(missed) = member.board.take_missed() {
+            member.with_people(now, |people, cx| people.handle_missed(missed, cx));
+        }
+        has_worked
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.board.poll_timeout()
+    }
+}
+
+/// Guests' devices get their private messages, and people are paged.
+impl Part for People {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.with_people(now, People::poll)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.people.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.with_people(now, |people, cx| people.handle_extension(extension, cx))
+    }
+}
+
+/// A caller learns on whose disks its change is stored.
+impl Part for Durability {
+    fn is_idle(member: &Member) -> bool {
+        member.durability.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.durability.poll(member.chat.get(), &member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.durability.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.durability.handle_extension(extension, now.instant)
+    }
+}
+
+/// `status` and `doctor` get the answers of the other hosts.
+impl Part for Inquiries {
+    fn is_idle(member: &Member) -> bool {
+        member.inquiries.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.inquiries.poll(&member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.inquiries.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
+        member.inquiries.handle_extension(extension, &member.work, &member.group, &mut member.outbox, now)
+    }
+}
+
+/// A member that was told to leave does so once its claims have nothing more to record.
+pub(super) struct Departure;
+
+impl Part for Departure {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        let is_due = member.claims.poll_departure(now.instant);
+        if is_due {
+            member.with_people(now, |people, cx| people.devices.leave(cx));
+            member.group.leave(now);
+        }
+        is_due
+    }
+
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        // The claims keep the deadline.
+        None
+    }
+}
+
+/// The tasks that only the driver can do, such as measuring the log or verifying a file. They wait for all other work.
+pub(super) struct Housekeeping;
+
+impl Part for Housekeeping {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        let Some(task) = Self::next_task(member, now.instant) else {
+            return false;
+        };
+        member.outbox.push_back(task);
+        true
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.retention.as_ref()?.poll_timeout()
+    }
+}
+
+impl Housekeeping {
+    fn next_task(member: &mut Member, now: Instant) -> Option<Output> {
+        if let Some(retention) = &mut member.retention
+            && retention.poll(now)
+        {
+            return Some(Output::MeasureLog);
+        }
+        if let Some(duty) = member.group.poll_duty() {
+            return Some(Output::Duty(duty));
+        }
+        if member.group.poll_disk_probe() {
+            return Some(Output::ProbeDisk);
+        }
+        if let Some(audits) = &mut member.audits {
+            let saved_state = member.replica.as_ref().map(Replica::saved);
+            if let Some(audit) = audits.poll(saved_state, now) {
+                return Some(audit);
+            }
+        }
+        member.group.poll_displaced().map(Output::ReadDisplaced)
+    }
+}
