@@ -8,6 +8,7 @@ use member::Member;
 use member::reports::{FileCount, HostReport};
 use transport::runtime::{spawn_blocking, timeout};
 
+use super::callers::Caller;
 use super::calls::Context;
 use super::monitor::{self, Monitor};
 use super::outputs::Outputs;
@@ -29,7 +30,8 @@ pub(crate) struct Examination {
 
 impl Examination {
     pub(crate) fn begin(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
-        let missing = cx.outputs.replies.ask(|request| cx.member.count_missing_files(request, cx.now));
+        let missing =
+            cx.outputs.replies.ask(Caller::FilesCounted, |request| cx.member.count_missing_files(request, cx.now));
         let storage = cx.outputs.storage.as_ref();
         let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));

@@ -5,6 +5,7 @@
 mod audit;
 mod backpressure;
 mod bulk;
+mod callers;
 mod calls;
 mod errands;
 mod examination;
@@ -31,6 +32,7 @@ use transport::runtime;
 
 pub(crate) use self::audit::StateAudit;
 use self::backpressure::Room;
+pub(crate) use self::callers::{Caller, Kind, answer};
 pub(crate) use self::calls::{Call, Context, Handle};
 pub(crate) use self::examination::Examination;
 pub(crate) use self::inputs::Inputs;
@@ -227,7 +229,9 @@ impl Driver {
                 let sent = member.msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
                 self.answer_in_order(msg.reply, sent);
             }
-            UserCommand::Rename { user, name, reply } => member.rename(replies.add(reply), user, name, now),
+            UserCommand::Rename { user, name, reply } => {
+                member.rename(replies.add(Caller::Renamed(reply)), user, name, now)
+            }
             UserCommand::Members(caller) => self.answer_in_order(caller, self.member.group().members()),
             UserCommand::Add { reply, .. } if reply.is_canceled() => {}
             UserCommand::Add { id, name, inbox, reply } => {

@@ -13,6 +13,7 @@ use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
 
 use super::bulk::Bulk;
+use super::callers::{Caller, answer};
 use super::layers::Layers;
 use super::readers::Readers;
 use super::replies::Replies;
@@ -110,27 +111,27 @@ impl Outputs {
                 }
             }
             Output::RecordChanged(person) => self.readers.push(Update::Record(person)),
-            Output::Placed(id, is_here) => self.answer(id, is_here),
-            Output::Claimed(id, verdict) => self.answer(id, verdict),
-            Output::Answered(id, answer) => self.replies.handle_answer(id, answer),
-            Output::RunEnded(id) => self.answer(id, ()),
-            Output::Edited(id, outcome) => self.answer(id, outcome),
-            Output::AlertAnswered(id, answer) => self.answer(id, answer),
-            Output::VotersChanged(id, verdict) => self.answer(id, verdict),
-            Output::GivenUp(id, verdict) => self.answer(id, verdict),
-            Output::TakenOver(id, verdict) => self.answer(id, verdict),
-            Output::ClocksCompared(id, offsets) => self.answer(id, offsets),
-            Output::Settled(id, settlement) => self.answer(id, settlement),
-            Output::CaughtUp(id, index) => self.answer(id, index),
-            Output::FilesCounted(id, count) => self.answer(id, count),
-            Output::Readiness(id, verdict) => self.answer(id, verdict),
-            Output::HostsAnswered(id, answers) => self.answer(id, answers),
-            Output::LeadExplained(id, why) => self.answer(id, why),
+            Output::Placed(id, is_here) => answer!(self.caller(id), Placed, is_here),
+            Output::Claimed(id, verdict) => answer!(self.caller(id), Claimed, verdict),
+            Output::Answered(id, answer) => answer!(self.replies.take(id), Answered, answer),
+            Output::RunEnded(id) => answer!(self.caller(id), RunEnded, ()),
+            Output::Edited(id, outcome) => answer!(self.caller(id), Edited, outcome),
+            Output::AlertAnswered(id, answer) => answer!(self.caller(id), AlertAnswered, answer),
+            Output::VotersChanged(id, verdict) => answer!(self.caller(id), VotersChanged, verdict),
+            Output::GivenUp(id, verdict) => answer!(self.caller(id), GivenUp, verdict),
+            Output::TakenOver(id, verdict) => answer!(self.caller(id), TakenOver, verdict),
+            Output::ClocksCompared(id, offsets) => answer!(self.caller(id), ClocksCompared, offsets),
+            Output::Settled(id, settlement) => answer!(self.caller(id), Settled, settlement),
+            Output::CaughtUp(id, index) => answer!(self.caller(id), CaughtUp, index),
+            Output::FilesCounted(id, count) => answer!(self.caller(id), FilesCounted, count),
+            Output::Readiness(id, verdict) => answer!(self.caller(id), Readiness, verdict),
+            Output::HostsAnswered(id, answers) => answer!(self.caller(id), HostsAnswered, answers),
+            Output::LeadExplained(id, why) => answer!(self.caller(id), LeadExplained, why),
             Output::TakeoverBegun => {}
-            Output::Runs(id, list) => self.answer(id, list),
-            Output::Upgraded(id, verdict) => self.answer(id, verdict),
-            Output::HandedOver(id, verdict) => self.answer(id, verdict),
-            Output::GuestRemoved(id, receipt, files) => self.answer(id, (receipt, files)),
+            Output::Runs(id, list) => answer!(self.caller(id), Runs, list),
+            Output::Upgraded(id, verdict) => answer!(self.caller(id), Upgraded, verdict),
+            Output::HandedOver(id, verdict) => answer!(self.caller(id), HandedOver, verdict),
+            Output::GuestRemoved(id, receipt, files) => answer!(self.caller(id), GuestRemoved, (receipt, files)),
             Output::Replicating(upload, bytes) => self.replies.handle_replicating(upload, bytes),
             Output::Replicated(upload, copies) => self.replies.handle_replicated(upload, copies),
             other => return Some(other),
@@ -156,14 +157,14 @@ impl Outputs {
                 self.readers.flush();
                 self.replies.handle_delivered(message, delivered);
             }
-            Output::Members(id, answer) => self.answer(id, answer),
-            Output::Calculated(id, answer) => self.answer(id, answer),
-            Output::Requested(id, answer) => self.answer(id, answer),
-            Output::Removed(id, answer) => self.answer(id, answer),
-            Output::Allowed(id, answer) => self.answer(id, answer),
-            Output::Proposed(id, answer) => self.answer(id, answer),
-            Output::Voted(id, answer) => self.answer(id, answer),
-            Output::Renamed(id, answer) => self.answer(id, answer),
+            Output::Members(id, answer) => answer!(self.caller(id), Members, answer),
+            Output::Calculated(id, answer) => answer!(self.caller(id), Calculated, answer),
+            Output::Requested(id, answer) => answer!(self.caller(id), Requested, answer),
+            Output::Removed(id, answer) => answer!(self.caller(id), Removed, answer),
+            Output::Allowed(id, answer) => answer!(self.caller(id), Allowed, answer),
+            Output::Proposed(id, answer) => answer!(self.caller(id), Proposed, answer),
+            Output::Voted(id, answer) => answer!(self.caller(id), Voted, answer),
+            Output::Renamed(id, answer) => answer!(self.caller(id), Renamed, answer),
             Output::User(id, outcome) => self.users.handle_admission(id, outcome),
             Output::Direct(direct) => {
                 // The user first hears what happened before the message.
@@ -175,9 +176,10 @@ impl Outputs {
         None
     }
 
-    fn answer(&mut self, id: u64, answer: impl std::any::Any) {
+    /// Returns the caller of a request that has its answer. It first hears of all that happened before that answer.
+    fn caller(&mut self, request: u64) -> Option<Caller> {
         self.readers.flush();
-        self.replies.handle_answer(id, answer);
+        self.replies.take(request)
     }
 
     fn send(&mut self, to: Vec<PeerId>, message: &Outgoing) {

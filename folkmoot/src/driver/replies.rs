@@ -1,6 +1,5 @@
 //! The callers that wait for an answer, each with the event that brings it.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 
 use chat::Kept;
@@ -8,6 +7,7 @@ use futures::channel::oneshot;
 use group::{AppendError, BacklogFull, Delivery, Ended, Event, Member, SayError};
 use history::{Fate, Index, MessageId};
 
+use super::callers::{Caller, Kind};
 use crate::messaging::commands::Submit;
 use crate::settings::error::BuildError;
 
@@ -31,8 +31,8 @@ pub(crate) struct Replies {
     started: Option<Started>,
     /// The answers about messages that are not out yet. All callers of one turn wake up together.
     sent: Vec<(Submit, Result<(), SayError>)>,
-    /// The `oneshot::Sender` of each open request, whose type is that of the request's answer.
-    requests: BTreeMap<u64, Box<dyn Any + Send + Sync>>,
+    /// The caller of each open request, by the request's number.
+    requests: BTreeMap<u64, Caller>,
     next_request: u64,
     deliveries: BTreeMap<MessageId, Vec<oneshot::Sender<Delivery>>>,
     /// The callers that wait until the group confirms their entries.
@@ -68,16 +68,16 @@ impl Replies {
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
-    pub(crate) fn add<T: Send + 'static>(&mut self, caller: oneshot::Sender<T>) -> u64 {
+    pub(crate) fn add(&mut self, caller: Caller) -> u64 {
         let id = self.next_number();
-        self.requests.insert(id, Box::new(caller));
+        self.requests.insert(id, caller);
         id
     }
 
     /// Starts a request of the driver's own, and returns its answer.
-    pub(super) fn ask<T: Send + 'static>(&mut self, start: impl FnOnce(u64)) -> oneshot::Receiver<T> {
+    pub(super) fn ask<T>(&mut self, kind: Kind<T>, start: impl FnOnce(u64)) -> oneshot::Receiver<T> {
         let (caller, answer) = oneshot::channel();
-        start(self.add(caller));
+        start(self.add(kind(caller)));
         answer
     }
 
@@ -131,11 +131,9 @@ impl Replies {
         }
     }
 
-    /// Answers the caller whose request has an answer, if it still waits.
-    pub(crate) fn handle_answer<T: 'static>(&mut self, id: u64, answer: T) {
-        if let Some(caller) = self.requests.remove(&id) {
-            let _ = caller.downcast::<oneshot::Sender<T>>().expect("a request has one type of answer").send(answer);
-        }
+    /// Ends a request, and returns its caller if there is one.
+    pub(crate) fn take(&mut self, request: u64) -> Option<Caller> {
+        self.requests.remove(&request)
     }
 
     pub(super) fn handle_replicating(&self, upload: u64, bytes: u64) {

@@ -10,7 +10,7 @@ use member::{ClaimError, Member, RunList, Verdict, confirm_timeout};
 use transport::runtime;
 
 use super::Node;
-use crate::driver::Context;
+use crate::driver::{Caller, Context};
 use crate::notice::Notice;
 
 /// The outcome of [`Node::claim`].
@@ -72,7 +72,7 @@ impl Node {
     /// The group has no fixed voters, or the member has left.
     pub async fn runs(&self) -> Result<RunList, ClaimError> {
         let listed: Result<RunList, ClaimError> =
-            self.ask(|cx, reply| cx.member.list_runs(cx.outputs.replies.add(reply), cx.now)).await?;
+            self.ask(|cx, reply| cx.member.list_runs(cx.outputs.replies.add(Caller::Runs(reply)), cx.now)).await?;
         let mut list = listed?;
         // A snapshot below level 3 has no texts, so after a restart they are only in the stored log.
         let runs = list.runs.clone();
@@ -109,7 +109,7 @@ impl Node {
         let (reply, confirmed) = oneshot::channel::<()>();
         let begin = move |cx: Context<'_>| {
             let replies = &mut cx.outputs.replies;
-            let request = if claim.is_some() { replies.add(reply) } else { replies.next_number() };
+            let request = if claim.is_some() { replies.add(Caller::RunEnded(reply)) } else { replies.next_number() };
             cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
             Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
         };
@@ -142,7 +142,7 @@ impl Node {
     ) -> Result<Claim, ClaimError> {
         let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
         let claimed = self.call(move |cx| {
-            let claim = cx.outputs.replies.add(reply);
+            let claim = cx.outputs.replies.add(Caller::Claimed(reply));
             begin(cx.member, claim, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
             Turn { node, claim: Some(claim), id: None, progress: Progress::Untold }
@@ -172,7 +172,7 @@ impl Node {
     async fn confirm_end(&self, end: impl FnOnce(&mut Member, u64) + Send + 'static) -> bool {
         let (reply, confirmed) = oneshot::channel::<()>();
         let begin = move |cx: Context<'_>| {
-            end(cx.member, cx.outputs.replies.add(reply));
+            end(cx.member, cx.outputs.replies.add(Caller::RunEnded(reply)));
             confirm_timeout(cx.member.group())
         };
         let Ok(limit) = self.call(begin).await else { return false };

@@ -6,6 +6,7 @@ use member::CallId;
 use member::personal::{Changes, Device, Report};
 
 use super::Node;
+use crate::driver::Caller;
 use crate::notice::{Notice, Notices};
 
 /// A guest's device, which counts as connected until this is dropped.
@@ -31,7 +32,7 @@ impl Node {
     /// Returns true if a sharing device that connects here must take its guest.
     #[doc(hidden)]
     pub async fn place_guest(&self, person: Person) -> Result<bool, Ended> {
-        self.ask_member(move |member, request, now| member.place_guest(request, person, now)).await
+        self.ask_member(Caller::Placed, move |member, request, now| member.place_guest(request, person, now)).await
     }
 
     /// Returns true if an older member has taken a guest, so that no device here gets their private messages.

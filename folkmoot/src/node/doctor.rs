@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use group::{Ended, Name};
 use member::Member;
-use member::reports::{ClockOffsets, HostAnswer};
+use member::reports::HostAnswer;
 use transport::runtime;
 
 use super::Node;
-use crate::driver::{Examination, StateAudit};
+use crate::driver::{Caller, Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
 use crate::status::{coverage, foreigners, laptops, setup};
@@ -57,7 +57,7 @@ impl Node {
     /// Adds what the other members find on their own hosts.
     #[doc(hidden)]
     pub async fn diagnose_cluster(&self) -> Result<Diagnosis, Ended> {
-        let clocks = self.ask_member::<ClockOffsets>(Member::compare_clocks);
+        let clocks = self.ask_member(Caller::ClocksCompared, Member::compare_clocks);
         let (mut findings, (me, answers), offsets) = futures::try_join!(self.diagnose(), self.ask_hosts(), clocks)?;
         findings.extend(setup::clocks(&offsets));
         let possible_hosts = self.call(|cx| coverage::possible_hosts(cx.member)).await?;
@@ -74,7 +74,7 @@ impl Node {
 
     /// Returns this member's name, and every host's answer including its own.
     async fn ask_hosts(&self) -> Result<(Name, BTreeMap<Name, HostAnswer>), Ended> {
-        let others = self.ask_member::<BTreeMap<Name, HostAnswer>>(Member::ask_hosts);
+        let others = self.ask_member(Caller::HostsAnswered, Member::ask_hosts);
         let (mut answers, examination) = futures::try_join!(others, self.examine())?;
         self.call(move |cx| {
             let me = cx.member.group().name().clone();

@@ -10,6 +10,7 @@ use overlay::PeerId;
 use transport::runtime;
 
 use super::Node;
+use crate::driver::Caller;
 
 /// The longest wait for a complete list of alerts. The shell waits longer for its reply.
 const ALERTS_TIMEOUT: Duration = Duration::from_secs(4);
@@ -167,6 +168,8 @@ impl Hooks<'_> {
     ///
     /// See [`AlertError`]. It is safe to post the alert again.
     pub async fn post(self, alert: Alert) -> Result<(), AlertError> {
-        self.0.ask_member(|member, request, now| member.deliver_alert(request, alert, now)).await?
+        self.0
+            .ask_member(Caller::AlertAnswered, |member, request, now| member.deliver_alert(request, alert, now))
+            .await?
     }
 }

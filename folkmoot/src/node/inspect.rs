@@ -12,6 +12,7 @@ use overlay::PeerId;
 use store::AuditReport;
 
 use super::Node;
+use crate::driver::Caller;
 use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::status::reports::Details;
@@ -111,27 +112,30 @@ impl Node {
     ///
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
-        Ok(self.ask_member::<Result<(), Unready>>(Member::check_readiness).await?.err())
+        Ok(self.ask_member(Caller::Readiness, Member::check_readiness).await?.err())
     }
 
     /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
     #[doc(hidden)]
     pub async fn files_only_at(&self, holder: PeerId) -> Result<usize, Ended> {
-        let count: Option<FileCount> =
-            self.ask_member(move |member, request, now| member.count_files_only_at(request, holder, now)).await?;
+        let count: Option<FileCount> = self
+            .ask_member(Caller::FilesCounted, move |member, request, now| {
+                member.count_files_only_at(request, holder, now)
+            })
+            .await?;
         Ok(count.map_or(0, |count| count.at_risk))
     }
 
     /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.
     #[doc(hidden)]
     pub async fn catch_up(&self) -> Result<Option<u64>, Ended> {
-        self.ask_member(Member::catch_up).await
+        self.ask_member(Caller::CaughtUp, Member::catch_up).await
     }
 
     /// Returns why the highest-ranked member in reach does not lead, if another does.
     #[doc(hidden)]
     pub async fn passed_over(&self) -> Result<Option<PassedOver>, Ended> {
-        self.ask_member(Member::explain_lead).await
+        self.ask_member(Caller::LeadExplained, Member::explain_lead).await
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history

@@ -8,6 +8,7 @@ use group::{Ended, Leader, Name};
 use overlay::PeerId;
 
 use super::Node;
+use crate::driver::Caller;
 use crate::services::leading::{Leading, Wait};
 use crate::time::clock::now;
 
@@ -56,7 +57,8 @@ impl Node {
     /// This member does not lead, there is no such successor or it must not work, or nobody took over.
     pub async fn step_down(&self, heir: Option<&str>) -> Result<Leader, StepDownError> {
         let heir = heir.map(str::to_owned);
-        self.ask_member(move |member, request, now| member.hand_over(request, heir.as_deref(), now)).await?
+        self.ask_member(Caller::HandedOver, move |member, request, now| member.hand_over(request, heir.as_deref(), now))
+            .await?
     }
 
     /// Returns the tags of this member and of those in reach, as far as they have any.
@@ -105,7 +107,7 @@ impl Node {
     ///
     /// See [`UpgradeError`].
     pub async fn upgrade(&self) -> Result<Level, UpgradeError> {
-        self.ask_member(member::Member::upgrade).await?
+        self.ask_member(Caller::Upgraded, member::Member::upgrade).await?
     }
 
     /// Raises a group with fixed voters to `goal` and no further, which keeps the way back to the versions that
@@ -115,7 +117,7 @@ impl Node {
     ///
     /// See [`UpgradeError`].
     pub async fn upgrade_to(&self, goal: Level) -> Result<Level, UpgradeError> {
-        self.ask_member(move |member, request, now| member.upgrade_to(request, goal, now)).await?
+        self.ask_member(Caller::Upgraded, move |member, request, now| member.upgrade_to(request, goal, now)).await?
     }
 
     /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any
@@ -128,7 +130,8 @@ impl Node {
     /// See [`VotersError`].
     pub async fn set_voters(&self, count: usize) -> Result<(), VotersError> {
         let count = count.try_into()?;
-        self.ask_member(move |member, request, now| member.set_voters(request, count, now)).await?
+        self.ask_member(Caller::VotersChanged, move |member, request, now| member.set_voters(request, count, now))
+            .await?
     }
 
     /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.

@@ -8,7 +8,7 @@ use member::Removable;
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::follow_secrets;
+use crate::driver::{Caller, follow_secrets};
 use crate::messaging::inbox::PrivateLines;
 use crate::messaging::user::User;
 
@@ -74,8 +74,10 @@ impl Lobby<'_> {
     /// Does the same for a known guest. Returns the members not reached yet, and the number of retracted files.
     #[doc(hidden)]
     pub async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
-        let (receipt, files) =
-            self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, now)).await?;
+        let (receipt, files) = self
+            .0
+            .ask_member(Caller::GuestRemoved, move |member, request, now| member.remove_guest(request, guest, now))
+            .await?;
         Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }
 }

@@ -6,6 +6,7 @@ use member::Member;
 use member::locks::{LockError, LockOptions, Request, Response};
 
 use super::Node;
+use crate::driver::Caller;
 use crate::services::lock::{HeldLock, Lock, RevokedLock, Ticket};
 
 impl Node {
@@ -122,6 +123,7 @@ impl Node {
 
     #[doc(hidden)]
     pub async fn ask_keyspace(&self, request: Request) -> Result<Response, LockError> {
-        self.ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(reply), request, cx.now)).await?
+        self.ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(Caller::Answered(reply)), request, cx.now))
+            .await?
     }
 }

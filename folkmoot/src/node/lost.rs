@@ -5,6 +5,7 @@ use member::takeovers::{GiveUpError, LostMember, NotLost, TakenOver};
 use overlay::PeerId;
 
 use super::Node;
+use crate::driver::Caller;
 
 impl Node {
     /// Returns the voters that the group lacks for a quorum, or `None` if its voters are fixed.
@@ -38,7 +39,8 @@ impl Node {
     /// Has the leader take over without the named voters, and waits a while for a quorum.
     #[doc(hidden)]
     pub async fn request_takeover(&self, lost: Vec<String>) -> Result<Result<TakenOver, GiveUpError>, Ended> {
-        self.ask_member(move |member, request, now| member.request_takeover(request, lost, now)).await
+        self.ask_member(Caller::TakenOver, move |member, request, now| member.request_takeover(request, lost, now))
+            .await
     }
 
     /// Returns whom a name or an id means in `remove --lost`.
@@ -51,12 +53,12 @@ impl Node {
     /// Removes an absent member, gives up its vote, and waits until messages are confirmed.
     #[doc(hidden)]
     pub async fn remove_lost(&self, lost: LostMember) -> Result<Result<(), GiveUpError>, Ended> {
-        self.ask_member(move |member, request, now| member.remove_lost(request, lost, now)).await
+        self.ask_member(Caller::GivenUp, move |member, request, now| member.remove_lost(request, lost, now)).await
     }
 
     /// Gives up votes without removing anybody, and waits until messages are confirmed.
     #[doc(hidden)]
     pub async fn give_up_voters(&self, voters: Vec<PeerId>) -> Result<Result<(), GiveUpError>, Ended> {
-        self.ask_member(move |member, request, now| member.give_up_voters(request, voters, now)).await
+        self.ask_member(Caller::GivenUp, move |member, request, now| member.give_up_voters(request, voters, now)).await
     }
 }

@@ -7,7 +7,7 @@ use secure::SecretId;
 use serde::Serialize;
 
 use super::Node;
-use crate::driver::follow_secrets;
+use crate::driver::{Caller, follow_secrets};
 
 /// The accounts of a group, through one member: see [`Node::people`]. [`Guests`](crate::Guests) lists them.
 #[derive(Clone, Copy, Debug)]
@@ -131,7 +131,9 @@ impl People<'_> {
         let by = self.0.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
         let (receipt, files) = self
             .0
-            .ask_member(move |member, request, now| member.remove_guest_as(request, Person::of(id), by, now))
+            .ask_member(Caller::GuestRemoved, move |member, request, now| {
+                member.remove_guest_as(request, Person::of(id), by, now)
+            })
             .await?;
         Ok((id, self.0.settle(vec![receipt]).await?.stored()?, files))
     }

@@ -5,6 +5,7 @@ use member::Removable;
 use overlay::PeerId;
 
 use super::Node;
+use crate::driver::{Caller, answer};
 
 impl Node {
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -17,7 +18,9 @@ impl Node {
     /// The leader refuses, no leader answered within 5 s, or this member has left. A removal that would bar a
     /// majority of the fixed voters fails too, as if no leader had answered.
     pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
-        self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
+        self.ask_group(Caller::Removed, move |group, id, now| group.remove(id, name, now))
+            .await
+            .map_err(LeaderError::from)?
     }
 
     /// Lets a removed peer join again.
@@ -26,16 +29,18 @@ impl Node {
     ///
     /// The peer is not barred, no leader answered within 5 s, or this member has left.
     pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
-        self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
+        self.ask_group(Caller::Allowed, move |group, id, now| group.allow(id, peer, now))
+            .await
+            .map_err(LeaderError::from)?
     }
 
     /// Returns `None` if the leader is too old to tell this member from another of that name.
     #[doc(hidden)]
     pub async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
         let asked = self.ask(move |cx, reply| {
-            let id = cx.outputs.replies.add::<Result<PeerId, RemoveError>>(reply);
+            let id = cx.outputs.replies.add(Caller::Removed(reply));
             if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
-                cx.outputs.replies.handle_answer(id, Err::<PeerId, RemoveError>(group::RemoveRefusal::Unknown.into()));
+                answer!(cx.outputs.replies.take(id), Removed, Err(group::RemoveRefusal::Unknown.into()));
             }
         });
         match asked.await.map_err(LeaderError::from)? {

@@ -21,7 +21,7 @@ use transport::runtime;
 use super::Node;
 use super::archive::{Found, Hidden};
 use super::upload::{Offer, Stored};
-use crate::driver::Context;
+use crate::driver::{Caller, Context};
 use crate::messaging::commands::Submit;
 use crate::messaging::query::Post;
 use crate::messaging::user::User;
@@ -183,7 +183,7 @@ impl<'a> Speaker<'a> {
         };
         let author = self.id();
         let text = text.to_owned();
-        let edited = self.node.ask_member::<Result<_, EditError>>(move |member, request, now| {
+        let edited = self.node.ask_member(Caller::Edited, move |member, request, now| {
             member.edit(request, author, &post.line.message, &post.annotation, &text, now);
         });
         match edited.await.map_err(SayError::from)?? {
