@@ -27,6 +27,7 @@ mod removal;
 pub(crate) mod reply;
 pub(crate) mod reports;
 mod requests;
+pub(crate) mod reread;
 mod rooms;
 mod rules;
 mod table;
@@ -55,7 +56,6 @@ pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::rooms::without_oldest;
 pub(crate) use self::rules::Permission;
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
-use crate::admission::following::reread_secrets;
 use crate::display::links::links;
 
 /// A command with its arguments.
@@ -255,7 +255,7 @@ impl Command {
     async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
         let (room, command) = self.split();
         if command.grants_access() {
-            reread_secrets().await;
+            reread::reread_secrets().await;
         }
         command.dispatch(room.as_deref(), user, node).await
     }
