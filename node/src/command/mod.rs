@@ -9,6 +9,7 @@ mod arguments;
 mod author;
 pub(crate) mod backup;
 pub(crate) mod chosen_name;
+pub(crate) mod definition;
 pub(crate) mod doctor;
 mod error;
 mod fields;
@@ -48,6 +49,7 @@ pub(crate) use self::arguments::level;
 pub(crate) use self::arguments::{Arguments, Destination, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
+pub(crate) use self::definition::{Form, Handling, Report, Wait};
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
 pub(crate) use self::files::resolve_file;
@@ -55,7 +57,7 @@ pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::rooms::without_oldest;
 pub(crate) use self::rules::Permission;
-pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
+pub(crate) use self::table::{DAY, definitions, read, subcommands};
 use crate::display::links::links;
 
 /// A command with its arguments.

@@ -38,7 +38,7 @@ fn has(reply: Reply, fields: Value) {
 #[test]
 fn the_guide_lists_every_command() {
     let guide = include_str!("../../../docs/reference/commands.md");
-    for Form { name, .. } in COMMANDS.iter().map(|command| &command.form) {
+    for name in table::json_names() {
         assert!(guide.contains(&format!(r#"`{{"do":"{name}""#)), "{name}");
     }
 }

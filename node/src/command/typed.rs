@@ -1,11 +1,11 @@
 //! The lines that a person types, and their parser.
 
-use std::iter::once;
 use std::path::PathBuf;
 
 use folkmoot::{Index, Name, mention, text};
 
-use crate::command::{self, Arguments, COMMANDS, Command, Form, Motion, Target};
+use crate::command::definition::Typing;
+use crate::command::{self, Arguments, Command, Form, Motion, Target};
 
 /// The meaning of a typed line.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,46 +20,20 @@ pub(crate) enum Typed {
     Command(Command),
 }
 
-/// The form of a takeover, which a person types twice.
-static TAKEOVER: Form = Form {
-    name: "takeover",
-    arguments: "",
-    does: "goes on without members that are dead; says first what may be lost",
-};
-
-/// The other commands that only a person has, or types in another form than programs.
-static OWN: [Form; 5] = [
-    Form { name: "all", arguments: "TEXT", does: "says a text that calls everyone" },
-    Form { name: "here", arguments: "TEXT", does: "the same" },
-    Form {
-        name: "invite",
-        arguments: "[once]",
-        does: "prints an invitation for newcomers; once: for one, within a day",
-    },
-    Form { name: "help", arguments: "", does: "this table" },
-    Form { name: "exit", arguments: "", does: "leaves the group and ends the program; Ctrl-C and Ctrl-D do the same" },
-];
-
-/// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 20] = [
-    "say", "invite", "takeover", "events", "leave", "upgrade", "voters", "lead", "release", "once", "finish", "upload",
-    "download", "backup", "lock", "alive", "locks", "resume", "unlock", "runs",
-];
-
-/// The commands that were names before they were commands. After an `@`, a known person of that name wins.
-const ALSO_NAMES: [&str; 12] =
-    ["all", "here", "topic", "hook", "files", "person", "room", "react", "unreact", "ack", "edit", "alerts"];
-
-/// Returns the forms of all commands that a person can type, without their sign.
+/// Returns the forms of the commands that a person can type in a terminal, in a pipe and on the page.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
-    let shared = COMMANDS.iter().map(|command| &command.form).filter(|form| !REPLACED.contains(&form.name));
-    // A takeover concerns the history, so it stands behind the search.
-    shared.flat_map(|form| once(form).chain((form.name == "search").then_some(&TAKEOVER))).chain(&OWN)
+    command::definitions().filter_map(|command| match &command.typing {
+        Typing::Everywhere(form) => Some(form),
+        Typing::Nowhere | Typing::TerminalOnly(_) => None,
+    })
 }
 
 /// Returns true if a word after an `@` is a command even where somebody has that name.
 pub(crate) fn is_command(word: &str) -> bool {
-    forms().any(|form| form.name.eq_ignore_ascii_case(word) && !ALSO_NAMES.contains(&form.name))
+    command::definitions().any(|command| {
+        let is_typed = matches!(command.typing, Typing::Everywhere(_));
+        is_typed && !command.yields_to_person && command.name.eq_ignore_ascii_case(word)
+    })
 }
 
 /// Returns the form of a command as the person types it.
@@ -151,7 +125,7 @@ pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
 }
 
 /// Returns the text of `/r TEXT`, which answers a private message. Only a terminal has this command, because it depends
-/// on what the person has seen. As with [`ALSO_NAMES`], `@r` means a person if that is one of `names`.
+/// on what the person has seen. `@r` means a person instead if that is one of `names`.
 pub(crate) fn answer<'a>(draft: &'a str, names: &[Name]) -> Option<&'a str> {
     let (word, rest) = first_word(draft.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c)));
     let is_command = match word.strip_suffix(['r', 'R'])? {

@@ -1,8 +1,15 @@
-//! A terminal's help: all commands on one screen of 80 by 24, and each with an example (pure).
+//! A terminal's help, which is made from the table of commands (pure).
+//!
+//! `/help` shows all commands on one screen of 80 by 24, in rows such as `Decide  /propose TEXT  /consent N`.
+//! `/help consent` explains that one command, with its examples. A terminal has all commands that can be typed in a pipe
+//! or on the page, and some of its own.
+
+use std::collections::BTreeMap;
 
 use folkmoot::text::quote;
 
-use crate::command::{Form, typed};
+use crate::command::definition::{Definition, Topic, Typing};
+use crate::command::{self, Form, typed};
 
 /// The width of the overview, which leaves the last column of a standard terminal free.
 const COLUMNS: usize = 79;
@@ -12,65 +19,6 @@ const TITLE_COLUMNS: usize = 9;
 
 /// The longest arguments in the overview. Longer ones are left to the command's own help.
 const MAX_ARGUMENTS: usize = 13;
-
-/// The commands that only a terminal has, or that do more there.
-static OWN: [Form; 15] = [
-    own("me", "TEXT", "tells everyone what you are doing, as in: * Bob waves"),
-    own("r", "TEXT", "answers the last private message, and reaches its sender alone"),
-    own("show", "[MESSAGE]", "shows a message in full, by default the latest folded alert"),
-    own("history", "[#ROOM] [N]", "shows the last N messages (20) with their numbers and times"),
-    own("unread", "", "shows the private messages and calls that you have not seen"),
-    own("join", "ROOM", "enters a room and shows its latest messages; /join main goes back"),
-    own("room", "[NAME]", "lists the rooms with unread counts, or enters, creates or archives one"),
-    own("fetch", "ID [PATH]", "saves a file, by default under its name in the current folder"),
-    own("who", "", "lists the members with their addresses, as /members does"),
-    own("names", "", "lists the names of those who are here"),
-    own("here", "TEXT", "says a text that calls everyone, as /all does"),
-    own("clear", "", "clears the screen; /history still has the messages"),
-    own("help", "[COMMAND]", "lists the commands, or explains one"),
-    own("quit", "", "leaves the group and ends the program; words after it are not sent"),
-    own("exit", "", "leaves, as do /quit, and Ctrl-C or Ctrl-D at an empty prompt"),
-];
-
-/// The groups with their examples. A command belongs to the group that has its examples, which stand together.
-const GROUPS: [(&str, &[&str]); 11] = [
-    (
-        "Write",
-        &["me waves", "msg bob are you free?", "r in five minutes", "waiting", "all lunch is here", "here any news?"],
-    ),
-    ("Respond", &["reply #12 I agree", "react #12 +1", "unreact #12 +1", "edit last see you at six", "retract #12"]),
-    (
-        "Read",
-        &["unread", "history 50", "history #db", "search \"disk full\" from:bob", "search #db backup*", "show #12"],
-    ),
-    (
-        "Rooms",
-        &["join db", "room", "room new db Databases", "room archive db", "room reopen db", "topic Release on Friday"],
-    ),
-    (
-        "Files",
-        &["send ~/notes.txt", "fetch 3fa9c1d2", "fetch 3fa9c1d2 ~/Downloads", "files", "files #db", "discard 3fa9c1d2"],
-    ),
-    ("Alerts", &["alerts", "alerts take 7c1e90ab", "ack #12", "ack #db", "hook new grafana room db"]),
-    (
-        "People",
-        &[
-            "who",
-            "names",
-            "members",
-            "nick robert",
-            "invite once",
-            "web close",
-            "person add ana",
-            "remove bob",
-            "allow 01890a5d-ac96-774b-bcce-b302099a8057",
-        ],
-    ),
-    ("Decide", &["propose tea at five", "consent 3", "reject 3", "proposals"]),
-    ("Leader", &["leader", "leaders", "step-down carol", "calc 2*(3+4)"]),
-    ("Health", &["status", "doctor", "takeover"]),
-    ("Terminal", &["help reply", "clear", "quit", "exit"]),
-];
 
 const INTRODUCTION: &str = "Type a message and press Enter. Alt-Enter adds a line. @NAME calls somebody.";
 
@@ -82,7 +30,21 @@ Tab completes commands, names, rooms and paths. Ctrl-C clears a draft.
 
 /// Returns the forms of all commands that a terminal has.
 pub(super) fn forms() -> impl Iterator<Item = &'static Form> {
-    typed::forms().filter(|form| OWN.iter().all(|own| own.name != form.name)).chain(&OWN)
+    command::definitions().filter_map(form_in_terminal)
+}
+
+/// Returns the form of a definition, if that definition applies in a terminal.
+fn form_in_terminal(command: &Definition) -> Option<&Form> {
+    match &command.typing {
+        Typing::Nowhere => None,
+        // A terminal's own form of a command hides the common one.
+        Typing::Everywhere(_) if has_terminal_form(command.name) => None,
+        Typing::Everywhere(form) | Typing::TerminalOnly(form) => Some(form),
+    }
+}
+
+fn has_terminal_form(name: &str) -> bool {
+    command::definitions().any(|command| matches!(command.typing, Typing::TerminalOnly(_)) && command.name == name)
 }
 
 pub(super) fn form(name: &str) -> Option<&'static Form> {
@@ -96,11 +58,9 @@ pub(super) fn usage(form: &Form) -> String {
 /// Returns the answer to `/help`.
 pub(super) fn overview() -> String {
     let mut rows = vec![INTRODUCTION.to_owned()];
-    for (title, examples) in GROUPS {
-        let mut names: Vec<_> = examples.iter().copied().map(command_of).collect();
-        names.dedup();
-        let mut row = format!("{title:TITLE_COLUMNS$}");
-        for form in names.into_iter().filter_map(form) {
+    for (topic, entries) in topics() {
+        let mut row = format!("{:TITLE_COLUMNS$}", topic.title());
+        for Entry { form, .. } in entries {
             let entry = if form.arguments.len() > MAX_ARGUMENTS { format!("/{} ...", form.name) } else { usage(form) };
             let entry = format!("  {entry}");
             if row.len() + entry.len() > COLUMNS {
@@ -111,6 +71,28 @@ pub(super) fn overview() -> String {
         rows.push(row);
     }
     format!("{}\n{NOTES}", rows.join("\n"))
+}
+
+/// A command in the overview.
+struct Entry {
+    position: u8,
+    form: &'static Form,
+}
+
+/// Returns the commands of each topic, in the order of the overview.
+fn topics() -> BTreeMap<Topic, Vec<Entry>> {
+    let mut topics: BTreeMap<Topic, Vec<Entry>> = BTreeMap::new();
+    for command in command::definitions() {
+        if let Some(help) = &command.terminal_help
+            && let Some(form) = form_in_terminal(command)
+        {
+            topics.entry(help.topic).or_default().push(Entry { position: help.position, form });
+        }
+    }
+    for entries in topics.values_mut() {
+        entries.sort_by_key(|entry| entry.position);
+    }
+    topics
 }
 
 /// Returns the answer to `/help COMMAND`.
@@ -129,19 +111,14 @@ pub(super) fn explain(given: &str) -> Result<String, String> {
         ));
     };
     let mut rows = vec![usage(form), format!("  {}", form.does)];
-    for (_, examples) in GROUPS {
-        let own = examples.iter().filter(|example| command_of(example) == form.name);
-        rows.extend(own.map(|example| format!("  example: /{example}")));
+    for command in command::definitions() {
+        if command.name == form.name
+            && let Some(help) = &command.terminal_help
+        {
+            rows.extend(help.examples.iter().map(|example| format!("  example: /{example}")));
+        }
     }
     Ok(rows.join("\n"))
-}
-
-fn command_of(example: &str) -> &str {
-    example.split(' ').next().unwrap_or(example)
-}
-
-const fn own(name: &'static str, arguments: &'static str, does: &'static str) -> Form {
-    Form { name, arguments, does }
 }
 
 #[cfg(test)]

@@ -9,9 +9,10 @@ use structopt::clap::{App, AppSettings, ArgMatches};
 use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::{HELP_WIDTH, SETTINGS};
-use super::operands::{fields, subcommand};
+use super::operands;
 use super::values::path;
-use crate::command::{COMMANDS, Handling, Report};
+use crate::command::definition::{Parameter, Parser, Subcommand};
+use crate::command::{self, Handling, Report};
 use crate::display::clock;
 use crate::settings::place::{Place, Target};
 
@@ -185,32 +186,43 @@ impl StructOpt for Asking {
 
     fn from_clap(matches: &ArgMatches<'_>) -> Self {
         let Arguments { member, group, control, json, .. } = Arguments::from_clap(matches);
-        let (name, given) = (matches.subcommand().0, matches.subcommand().1.unwrap_or(matches));
-        let question = if let Some(command) =
-            COMMANDS.iter().find(|command| command.shell.is_some() && command.form.name == name)
-        {
-            let fields = fields(command, given);
-            let check = given.is_present("check");
-            let source = match name {
-                _ if given.is_present("stdin") => TextSource::Stdin,
-                "say" | "msg" | "edit" if fields["text"] == "-" => TextSource::PipeIfAny,
-                _ => TextSource::Arguments,
-            };
-            let mut handling = command.handling;
-            if given.is_present("full") {
-                handling.report = Report::History { folds_alerts: false };
-            }
-            Question::Command { name: command.form.name, handling, fields, check, source }
-        } else {
-            Question::Own(Own::from_clap(matches))
+        let (chosen, given) = matches.subcommand();
+        let question = match generated().find(|(name, _)| *name == chosen) {
+            Some((name, subcommand)) => question(name, subcommand, given.unwrap_or(matches)),
+            None => Question::Own(Own::from_clap(matches)),
         };
         Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
     }
 }
 
+/// Returns the subcommands whose parsers are built from the table of commands, each with its name.
+fn generated() -> impl Iterator<Item = (&'static str, &'static Subcommand)> {
+    command::subcommands().filter(|(_, subcommand)| subcommand.parser == Parser::Generated)
+}
+
+/// Returns what one of those subcommands asks for.
+fn question(name: &'static str, subcommand: &Subcommand, given: &ArgMatches<'_>) -> Question {
+    let fields = operands::fields(subcommand, given);
+    // A lone hyphen stands for stdin only in a command that has `--stdin`. `topic -`, for example, clears the topic.
+    let can_read_stdin = subcommand.parameters.iter().any(|parameter| parameter.id == Parameter::STDIN);
+    let source = if given.is_present(Parameter::STDIN) {
+        TextSource::Stdin
+    } else if can_read_stdin && fields["text"] == "-" {
+        TextSource::PipeIfAny
+    } else {
+        TextSource::Arguments
+    };
+    let mut handling = subcommand.handling;
+    if given.is_present("full") {
+        handling.report = Report::History { folds_alerts: false };
+    }
+    Question::Command { name, handling, fields, check: given.is_present("check"), source }
+}
+
 /// Adds the commands for a running member to a program.
 fn with_commands<'a, 'b>(program: App<'a, 'b>) -> App<'a, 'b> {
-    Own::augment_clap(program.subcommands(COMMANDS.iter().filter_map(subcommand)))
+    let parsers = generated().map(|(name, subcommand)| operands::parser(name, subcommand));
+    Own::augment_clap(program.subcommands(parsers))
 }
 
 /// Returns those commands, each with the options that choose a member.

@@ -55,6 +55,8 @@ pub(crate) use self::secret::SecretCommand;
 pub(crate) use self::setup::{CheckOptions, InitOptions, host};
 use self::values::path;
 use crate::admission::invitation::InvitationAt;
+use crate::command;
+use crate::command::definition::Parser;
 use crate::platform::orders::Leftovers;
 use crate::process::exit::Failure;
 use crate::process::program;
@@ -141,7 +143,7 @@ fn dispatch(
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
     let help = format!("{program} {word} --help");
-    if SEPARATE.contains(&&*word) {
+    if separate_commands().any(|name| name == word) {
         arguments.remove(1);
         arguments[0] = format!("{program} {word}").into();
     }
@@ -178,20 +180,23 @@ fn dispatch(
     }
 }
 
-/// The commands that have a parser of their own.
-const SEPARATE: [&str; 12] =
-    ["open", "dev", "secret", "invite", "join", "run", "lock", "completions", "init", "check", "restore", "version"];
+/// Returns the names of the commands that have a parser of their own. Each needs an arm in [`dispatch`].
+fn separate_commands() -> impl Iterator<Item = &'static str> {
+    command::subcommands().filter(|(_, subcommand)| subcommand.parser == Parser::Separate).map(|(name, _)| name)
+}
 
 /// Returns the names of all commands.
 fn commands() -> Vec<String> {
     let asking = Asking::clap();
-    SEPARATE.into_iter().chain(asking.p.subcommands.iter().map(|command| command.get_name())).map(Into::into).collect()
+    let mut names: Vec<_> = separate_commands().map(String::from).collect();
+    names.extend(asking.p.subcommands.iter().map(|command| command.get_name().to_owned()));
+    names
 }
 
 /// Lets these commands be typed like the others: `--control PATH invite` becomes `invite --control PATH`, and
 /// `help invite` becomes `invite --help`.
 fn put_command_first(arguments: &mut Vec<OsString>) {
-    let is_separate = |word: &OsString| SEPARATE.iter().any(|command| word == command);
+    let is_separate = |word: &OsString| separate_commands().any(|name| word == name);
     match asking::find_command(arguments) {
         Some(position) if is_separate(&arguments[position]) => arguments[1..=position].rotate_right(1),
         Some(1) if arguments[1] == "help" && arguments.get(2).is_some_and(is_separate) => {

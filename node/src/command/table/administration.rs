@@ -1,0 +1,102 @@
+//! The commands that decide who is a member, and that check or repair the group: `@remove bob`, `folkmoot doctor`,
+//! `folkmoot takeover ada bob`.
+//!
+//! Each definition names the front ends that offer a command, and gives their help. The functions below the table read
+//! the arguments, which are either JSON fields or typed words.
+
+use super::parameters::NAME;
+use super::{DAY, MAX_INVITED};
+use crate::command::Command;
+use crate::command::arguments::Arguments;
+use crate::command::definition::{
+    Definition, Parameter, Parser, Report, Section, Subcommand, Syntax, Topic, ValueKind, Wait, define,
+};
+
+pub(super) static COMMANDS: &[Definition] = &[
+    define("remove")
+        .read_by(remove)
+        .typed("NAME [--lost]", "removes a member or a guest for good; --lost also gives up its vote")
+        .in_terminal_help(Topic::People, 8, &["remove bob"])
+        .in_shell(
+            Subcommand::new(Section::Group, 9, "Remove a member or a guest for good")
+                .about("Remove a member for good, or a guest with their files, by name or id")
+                .takes(&[NAME, IS_LOST]),
+        ),
+    define("allow")
+        .read_by(allow)
+        .typed("ID", "lets a removed member back in; @status lists them")
+        .in_terminal_help(Topic::People, 9, &["allow 01890a5d-ac96-774b-bcce-b302099a8057"])
+        .in_shell(
+            Subcommand::new(Section::Group, 10, "Let a removed member back in")
+                .about("Let a removed member back in, by the id that `status` shows")
+                .takes(&[Parameter::operand("id", "ID", "The id")]),
+        ),
+    // A person types this in another form, which is in `console.rs`.
+    define("invite").read_by(invite).in_shell(
+        Subcommand::new(Section::Starting, 2, "Print an invitation to the group").parsed_by(Parser::Separate),
+    ),
+    // A person types this in another form, which is in `history.rs`.
+    define("takeover").read_by(takeover).in_shell(
+        Subcommand::new(Section::Group, 11, "Go on without voters that are dead for good")
+            .about("Go on without these voters, which must be dead for good; it may lose messages")
+            .takes(&[Parameter::operand("lost", "NAMES", "The names of all voters that are gone").of(ValueKind::Names)])
+            .waits(Wait::AtLength)
+            .reports(Report::Takeover),
+    ),
+    define("status")
+        .read_by(|given| Ok(if given.switch("current")? { Command::CurrentStatus } else { Command::Status }))
+        .typed("", "this member's links, its leader, what is confirmed, whether there is a quorum")
+        .in_terminal_help(Topic::Health, 1, &["status"])
+        .in_shell(
+            Subcommand::new(Section::Group, 1, "Show the links, the leader and the quorum")
+                .about("Show its links, its leader, and whether there is a quorum"),
+        ),
+    define("doctor")
+        .read_by(|_| Ok(Command::Doctor))
+        .typed("", "faults and risks in the group and on its hosts, each with its remedy")
+        .in_terminal_help(Topic::Health, 2, &["doctor"])
+        .in_shell(
+            Subcommand::new(Section::Group, 2, "Find faults, and say how to fix them")
+                .about("Check the group and its hosts, and exit with 1 if there are findings")
+                .takes(&[Parameter::switch("cluster", "Also fail if another host has a fault, or does not answer")])
+                .reports(Report::Findings),
+        ),
+];
+
+/// The switch `--lost` of `remove`.
+const IS_LOST: Parameter =
+    Parameter::switch("is-lost", "Also give up the vote of this absent member; what only it holds is lost")
+        .written(Syntax::Long("lost"))
+        .sent_as("lost");
+
+fn remove(given: &mut dyn Arguments) -> Result<Command, String> {
+    let name = given.name("name")?;
+    let is_lost = given.one_of(&["lost", "--lost"])?.is_some();
+    Ok(if is_lost { Command::RemoveLost { name } } else { Command::Remove { name } })
+}
+
+fn allow(given: &mut dyn Arguments) -> Result<Command, String> {
+    let id = given.name("id")?;
+    match id.parse() {
+        Ok(peer) => Ok(Command::Allow { peer }),
+        Err(_) => {
+            Err(format!("`{}` is not an id: @status lists those of removed members", folkmoot::text::escape(&id)))
+        }
+    }
+}
+
+fn invite(given: &mut dyn Arguments) -> Result<Command, String> {
+    if given.switch("reusable")? {
+        return Ok(Command::InviteAll);
+    }
+    let seconds = given.number("seconds")?.unwrap_or(DAY);
+    if !(1..=MAX_INVITED).contains(&seconds) {
+        return Err(format!("an invitation lasts for 1 to {MAX_INVITED} seconds, not {seconds}"));
+    }
+    Ok(Command::Invite { seconds })
+}
+
+fn takeover(given: &mut dyn Arguments) -> Result<Command, String> {
+    let lost = given.names("lost")?;
+    Ok(if given.switch("forward")? { Command::ForwardTakeover { lost } } else { Command::Takeover { lost } })
+}
