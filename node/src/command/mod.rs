@@ -1,4 +1,6 @@
-//! The commands of the application: what each does. [`table`] has their names and arguments, and [`rules`] who may run them.
+//! The commands of the application: what each does.
+//!
+//! [`table`] has their names, arguments and help, and [`rules`] says who may run them.
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 

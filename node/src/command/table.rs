@@ -4,8 +4,8 @@
 //! `{"do":"leader"}`, `@leader` and `folkmoot leader` work, and puts the command into `@help`, a terminal's `/help`,
 //! `folkmoot help`, the completion scripts and the man pages.
 //!
-//! A name has a second definition only where it means something else in another front end: `folkmoot join` joins a
-//! group, while `/join` in a terminal enters a room.
+//! A name has a second definition only where another front end gives it another meaning or other arguments. For
+//! example, `folkmoot join` joins a group, while `/join` in a terminal enters a room.
 
 mod access;
 mod administration;

@@ -1,8 +1,8 @@
 //! A terminal's help, which is made from the table of commands (pure).
 //!
 //! `/help` shows all commands on one screen of 80 by 24, in rows such as `Decide  /propose TEXT  /consent N`.
-//! `/help consent` explains that one command, with its examples. A terminal has all commands that can be typed in a pipe
-//! or on the page, and some of its own.
+//! `/help consent` explains that one command, with its examples. A terminal has all commands that can be typed in a
+//! pipe or on the page, and some of its own.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! The list of commands in `folkmoot help`, which is made from the table of commands.
 //!
-//! Clap would list only the commands that ask a running member, and all under one heading. This list replaces clap's. It
-//! has every command, in sections:
+//! Clap would list only the commands that ask a running member, and all under one heading. This list replaces clap's.
+//! It has every command, in sections:
 //!
 //! ```text
 //! FILE COMMANDS:

@@ -88,8 +88,8 @@ impl Parameter {
         }
     }
 
-    /// Describes an optional first operand that chooses what to do, such as `add` in `folkmoot room add db`. It fills no
-    /// field, because the subcommand's `add_fields` has to combine it with the operands that follow.
+    /// Describes an optional first operand that chooses what to do, such as `add` in `folkmoot room add db`. It fills
+    /// no field, because the subcommand's `add_fields` has to combine it with the operands that follow.
     pub(crate) const fn action(actions: &'static [&'static str], help: &'static str) -> Self {
         let operand = Self::operand(Self::ACTION, "", help).of(ValueKind::Choice(actions)).optional().not_sent();
         // Without a placeholder, the help shows the id.

@@ -32,7 +32,7 @@ pub(crate) struct Subcommand {
 pub(crate) enum Parser {
     /// A parser that is built from [`Subcommand::parameters`].
     Generated,
-    /// The parser in `options/asking.rs`, by hand. It shares options such as `--member` with the generated ones.
+    /// A parser that is written out in `options/asking.rs`. It shares options such as `--member` with generated ones.
     Asking,
     /// A parser of its own, which `dispatch` in `options/mod.rs` chooses by the name.
     Separate,

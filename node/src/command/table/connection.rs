@@ -1,7 +1,8 @@
 //! The commands that concern the connection on which a program sends them.
 //!
 //! For example, `{"do":"lock","name":"db"}` holds a lock for as long as its connection lasts, and the bytes of an
-//! `upload` follow on the same connection. A person types none of them, so they have no typed form and no examples.
+//! `upload` follow on the same connection. The chat's prompt takes none of them, so they have no typed form and no
+//! examples. A few share their name with the subcommand that uses them, such as `folkmoot lock`.
 
 use crate::command::arguments::Arguments;
 use crate::command::definition::{Definition, Parser, Report, Section, Subcommand, define};

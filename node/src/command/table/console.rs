@@ -1,9 +1,10 @@
 //! The commands that only a person has, or types in another form than programs send: `@all lunch is here`, `/clear`.
 //!
-//! They have no reader, because they are not sent as JSON in this form. `command/typed.rs` parses those that can be typed
-//! everywhere, and the console parses those of a terminal. A name may stand here although it is defined elsewhere
-//! too. For example, `@fetch ID PATH` needs a path in a pipe, while a terminal has `/fetch ID [PATH]`, and shows that
-//! form in its help instead.
+//! These definitions only provide the help, and have no function that reads arguments. `command/typed.rs` parses the
+//! commands that can be typed everywhere, and the console parses those of a terminal.
+//!
+//! A name may stand here although it is defined elsewhere too. For example, `@fetch ID PATH` needs a path in a pipe,
+//! while a terminal has `/fetch ID [PATH]`, and shows that form in its help instead.
 
 use crate::command::definition::{Definition, Topic, define};
 

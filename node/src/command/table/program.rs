@@ -1,7 +1,7 @@
-//! The subcommands that are no request to a running member, such as `folkmoot open crew` or `folkmoot init`.
+//! The subcommands that have no JSON command of the same name, such as `folkmoot open crew` or `folkmoot init`.
 //!
-//! Their parsers and their own help are in `options/`. The definitions here give them their rows in `folkmoot help`, and
-//! tell the command line that these words are commands.
+//! Their parsers and their own help are in `options/`. The definitions here give them their rows in `folkmoot help`,
+//! and tell the command line that these words are commands.
 
 use crate::command::definition::{Definition, Parser, Section, Subcommand, define};
 
