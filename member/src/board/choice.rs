@@ -1,10 +1,14 @@
-//! Decides which alert somebody means by a plain `ack`.
+//! Decides which alert somebody means by a plain `ack`, which names neither an alert nor a message.
 //!
-//! Taking an alert ends its pages, so a wrong guess silences an outage that nobody has seen. Suppose that an alert wakes
-//! Ben, and recovers while he opens his laptop. His `ack` must then take nothing, rather than the alert that is paging Cy.
+//! Taking an alert ends its pages, so a wrong guess silences an outage that nobody has seen. Suppose that an alert
+//! wakes Ben, and recovers while he opens his laptop. His `ack` must then take nothing, rather than the alert that is
+//! paging Cy.
 //!
-//! The four rules in [`Chooser::choose`] are tried in order. They also make `ack` safe to repeat: a second one, or one from
-//! a second host, takes an older alert only if that calls its author.
+//! The four rules in [`Chooser::choose`] are tried in order. They also make `ack` safe to repeat: a second one, or one
+//! from a second host, takes an older alert only if that calls its author.
+//!
+//! An alert *has a state* if its sender has marked it as firing. One without a state is a plain notice, and matters
+//! less. The *fallback* is the person who is paged for alerts that the people whom they call do not take.
 
 use std::time::Duration;
 
@@ -14,7 +18,7 @@ use group::Timestamp;
 use history::MessageId;
 use overlay::PeerId;
 
-use super::fold::covered;
+use super::fold::taken_by_ack;
 use super::row::Row;
 use super::table::Table;
 use super::view::{OpenAlert, View};
@@ -67,6 +71,23 @@ struct Candidate<'a> {
     is_taken: bool,
 }
 
+/// What makes one alert later than another. The fields are compared in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Recency {
+    /// The time of its latest message.
+    sent_at: Timestamp,
+    message: MessageId,
+    /// When its outage began, which orders the alerts of one message.
+    episode: Timestamp,
+}
+
+/// What makes one alert a better guess than another. The fields are compared in this order, and the greatest wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Priority {
+    has_state: bool,
+    recency: Recency,
+}
+
 impl<'a> View<'a> {
     /// Returns what decides the meaning of somebody's plain `ack`.
     pub(crate) fn chooser(self, taker: PeerId) -> Chooser<'a> {
@@ -108,10 +129,12 @@ impl Chooser<'_> {
         self.way_to_take(chosen, &candidates)
     }
 
+    /// Returns how to take the chosen alert, and no alert that the taker does not mean.
+    ///
     /// A message can have several alerts. Acknowledging it takes those that call the taker, or all if none does.
     fn way_to_take(&self, chosen: Candidate<'_>, candidates: &[Candidate<'_>]) -> Choice {
         let message = chosen.row.latest().stamp.id;
-        let covered = covered(self.table, message, &self.names);
+        let covered = taken_by_ack(self.table, message, &self.names);
         if chosen.addressee != Addressee::TakerAsFallback {
             if covered.contains(&chosen.row.key()) {
                 return Choice::Message(message);
@@ -127,7 +150,8 @@ impl Chooser<'_> {
                 paged.push(candidate.row);
             }
         }
-        if paged.iter().map(|row| row.key()).eq(covered) {
+        let ack_takes_exactly_those = paged.iter().map(|row| row.key()).eq(covered);
+        if ack_takes_exactly_those {
             Choice::Message(message)
         } else {
             Choice::Alerts(paged.into_iter().map(|row| OpenAlert::of(row, &self.names, self.chat)).collect())
@@ -138,7 +162,7 @@ impl Chooser<'_> {
 /// Rule 1: the latest untaken alert that is for the taker. A firing one goes before one without a state.
 fn own_untaken<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let untaken = candidates.iter().filter(|alert| alert.is_for_taker && !alert.is_taken);
-    untaken.max_by_key(|alert| (alert.row.has_state, alert.time())).copied()
+    untaken.max_by_key(|alert| alert.priority()).copied()
 }
 
 /// Rule 2: the taker's latest alert, if it has ended within the last hour and they have no open one.
@@ -148,17 +172,17 @@ fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Ca
     }
     let ended = candidates.iter().filter(|alert| alert.addressee.is_taker() && !alert.is_open);
     let latest = ended.max_by_key(|alert| alert.row.ended_at())?;
-    let is_recent = now.saturating_since(latest.row.ended_at()?) < LATE_ANSWER;
-    is_recent.then_some(*latest)
+    let ended_at = latest.row.ended_at()?;
+    if now.saturating_since(ended_at) < LATE_ANSWER { Some(*latest) } else { None }
 }
 
 /// Rule 3: the taker's latest alert, which somebody has by now, or else a newer untaken one that anybody may take.
 fn own_taken_or_newer<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
-    let own = candidates.iter().filter(|alert| alert.is_for_taker).max_by_key(|alert| alert.time())?;
+    let own = candidates.iter().filter(|alert| alert.is_for_taker).max_by_key(|alert| alert.recency())?;
     let for_anybody = candidates.iter().filter(|alert| alert.is_open && alert.addressee == Addressee::Anybody);
     // Only the newest counts. Otherwise each repeat of the `ack` would work its way back to an older one.
-    match for_anybody.max_by_key(|alert| alert.time()) {
-        Some(newest) if !newest.is_taken && newest.time() > own.time() => Some(*newest),
+    match for_anybody.max_by_key(|alert| alert.recency()) {
+        Some(newest) if !newest.is_taken && newest.recency() > own.recency() => Some(*newest),
         _ => Some(*own),
     }
 }
@@ -166,7 +190,7 @@ fn own_taken_or_newer<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>>
 /// Rule 4: the latest open alert, even if somebody has it. A firing one goes before one without a state.
 fn latest_open<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let open = candidates.iter().filter(|alert| alert.is_open);
-    open.max_by_key(|alert| (alert.row.has_state, alert.time())).copied()
+    open.max_by_key(|alert| alert.priority()).copied()
 }
 
 fn addressee_of(row: &Row, names: &Audience, has_paged_taker: bool) -> Addressee {
@@ -192,9 +216,12 @@ impl Addressee {
 }
 
 impl Candidate<'_> {
-    /// Returns what makes one alert later than another: its latest message, and within one message when it began.
-    fn time(&self) -> (Timestamp, MessageId, Timestamp) {
+    fn recency(&self) -> Recency {
         let post = self.row.latest();
-        (post.stamp.sent_at, post.stamp.id, post.episode)
+        Recency { sent_at: post.stamp.sent_at, message: post.stamp.id, episode: post.episode }
+    }
+
+    fn priority(&self) -> Priority {
+        Priority { has_state: self.row.has_state, recency: self.recency() }
     }
 }

@@ -1,60 +1,50 @@
-//! What each message does to the table. Messages count in the order of the log, but a late one never undoes a newer one.
+//! Applies one message to the table of alerts.
+//!
+//! The table has a row for each alert, which lists the messages about it (its *posts*) and the people who have taken
+//! it. An alert is open if its last post says that it fires. A hook's message adds a post to the row of each alert that
+//! it reports. A person's reply takes, gives back or closes the alerts of the message that it answers.
+//!
+//! Messages are applied in the order of the log, which after a partition is not the order in which they were sent. So a
+//! post is inserted where its time belongs, and a late message never undoes a newer one. For example, `[FIRING] Disk`
+//! is sent at 10:00 and `[RESOLVED] Disk` at 10:05, but the log has the resolution first. The firing goes in front of
+//! it, and the alert stays closed.
+//!
+//! A resolution can end more than its own row. Each alert has an *identity* within a *scope*, such as one group of
+//! Alertmanager, and a resolution ends every alert whose identity *overlaps* its own. `[RESOLVED] Disk`, which names no
+//! host, ends both `Disk (db1)` and `Disk (db2)`.
 
 use std::collections::BTreeSet;
 
-use chat::alerting::{AlertId, Identity, Report, Reported, strip_label};
+use chat::alerting::{Identity, Report, Reported};
 use chat::mention::Audience;
-use chat::{AlertState, Annotation, Chat, Person, Reaction, RoomName};
+use chat::{Annotation, Chat, Person, RoomName};
 use group::{Message, Name, Timestamp};
 use history::MessageId;
 
-use super::row::{Effect, Key, Row, Stamp, Taker};
+use super::action::Action;
+use super::post::{Effect, Stamp};
+use super::row::{Key, Row, Taker};
 use super::table::Table;
 
-/// What a reply begins with that takes one alert.
-const TAKEN: &str = "[TAKEN]";
-
-/// A message that concerns alerts.
+/// A parsed message that concerns alerts. It is applied again whenever tentative changes have been undone.
 #[derive(Clone, Debug)]
 pub(super) struct Input {
     pub(super) stamp: Stamp,
     author: Person,
+    /// The author's name.
     name: Name,
     action: Action,
 }
 
-#[derive(Clone, Debug)]
-enum Action {
-    Post(Report, Option<RoomName>),
-    Take(MessageId),
-    /// Takes one alert of a message, whomever it calls.
-    TakeOne(MessageId, AlertId),
-    GiveBack(MessageId),
-    /// Closes one alert of a message, or all.
-    Close(MessageId, Option<AlertId>),
-}
-
-/// Returns the reply that closes one alert.
-pub fn closing_text(id: AlertId, headline: &str) -> String {
-    marked_reply(AlertState::Resolved.mark(), id, headline)
-}
-
-/// Returns the reply that takes one alert.
-pub fn taking_text(id: AlertId, headline: &str) -> String {
-    marked_reply(TAKEN, id, headline)
-}
-
-/// The headline is code, so that it calls nobody.
-fn marked_reply(mark: &str, id: AlertId, headline: &str) -> String {
-    format!("{mark} alert {id} `{}`", headline.replace('`', "'"))
-}
-
-/// Reads the id from what follows the mark of such a reply.
-fn id_after_mark(rest: &str) -> Option<AlertId> {
-    rest.strip_prefix(" alert ")?.split(' ').next().filter(|word| word.len() == 16)?.parse().ok()
+/// A resolution that was sent after the message at hand, but applied before it.
+struct NewerResolution {
+    identity: Identity,
+    stamp: Stamp,
 }
 
 impl Input {
+    /// Parses a message, if it concerns alerts. `index` is `None` unless the message is confirmed. `is_by_user` is for
+    /// [`Action::read`].
     pub(super) fn read(
         message: &Message,
         annotation: &Annotation,
@@ -62,89 +52,108 @@ impl Input {
         is_by_user: impl FnOnce() -> bool,
         chat: &Chat,
     ) -> Option<Self> {
+        let action = Action::read(message, annotation, is_by_user, chat)?;
         let author = Person::of(message.from_id);
-        let action = if author == Person::HOOK {
-            let room = chat.rooms().room_of(&message.text).map(|room| room.name.clone());
-            Action::Post(chat.rooms().report(message, annotation)?, room)
-        } else if let Some(ack) = Reaction::of(&message.text, annotation).filter(|it| it.with == Reaction::ACK) {
-            annotation.reply_to.map(if ack.is_on { Action::Take } else { Action::GiveBack })?
-        } else if let Some(target) = annotation.reply_to
-            && let Some(rest) = strip_label(&message.text).strip_prefix(TAKEN)
-        {
-            Action::TakeOne(target, id_after_mark(rest)?)
-        } else {
-            let target = annotation.reply_to?;
-            let rest = strip_label(&message.text).strip_prefix(AlertState::Resolved.mark())?;
-            let id = id_after_mark(rest);
-            (chat.guests().has_had_account(author) || !is_by_user()).then_some(Action::Close(target, id))?
-        };
+        // A member posts an alert as a reply only to show that it follows a message whose time is ahead of its own
+        // clock.
         let is_skewed = author == Person::HOOK && annotation.reply_to.is_some();
         let stamp = Stamp { id: message.id, key: annotation.key, sent_at: message.sent_at, index, is_skewed };
         Some(Self { stamp, author, name: message.from.clone(), action })
     }
 
+    /// Makes this message's changes. A reply affects only the alerts that have fired ever since its target, so that a
+    /// late one cannot silence the next outage.
     pub(super) fn apply(&self, table: &mut Table, chat: &Chat) {
-        match &self.action {
-            Action::Post(report, room) => self.post(report, room.as_ref(), table, chat),
-            &Action::Take(target) => {
-                self.take(covered(table, target, &names_of(self.author, &self.name, chat)), target, table);
+        match self.action {
+            Action::Post { ref report, ref room } => self.post(report, room.as_ref(), table, chat),
+            Action::Take { target } => {
+                let names = names_of(self.author, &self.name, chat);
+                let keys = taken_by_ack(table, target, &names);
+                self.take(keys, target, table);
             }
-            &Action::TakeOne(target, id) => {
-                self.take(still_firing(table.iter().filter(|row| row.identity.id == id), target), target, table);
+            Action::TakeOne { target, alert } => {
+                let named = table.iter().filter(|row| row.identity.id == alert);
+                let keys = firing_since(named, target);
+                self.take(keys, target, table);
             }
-            &Action::GiveBack(target) => {
+            Action::GiveBack { target } => {
+                // The author may have taken the alert under another of their identities.
                 let identities = chat.guests().identities(self.author);
-                for key in still_firing(table.iter(), target) {
+                for key in firing_since(table.iter(), target) {
                     table.change(key, |row| row.give_back(|person| identities.contains(&person)));
                 }
             }
-            &Action::Close(target, id) => {
-                let meant = table.iter().filter(|row| id.is_none_or(|id| row.identity.id == id));
-                for key in still_firing(meant, target) {
+            Action::Close { target, alert } => {
+                let keys = match alert {
+                    Some(alert) => firing_since(table.iter().filter(|row| row.identity.id == alert), target),
+                    None => firing_since(table.iter(), target),
+                };
+                for key in keys {
                     table.change(key, |row| self.close(row, target));
                 }
             }
         }
     }
 
-    fn take(&self, alerts: Vec<Key>, target: MessageId, table: &mut Table) {
+    fn take(&self, keys: Vec<Key>, target: MessageId, table: &mut Table) {
         let taker = Taker { person: self.author, name: self.name.clone(), ack: self.stamp, target };
-        for key in alerts {
+        for key in keys {
             table.change(key, |row| row.take(taker.clone()));
         }
     }
 
+    fn close(&self, row: &mut Row, target: MessageId) {
+        // The person's clock may be behind, but they have seen the message that they answer, so the end comes after
+        // that.
+        let after_target = row.position_of(target).map_or(0, |at| at + 1);
+        let at = row.position_for(&self.stamp).max(after_target);
+        row.insert(at, self.stamp, Effect::Ends);
+    }
+
+    /// Applies a hook's message: first the alerts that fire, then those that it resolves, then those that it omits.
     fn post(&self, report: &Report, room: Option<&RoomName>, table: &mut Table, chat: &Chat) {
-        if self.note_copy(report, table) {
+        let originals = self.find_originals(report, table);
+        if !originals.is_empty() {
+            for (key, at) in originals {
+                table.change(key, |row| self.add_copy(row, at));
+            }
             return;
         }
+
         let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
-        let overtaking = self.newer_resolutions(&firing, table);
+        let newer_resolutions = self.newer_resolutions(&firing, table);
         let mut is_outdated = false;
         for alert in firing {
-            let mut row = self.row(&alert.identities[0], table);
+            // Only a resolution can have more than one identity.
+            let identity = &alert.identities[0];
+            let mut row = self.row_for(identity, table);
             if row.is_late_retry(&self.stamp, alert.started_at, chat) {
                 // The row keeps the message, so that a pager can see that it has opened nothing.
-                row.insert(row.position_for(&self.stamp), self.stamp, Effect::Ends);
+                row.insert_in_order(self.stamp, Effect::Ends);
                 is_outdated = true;
             } else {
                 self.fire(alert, room, &mut row);
-                for (_, end) in overtaking.iter().filter(|(ended, _)| ended.overlaps(&alert.identities[0])) {
-                    row.insert(row.position_for(end), *end, Effect::Ends);
+                // These would have ended the alert if this message had come in time.
+                for resolution in &newer_resolutions {
+                    if resolution.identity.overlaps(identity) {
+                        row.insert_in_order(resolution.stamp, Effect::Ends);
+                    }
                 }
             }
             table.put(row, chat);
         }
-        // The rows above have this message by now, so it cannot end them.
+
+        // A row holds each message only once, so nothing below can end an alert that this message has just fired.
         for alert in resolved {
-            for ended in &alert.identities {
-                self.resolve(ended, alert.started_at, table, chat);
+            for identity in &alert.identities {
+                self.resolve(identity, alert.started_at, table, chat);
             }
         }
-        // An outdated post omits the alerts that have begun since, which says nothing about them.
+        // Some messages list all that fires in their scope, and so end the alerts that they omit. An outdated one also
+        // omits the alerts that have begun since, which says nothing about them.
         if !is_outdated {
-            for ended in &report.superseded {
-                self.resolve(ended, None, table, chat);
+            for identity in &report.superseded {
+                self.resolve(identity, None, table, chat);
             }
         }
     }
@@ -152,92 +161,134 @@ impl Input {
     /// Adds this message to the row of one of its firing alerts.
     fn fire(&self, alert: &Reported, room: Option<&RoomName>, row: &mut Row) {
         let at = row.position_for(&self.stamp);
-        if !row.posts[at..].iter().any(|later| later.fires()) {
-            row.has_state = alert.state.is_some() || row.has_state && !row.firings().is_empty();
-            let before = std::mem::replace(&mut row.description, alert.description.clone());
-            // An update without a mention must not silence an outage.
-            if row.description.calls.is_empty() && !row.firings().is_empty() {
-                row.description.calls = before.calls;
-            }
-            row.room = room.cloned();
+        // The row shows the text of its newest firing, which a late message must not replace.
+        let has_newer_firing = row.posts[at..].iter().any(|later| later.fires());
+        if !has_newer_firing {
+            update_description(row, alert, room);
         }
         let is_latest = at == row.posts.len();
         if is_latest && row.is_new_outage(alert.started_at) {
             row.forget_outage();
         }
-        row.insert(row.position_for(&self.stamp), self.stamp, Effect::Fires);
+        row.insert_in_order(self.stamp, Effect::Fires);
         row.note_start(self.stamp.id, alert.started_at);
     }
 
-    fn resolve(&self, ended: &Identity, started_at: Option<Timestamp>, table: &mut Table, chat: &Chat) {
-        let position = |row: &Row| row.position_for(&self.stamp);
-        let was_firing = |row: &&Row| row.posts[..position(row)].last().is_some_and(|post| post.fires());
-        let others = table.overlapping(ended).filter(|row| row.identity != *ended).filter(was_firing);
-        for key in others.map(Row::key).collect::<Vec<_>>() {
-            table.change(key, |row| row.insert(position(row), self.stamp, Effect::Ends));
+    /// Ends the alert with an identity, and all that overlap it.
+    fn resolve(&self, identity: &Identity, started_at: Option<Timestamp>, table: &mut Table, chat: &Chat) {
+        let mut others = Vec::new();
+        for row in table.overlapping(identity) {
+            let earlier = &row.posts[..row.position_for(&self.stamp)];
+            let was_firing = earlier.last().is_some_and(|post| post.fires());
+            if was_firing && row.identity != *identity {
+                others.push(row.key());
+            }
         }
-        let mut row = self.row(ended, table);
-        row.insert(position(&row), self.stamp, Effect::Resolves);
+        for key in others {
+            table.change(key, |row| row.insert_in_order(self.stamp, Effect::Ends));
+        }
+
+        // The resolution gets a row even if nothing has fired, because the firing may still be on its way.
+        let mut row = self.row_for(identity, table);
+        row.insert_in_order(self.stamp, Effect::Resolves);
         row.note_start(self.stamp.id, started_at);
         table.put(row, chat);
     }
 
-    /// A person's clock may be behind, but they have seen the message that they answer.
-    fn close(&self, row: &mut Row, target: MessageId) {
-        let after_target = row.position_of(target).map_or(0, |at| at + 1);
-        row.insert(row.position_for(&self.stamp).max(after_target), self.stamp, Effect::Ends);
-    }
-
-    /// Returns true if another member has posted this very alert. People may have been shown either message.
-    fn note_copy(&self, report: &Report, table: &mut Table) -> bool {
-        let rows = report.alerts.iter().filter_map(|alert| table.find(&alert.identities[0]));
-        let original = |row: &Row| row.posts.iter().position(|post| post.stamp.key == self.stamp.key);
-        let originals: Vec<_> = rows.filter_map(|row| Some((row.key(), original(row)?))).collect();
-        for &(key, at) in &originals {
-            table.change(key, |row| {
-                let first = row.posts[at];
-                if first.fires() {
-                    row.insert(at, Stamp { sent_at: first.stamp.sent_at, ..self.stamp }, Effect::Fires);
-                }
-            });
+    /// Returns the rows that have a post with this message's key, each with the position of that post. If there are
+    /// any, this message is a copy: another member has posted the very same alert.
+    fn find_originals(&self, report: &Report, table: &Table) -> Vec<(Key, usize)> {
+        let mut originals = Vec::new();
+        for alert in &report.alerts {
+            if let Some(row) = table.find(&alert.identities[0])
+                && let Some(at) = row.posts.iter().position(|post| post.stamp.key == self.stamp.key)
+            {
+                originals.push((row.key(), at));
+            }
         }
-        !originals.is_empty()
+        originals
     }
 
-    /// Returns the resolutions in the scopes of some alerts that have overtaken this message.
-    fn newer_resolutions(&self, firing: &[&Reported], table: &Table) -> Vec<(Identity, Stamp)> {
+    /// Records this message beside its original. People may have been shown either, so a reply to either must count.
+    fn add_copy(&self, row: &mut Row, original_at: usize) {
+        let original = row.posts[original_at];
+        if original.fires() {
+            // With the original's time, the copy cannot pass for a later firing.
+            let stamp = Stamp { sent_at: original.stamp.sent_at, ..self.stamp };
+            row.insert(original_at, stamp, Effect::Fires);
+        }
+    }
+
+    /// Returns each row's first resolution that is newer than this message, within the scopes of some alerts.
+    fn newer_resolutions(&self, firing: &[&Reported], table: &Table) -> Vec<NewerResolution> {
         let scopes: BTreeSet<_> = firing.iter().map(|alert| alert.identities[0].scope).collect();
-        let first_newer = |row: &Row| {
-            let newer = &row.posts[row.position_for(&self.stamp)..];
-            newer.iter().find(|post| post.effect == Effect::Resolves).map(|post| (row.identity.clone(), post.stamp))
-        };
-        scopes.into_iter().flat_map(|scope| table.in_scope(scope)).filter_map(first_newer).collect()
+        let mut resolutions = Vec::new();
+        for scope in scopes {
+            for row in table.in_scope(scope) {
+                let newer = &row.posts[row.position_for(&self.stamp)..];
+                if let Some(post) = newer.iter().find(|post| post.effect == Effect::Resolves) {
+                    resolutions.push(NewerResolution { identity: row.identity.clone(), stamp: post.stamp });
+                }
+            }
+        }
+        resolutions
     }
 
-    fn row(&self, identity: &Identity, table: &Table) -> Row {
-        table.find(identity).cloned().unwrap_or_else(|| Row::new(identity.clone(), self.name.clone()))
+    /// Returns a copy of an alert's row, or an empty row if the table has none.
+    fn row_for(&self, identity: &Identity, table: &Table) -> Row {
+        match table.find(identity) {
+            Some(row) => row.clone(),
+            None => Row::new(identity.clone(), self.name.clone()),
+        }
     }
+}
+
+/// Gives a row the text and the room of a firing that is about to be added to it.
+fn update_description(row: &mut Row, alert: &Reported, room: Option<&RoomName>) {
+    let is_update = !row.firings().is_empty();
+    // An outage that began with `[FIRING]` waits for its resolution, even if an update has no such mark.
+    row.has_state = alert.state.is_some() || (is_update && row.has_state);
+    let previous = std::mem::replace(&mut row.description, alert.description.clone());
+    // An update without a mention must not silence an outage, so it calls the same people.
+    if is_update && row.description.calls.is_empty() {
+        row.description.calls = previous.calls;
+    }
+    row.room = room.cloned();
 }
 
 /// Returns the alerts that an acknowledgement takes: those of its message that call the taker, or else all of them.
-pub(super) fn covered(table: &Table, message: MessageId, taker: &Audience) -> Vec<Key> {
-    let is_reported = |row: &&Row| row.position_of(message).is_some_and(|at| row.posts[at].fires());
-    // One that has ended counts here too, or a late acknowledgement of it would take a colleague's.
-    let (calling, others): (Vec<_>, Vec<_>) =
-        table.iter().filter(is_reported).partition(|row| !row.description.calls.among(taker).is_empty());
-    still_firing(if calling.is_empty() { others } else { calling }.into_iter(), message)
+pub(super) fn taken_by_ack(table: &Table, message: MessageId, taker: &Audience) -> Vec<Key> {
+    let mut calling = Vec::new();
+    let mut others = Vec::new();
+    for row in table.iter() {
+        let Some(at) = row.position_of(message) else { continue };
+        if !row.posts[at].fires() {
+            continue;
+        }
+        // An alert that has ended since counts here too, or a late acknowledgement of it would take a colleague's.
+        if row.description.calls.among(taker).is_empty() {
+            others.push(row);
+        } else {
+            calling.push(row);
+        }
+    }
+    let meant = if calling.is_empty() { others } else { calling };
+    firing_since(meant.into_iter(), message)
 }
 
-/// Returns the names by which somebody is called: their present one, and that of their account.
+/// Returns the names by which an alert can call somebody: their present one, and that of their account.
 pub(super) fn names_of(person: Person, name: &Name, chat: &Chat) -> Audience {
     let guests = chat.guests();
     let current = guests.current(person);
-    let reserved = guests.account(current).map(|account| account.name.clone());
-    let reserved = reserved.or_else(|| guests.lapsed(current).map(|guest| guest.name));
-    Audience::default().with_reserved(reserved.into_iter().chain([name.clone()]).collect())
+    let account_name = match guests.account(current) {
+        Some(account) => Some(account.name.clone()),
+        None => guests.lapsed(current).map(|guest| guest.name),
+    };
+    let names = account_name.into_iter().chain([name.clone()]).collect();
+    Audience::default().with_reserved(names)
 }
 
-/// Picks the alerts that have fired ever since a message.
-fn still_firing<'a>(rows: impl Iterator<Item = &'a Row>, message: MessageId) -> Vec<Key> {
-    rows.filter(|row| row.firings().iter().any(|post| post.stamp.id == message)).map(Row::key).collect()
+/// Returns the keys of the alerts that fired in a message, and have not ended since.
+fn firing_since<'a>(rows: impl Iterator<Item = &'a Row>, message: MessageId) -> Vec<Key> {
+    rows.filter(|row| row.is_firing_since(message)).map(Row::key).collect()
 }

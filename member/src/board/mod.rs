@@ -1,239 +1,275 @@
-//! The open alerts, and who has them.
+//! The *board*: the list of open alerts, and of who has taken each.
 //!
-//! Nothing here is replicated. Each member folds the hooks' messages and the replies to them into its own table, so members
-//! with the same history agree. The table is stored with the position that it covers, and thus outlives `--keep`.
+//! Alerts are ordinary chat messages, which a monitoring system posts through a webhook (a *hook*). People answer them
+//! with replies. For example, a hook posts `[FIRING] Disk full`, Ana replies `ack`, and the hook later posts
+//! `[RESOLVED] Disk full`. The board lists that alert as open, then as taken by Ana, and then drops it.
+//!
+//! The board is not replicated. Each member applies those messages to its own table in the order of the log, so
+//! members with the same history agree. An alert must not wait for a quorum, so a message also counts as soon as it
+//! arrives, but only *tentatively*. Whenever the log confirms messages, the board undoes the tentative changes, applies
+//! the confirmed messages, and then applies again those that are still unconfirmed.
+//!
+//! The confirmed rows are stored together with the position in the log that they cover. An alert therefore stays open
+//! after `--keep` has deleted its messages, and a restart reads only the entries after that position.
 
+mod action;
+mod backfill;
 mod choice;
 mod extra;
 mod fold;
-mod follower;
+mod post;
+mod reader;
 mod row;
+mod scanner;
+mod stored;
 mod table;
 #[cfg(test)]
 mod tests;
 mod view;
 
-use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Instant;
 
 use chat::{Annotation, Chat, Record};
 use group::{Group, Message, Now, Restored, Timestamp};
-use history::{MessageId, Session};
-use overlay::decode;
+use history::Session;
 use tracing::{info, warn};
 
+pub use self::action::{closing_text, taking_text};
+use self::backfill::Backfill;
+pub(crate) use self::backfill::Missed;
 pub use self::choice::Choice;
-use self::extra::Extra;
 use self::fold::Input;
-pub use self::fold::{closing_text, taking_text};
-pub use self::follower::StoredLog;
-use self::follower::{Bookmark, Follower, Scanned, Scanner, Step, Wanted};
+pub use self::reader::StoredLog;
+use self::reader::{LogReader, Step};
 pub(crate) use self::row::{Key, Row};
-use self::table::Losses;
+use self::scanner::{Scanned, Scanner, Wanted};
+use self::stored::StoredBoard;
 pub use self::table::MAX_ALERTS;
 pub(crate) use self::table::Table;
 pub use self::view::{OpenAlert, View};
 use crate::holdback::has_facts;
 use crate::output::{Outbox, Output};
 
-/// The most entries after the stored position, which a restart reads again.
+/// The number of entries after which the position is stored even if no row has changed. A restart reads them again.
 const SAVE_INTERVAL: u64 = 4_096;
 
-/// The most unconfirmed messages that count. Any others do once they are confirmed.
+/// The most unconfirmed messages that are applied tentatively. Any others count once they are confirmed.
 const MAX_UNCONFIRMED: usize = 16_384;
 
-/// The most ranges of skipped messages that a pager still looks for. It has reported each as a loss.
-const MAX_SKIPPED: usize = 256;
-
+/// Keeps the table of alerts in step with the log and with the messages that are on their way into it.
 #[derive(Clone, Debug)]
 pub(crate) struct Board {
     pub(crate) table: Table,
-    follower: Follower,
+    reader: LogReader,
     /// The messages whose changes are tentative, in the order of their arrival.
     unconfirmed: Vec<Input>,
-    /// True if some of those may have been confirmed.
+    /// True if `unconfirmed` holds a message that the log had dealt with before it arrived here.
     needs_review: bool,
-    /// True if the table has rows of another history, which go once it is known how much of this one can be read.
-    is_foreign: bool,
-    /// The last index that this member has had. The stored position lags behind it only over entries without alerts.
-    known: u64,
-    /// The stored position, if there is a disk.
-    saved: Option<u64>,
-    /// What a pager has not seen yet, if there is one.
-    missed: Option<Missed>,
-    /// The messages that the member has stopped waiting for. A pager needs them if the log brings them after all.
-    skipped: VecDeque<(Session, Range<u64>)>,
-}
-
-/// The messages that have reached the log while the member started or returned. Events show only the last of them.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Missed {
-    pub(crate) messages: Vec<(Message, Annotation)>,
-    /// Those that were skipped, and confirmed later.
-    pub(crate) late: Vec<(Message, Annotation)>,
-    /// True if some were no longer to be had.
-    pub(crate) has_gap: bool,
-    is_over: bool,
+    /// True if the member has switched to another history, and the table still has the rows of the old one. They are
+    /// dropped after the first read, which shows how much of this history is left to read.
+    needs_rebuild: bool,
+    /// The last index that this member has had in its log. The stored position can be earlier, but only if the entries
+    /// between the two have changed no row.
+    last_seen_index: u64,
+    /// The index of the stored position, or `None` if the member has no disk.
+    saved_index: Option<u64>,
+    /// `None` unless this member is a *pager*, which notifies people of the messages that call them.
+    backfill: Option<Backfill>,
 }
 
 impl Board {
     pub(crate) fn new(records: &[Record], disk: Option<&Restored>, has_pager: bool, outbox: &mut Outbox) -> Self {
-        let own = || records.iter().filter(|record| record.kind == Record::ALERT);
-        let ((bookmark, losses), mut rows) = restore(own()).unwrap_or_else(|| {
-            warn!("the stored list of alerts cannot be read, and is built again from the history");
-            outbox.push_back(Output::Store(own().map(|record| Record { value: None, ..record.clone() }).collect()));
-            Default::default()
-        });
-        restore_extras(records, &mut rows, outbox);
-        let follower = Follower::new(bookmark, disk.is_some());
+        let StoredBoard { checkpoint, losses, mut rows } = match StoredBoard::read(records) {
+            Some(stored) => stored,
+            None => {
+                warn!("the stored list of alerts cannot be read, and is built again from the history");
+                outbox.push_back(Output::Store(stored::delete_all(records)));
+                StoredBoard::default()
+            }
+        };
+        let deletions = extra::restore_all(records, &mut rows);
+        if !deletions.is_empty() {
+            outbox.push_back(Output::Store(deletions));
+        }
+
+        let reader = LogReader::new(checkpoint, disk.is_some());
         Self {
             table: Table::restore(rows, losses),
-            known: disk.map_or(0, |disk| disk.log.decided),
-            saved: disk.map(|_| follower.index),
-            follower,
+            last_seen_index: disk.map_or(0, |disk| disk.log.decided),
+            saved_index: if disk.is_some() { Some(reader.index) } else { None },
+            reader,
             unconfirmed: Vec::new(),
             needs_review: false,
-            is_foreign: false,
-            missed: has_pager.then(Missed::default),
-            skipped: VecDeque::new(),
+            needs_rebuild: false,
+            backfill: if has_pager { Some(Backfill::default()) } else { None },
         }
     }
 
-    /// Takes a message on its way to the readers, so that no alert waits for a quorum.
+    /// Applies a message tentatively as soon as it is delivered, so that no alert waits for a quorum.
     pub(crate) fn handle_message(&mut self, message: &Message, annotation: &Annotation, chat: &Chat, group: &Group) {
-        let is_by_user = || group.find_recent(message.id, usize::MAX).is_none_or(|(_, is_by_user)| is_by_user);
-        if self.unconfirmed.len() < MAX_UNCONFIRMED
-            && let Some(input) = Input::read(message, annotation, None, is_by_user, chat)
-        {
-            input.apply(&mut self.table, chat);
-            self.unconfirmed.push(input);
-            self.needs_review |= group.has_settled(message.id);
+        if self.unconfirmed.len() >= MAX_UNCONFIRMED {
+            return;
+        }
+        let is_by_user = || match group.find_recent(message.id, usize::MAX) {
+            Some((_, is_by_user)) => is_by_user,
+            // Users have fewer rights than members, so this is the safe guess. The confirmed entry tells the truth.
+            None => true,
+        };
+        let Some(input) = Input::read(message, annotation, None, is_by_user, chat) else { return };
+        input.apply(&mut self.table, chat);
+        self.unconfirmed.push(input);
+        // The reader may have passed this message already. No further entry would then end its tentative state.
+        if group.has_settled(message.id) {
+            self.needs_review = true;
         }
     }
 
+    /// Notes that the member has stopped waiting for some messages of a session, and will not deliver them.
     pub(crate) fn handle_skipped(&mut self, session: Session, numbers: Range<u64>) {
-        if self.missed.is_some() {
-            self.skipped.push_front((session, numbers));
-            self.skipped.truncate(MAX_SKIPPED);
+        if let Some(backfill) = &mut self.backfill {
+            backfill.handle_skipped(session, numbers);
         }
     }
 
+    /// Takes the disk's answer to [`Output::ReadLog`].
     pub(crate) fn handle_stored(&mut self, stored: StoredLog, now: Instant) {
-        self.follower.handle_stored(stored, now);
+        self.reader.handle_stored(stored, now);
     }
 
+    /// Returns true if [`poll`](Self::poll) has nothing to do. A pager's board is never idle.
     pub(crate) fn is_idle(&self, group: &Group) -> bool {
-        self.missed.is_none() && !self.needs_review && self.follower.is_idle(group.history().log())
+        self.backfill.is_none() && !self.needs_review && self.reader.is_idle(group.history().log())
     }
 
-    /// Follows the log. Returns true if there was work.
+    /// Reads and applies the next confirmed entries. Returns true if there was work.
     pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
-        if self.follower.review(group.history().log(), now.instant) {
+        let has_diverged = self.reader.review(group.history().log(), now.instant);
+        if has_diverged {
             info!("the list of alerts is built again for another history");
-            self.is_foreign = true;
+            self.needs_rebuild = true;
         }
-        if let Some(missed) = &mut self.missed {
-            let is_done = missed.is_over || !self.follower.is_behind();
-            missed.is_over = is_done && group.is_member() && !group.is_catching_up();
+        if let Some(backfill) = &mut self.backfill {
+            backfill.review(self.reader.is_behind(), group);
         }
-        if self.follower.is_behind() {
-            // The facts say which rooms exist, and who may close an alert.
-            return has_facts(chat, group) && self.advance(chat, group, outbox, now.wall) || !outbox.is_empty();
+
+        if self.reader.is_behind() {
+            // What a message means depends on the gossiped facts, which say which rooms exist and who may close an
+            // alert. So reading waits until the member has them.
+            let has_read = if has_facts(chat, group) { self.read_next(chat, group, outbox, now.wall) } else { false };
+            // A request to the disk is work too.
+            return has_read || !outbox.is_empty();
         }
-        if std::mem::take(&mut self.needs_review) {
+        if self.needs_review {
+            self.needs_review = false;
             self.confirm(&[], chat, group);
         }
         false
     }
 
+    /// Returns the confirmed messages that the pager may not have seen, if there are any since the last call.
     pub(crate) fn take_missed(&mut self) -> Option<Missed> {
-        let missed = self.missed.as_mut().filter(|it| !it.messages.is_empty() || !it.late.is_empty() || it.has_gap)?;
-        Some(std::mem::replace(missed, Missed { is_over: missed.is_over, ..Missed::default() }))
+        self.backfill.as_mut()?.take()
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.follower.poll_timeout()
+        self.reader.poll_timeout()
     }
 
     /// Returns true if the table covers all that the member knows to be confirmed.
     pub(crate) fn is_current(&self, group: &Group) -> bool {
-        !self.follower.is_behind() && !group.is_catching_up()
+        !self.reader.is_behind() && !group.is_catching_up()
     }
 
-    fn advance(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Timestamp) -> bool {
-        let is_returning = self.missed.as_ref().is_some_and(|missed| !missed.is_over);
-        let wanted = if is_returning || !self.skipped.is_empty() { Wanted::All } else { Wanted::AlertsAndReplies };
-        let (gap, messages) = match self.follower.advance(group.history().log(), wanted, outbox) {
-            None => return false,
-            Some(Step::Gap) => (Some(self.follower.index), Vec::new()),
-            Some(Step::Messages(messages)) => (None, messages),
+    /// Applies the next batch of confirmed entries. Returns false if that must wait for the disk.
+    fn read_next(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Timestamp) -> bool {
+        let log = group.history().log();
+        let wanted = match &self.backfill {
+            Some(backfill) => backfill.wanted(),
+            None => Wanted::AlertsAndReplies,
         };
-        let is_lost = gap.is_some_and(|gap| self.known < gap);
-        if is_lost {
-            self.table.losses.gap = Some((self.follower.index, now));
+        let Some(step) = self.reader.advance(log, wanted, outbox) else { return false };
+        let (last_deleted, messages) = match step {
+            Step::Gap => (self.reader.index, Vec::new()),
+            Step::Messages(messages) => (0, messages),
+        };
+
+        // Deleted entries are a loss only if this member has never had them.
+        let has_lost_entries = self.last_seen_index < last_deleted;
+        if has_lost_entries {
+            self.table.losses.gap = Some((last_deleted, now));
         }
-        self.known = self.known.max(self.follower.index);
+        self.last_seen_index = self.last_seen_index.max(self.reader.index);
+
         let inputs: Vec<_> = messages.iter().filter_map(|scanned| input_of(scanned, chat)).collect();
-        self.note_missed(messages, is_lost);
-        if std::mem::take(&mut self.is_foreign) {
-            self.start_over(gap.unwrap_or_default(), chat, group);
+        if let Some(backfill) = &mut self.backfill {
+            backfill.collect(messages, has_lost_entries);
+        }
+        if self.needs_rebuild {
+            self.needs_rebuild = false;
+            self.rebuild(last_deleted, chat, group);
         }
         self.confirm(&inputs, chat, group);
-        if !self.follower.is_behind() {
-            self.skipped.retain(|(session, numbers)| group.history().log().applied().next(*session) < numbers.end);
+
+        // The reader's checkpoint is the end of the log, so it may be stored only once everything before it is read.
+        if !self.reader.is_behind() {
+            if let Some(backfill) = &mut self.backfill {
+                backfill.forget_settled(log);
+            }
             self.save(outbox);
         }
         true
     }
 
-    /// Keeps for the pager those messages that no event may have shown.
-    fn note_missed(&mut self, messages: Vec<Scanned>, is_lost: bool) {
-        let Some(missed) = &mut self.missed else { return };
-        let was_skipped = |id: MessageId| {
-            self.skipped.iter().any(|(session, numbers)| *session == id.session && numbers.contains(&id.number))
-        };
-        missed.has_gap = is_lost && !missed.is_over;
-        for Scanned { message, annotation, .. } in messages {
-            if was_skipped(message.id) {
-                missed.late.push((message, annotation));
-            } else if !missed.is_over {
-                missed.messages.push((message, annotation));
+    /// Prepares the table for reading another history, whose entries up to `last_deleted` cannot be read any more.
+    fn rebuild(&mut self, last_deleted: u64, chat: &Chat, group: &Group) {
+        // Whatever came from later entries is dropped, because the reader brings it back if this history has it.
+        self.table.confirm(|table| table.truncate(last_deleted));
+
+        // Messages that only the old history had confirmed are pending again, so they count tentatively.
+        self.unconfirmed.clear();
+        let mut scanner = Scanner::default();
+        for entry in group.history().pool().lines() {
+            let Some(scanned) = scanner.read(&entry, None, Wanted::AlertsAndReplies) else { continue };
+            let Some(input) = input_of(&scanned, chat) else { continue };
+            self.unconfirmed.push(input);
+            if self.unconfirmed.len() == MAX_UNCONFIRMED {
+                break;
             }
         }
+        apply_all(&self.unconfirmed, &mut self.table, chat);
     }
 
-    /// Keeps only what came from the entries that are gone. The messages that have lost their places wait again.
-    fn start_over(&mut self, last_gone: u64, chat: &Chat, group: &Group) {
-        self.table.confirm(|table| table.truncate(last_gone));
-        let mut scanner = Scanner::default();
-        let waiting =
-            group.history().pool().lines().filter_map(|say| scanner.read(&say, None, Wanted::AlertsAndReplies));
-        self.unconfirmed = waiting.filter_map(|scanned| input_of(&scanned, chat)).take(MAX_UNCONFIRMED).collect();
-        self.unconfirmed.iter().for_each(|input| input.apply(&mut self.table, chat));
-    }
-
-    /// Applies confirmed messages beneath those that are still unconfirmed.
-    fn confirm(&mut self, inputs: &[Input], chat: &Chat, group: &Group) {
-        let before = self.unconfirmed.len();
-        if !self.follower.is_behind() {
+    /// Applies confirmed messages for good, and then repeats the tentative changes on top of them.
+    fn confirm(&mut self, confirmed: &[Input], chat: &Chat, group: &Group) {
+        let count_before = self.unconfirmed.len();
+        // While the reader is behind, a confirmed message may still lie ahead of it, and must go on counting.
+        if !self.reader.is_behind() {
             self.unconfirmed.retain(|input| !group.has_settled(input.stamp.id));
         }
-        if !inputs.is_empty() || self.unconfirmed.len() < before {
-            self.table.confirm(|table| inputs.iter().for_each(|input| input.apply(table, chat)));
-            self.unconfirmed.iter().for_each(|input| input.apply(&mut self.table, chat));
+        if confirmed.is_empty() && self.unconfirmed.len() == count_before {
+            return;
         }
+        self.table.confirm(|table| apply_all(confirmed, table, chat));
+        apply_all(&self.unconfirmed, &mut self.table, chat);
     }
 
-    /// The rows and their position go into one transaction.
+    /// Stores the changed rows and the position in one transaction, so that they agree after a crash.
     fn save(&mut self, outbox: &mut Outbox) {
+        // The changes are taken even without a disk, or they would pile up.
         let mut records = self.table.take_records();
-        let gap = self.table.losses.gap.map_or(0, |(index, _)| index.min(self.follower.index));
-        if let Some(saved) = &mut self.saved
-            && (!records.is_empty() || *saved < gap || saved.abs_diff(self.follower.index) >= SAVE_INTERVAL)
-        {
-            *saved = self.follower.index;
-            records.push(Record::put(Record::ALERT, &None::<Key>, &(&self.follower.bookmark, self.table.losses)));
+        let Some(saved_index) = self.saved_index else { return };
+
+        let index = self.reader.index;
+        let has_unsaved_gap = match self.table.losses.gap {
+            Some((last_deleted, _)) => saved_index < last_deleted.min(index),
+            None => false,
+        };
+        // In another history, the reader can also be before the stored position.
+        let has_moved_far = saved_index.abs_diff(index) >= SAVE_INTERVAL;
+        if !records.is_empty() || has_unsaved_gap || has_moved_far {
+            self.saved_index = Some(index);
+            records.push(stored::header_record(&self.reader.checkpoint, self.table.losses));
             outbox.push_back(Output::Store(records));
         }
     }
@@ -243,31 +279,8 @@ fn input_of(scanned: &Scanned, chat: &Chat) -> Option<Input> {
     Input::read(&scanned.message, &scanned.annotation, scanned.index, || scanned.is_by_user, chat)
 }
 
-fn restore<'a>(records: impl Iterator<Item = &'a Record>) -> Option<((Bookmark, Losses), Vec<Row>)> {
-    let mut head = Default::default();
-    let mut rows = Vec::new();
-    for Record { key, value, .. } in records {
-        match decode::<Option<Key>>(key).ok()? {
-            None => head = decode(value.as_ref()?).ok()?,
-            Some(_) => rows.push(decode(value.as_ref()?).ok().filter(|row: &Row| !row.posts.is_empty())?),
-        }
-    }
-    Some((head, rows))
-}
-
-/// Completes the rows with their newer parts. Deletes those whose rows version 0.1.4 has dropped after a rollback.
-fn restore_extras(records: &[Record], rows: &mut [Row], outbox: &mut Outbox) {
-    let mut rows: BTreeMap<Key, &mut Row> = rows.iter_mut().map(|row| (row.key(), row)).collect();
-    let mut orphans = Vec::new();
-    for record in records.iter().filter(|record| record.kind == Record::ALERT_EXTRA) {
-        let row = decode::<Key>(&record.key).ok().and_then(|key| rows.get_mut(&key));
-        let extra = record.value.as_ref().and_then(|value| decode::<Extra>(value).ok());
-        match row.zip(extra) {
-            Some((row, extra)) => extra.restore(row),
-            None => orphans.push(Record { value: None, ..record.clone() }),
-        }
-    }
-    if !orphans.is_empty() {
-        outbox.push_back(Output::Store(orphans));
+fn apply_all(inputs: &[Input], table: &mut Table, chat: &Chat) {
+    for input in inputs {
+        input.apply(table, chat);
     }
 }

@@ -1,91 +1,83 @@
 //! One alert: the latest messages about it, and who has taken it.
+//!
+//! The same alert can fire and end many times, and messages about it can arrive late. So a row keeps no flag that says
+//! "open". It keeps the messages (its *posts*) in the order in which they were sent, and the alert is open if the last
+//! one fires. Firings without an end between them are one *outage*, and whoever takes the alert takes only that outage:
+//!
+//! ```text
+//! 10:00 fires   10:05 fires   10:20 resolves   11:00 fires
+//! `------- first outage, taken by Ana -----'   `- second outage, open and untaken
+//! ```
+//!
+//! Some monitoring systems (*senders*) never post a resolution. A firing therefore also begins another outage if it
+//! comes long after the acknowledgement or the last message, or if the sender gives a clearly later time for its start.
 
 use std::time::Duration;
 
 use chat::alerting::{AlertId, Calls, Description, Identity};
-use chat::{Annotation, Chat, MessageKey, Person, RoomName};
+use chat::{Chat, Person, RoomName};
 use group::{Name, Timestamp};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use super::post::{Effect, Post, Stamp};
+
 /// The most messages that a row remembers. The command `ack` takes the alerts of an older one by their ids.
 const MAX_POSTS: usize = 64;
 
-/// The most people who have one alert. The earliest gives way.
+/// The most people who have one alert. The earliest is dropped to make room.
 const MAX_TAKERS: usize = 16;
 
 /// How long an acknowledgement covers further firings. Some senders never resolve, so a later one is a new outage.
 const TAKEN_FOR: Duration = Duration::from_secs(4 * 3600);
 
-/// How long after its last message an alert repeats, and is listed if it has no state.
+/// How long after its last message an alert is still paged again, and is still listed if it has no state.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(24 * 3600);
 
-/// How much later than the last firing's a start must be to mean a new outage. Two replicas of Prometheus notice the same
-/// outage up to one evaluation apart, which is a minute by default.
+/// How much later than that of the open outage a start must be to mean a new outage. Two replicas of Prometheus notice
+/// the same outage up to one evaluation apart, which is a minute by default.
 const CLEARLY_LATER: Duration = Duration::from_secs(90);
 
 /// How long after the sender's resolution a firing of the same outage is taken for a retry that has come late.
 const LATE_RETRY: Duration = Duration::from_secs(60);
 
-/// An alert's scope and id.
+/// An alert's scope and id. The scope comes first, so that the alerts that can affect each other are neighbours in a
+/// map.
 pub(crate) type Key = (u64, AlertId);
 
+/// What is known about one alert. The order of the fields is part of the stored format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Row {
     pub(crate) identity: Identity,
-    /// The author of its messages.
+    /// The name of the webhook that posts its messages.
     pub(crate) hook: Name,
+    /// The room of its newest firing, or `None` for the main room.
     pub(crate) room: Option<RoomName>,
+    /// The text of its newest firing, and whom that calls.
     pub(crate) description: Description,
+    /// True if the sender has marked it as firing, so that a resolution can be expected. A plain notice has no state.
     pub(crate) has_state: bool,
     /// The oldest first. A row in the table has at least one.
     pub(crate) posts: Vec<Post>,
+    /// The acknowledgements, in the order in which they were applied. Some may have become void: see [`Row::takers`].
     takers: Vec<Taker>,
     /// Whom it called when it was last taken.
     pub(crate) calls_when_taken: Calls,
 }
 
-/// A message, and what orders it among others.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Stamp {
-    pub(crate) id: MessageId,
-    pub(crate) key: Option<(Person, MessageKey)>,
-    pub(crate) sent_at: Timestamp,
-    /// `None` until it is confirmed.
-    pub(crate) index: Option<u64>,
-    /// True if its poster knew a message with a later time, so that its own time says nothing about their order.
-    pub(super) is_skewed: bool,
-}
-
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Post {
-    pub(crate) stamp: Stamp,
-    pub(super) effect: Effect,
-    /// When the outage began that it reports or ends.
-    pub(crate) episode: Timestamp,
-    /// The same by the sender's clock, if the sender says. It must never be compared with a member's time.
-    #[serde(skip)]
-    pub(super) started_at: Option<Timestamp>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum Effect {
-    Fires,
-    /// It ends every alert that overlaps this row's identity, also one whose message arrives later.
-    Resolves,
-    /// It ends only this alert.
-    Ends,
-}
-
+/// Somebody who has taken an alert. The order of the fields is part of the stored format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Taker {
     pub(super) person: Person,
     pub(super) name: Name,
+    /// The reply by which they took it.
     pub(super) ack: Stamp,
+    /// The firing that they replied to.
     pub(super) target: MessageId,
 }
 
 impl Row {
+    /// Returns a row without posts. It needs one before it goes into the table.
     pub(super) fn new(identity: Identity, hook: Name) -> Self {
         Self {
             identity,
@@ -99,36 +91,38 @@ impl Row {
         }
     }
 
-    /// Adds a message at a position among the posts, unless it is there already.
+    /// Adds a message where it belongs among the posts, unless the row has it already.
+    pub(super) fn insert_in_order(&mut self, stamp: Stamp, effect: Effect) {
+        self.insert(self.position_for(&stamp), stamp, effect);
+    }
+
+    /// Adds a message at a position among the posts, unless the row has it already.
     pub(super) fn insert(&mut self, at: usize, stamp: Stamp, effect: Effect) {
         if self.position_of(stamp.id).is_some() {
             return;
         }
-        let (earlier, later) = self.posts.split_at_mut(at);
-        let mut episode = earlier.last().filter(|post| post.fires()).map(|post| post.episode);
-        let has_run_out = match self.takers.last() {
-            Some(taker) => stamp.sent_at.saturating_since(taker.ack.sent_at) > TAKEN_FOR,
-            None => earlier.last().is_some_and(|post| stamp.sent_at.saturating_since(post.stamp.sent_at) > FRESH_FOR),
+        // The outage that is open just before this position, if there is one.
+        let mut episode = match self.posts[..at].last() {
+            Some(previous) if previous.fires() => Some(previous.episode),
+            _ => None,
         };
-        match (effect, later.first().filter(|post| post.fires()).copied()) {
-            (Effect::Fires, _) if later.is_empty() && has_run_out => {
-                self.takers.clear();
-                episode = None;
-            }
-            (Effect::Fires, next) => episode = episode.or(next.map(|post| post.episode)),
-            (_, next) => {
-                self.takers.retain(|taker| later.iter().any(|post| post.stamp.id == taker.target));
-                // A late resolution shows that the firings after it are another outage.
-                if let Some(next) = next {
-                    let continued = later.iter_mut().take_while(|post| Some(post.episode) == episode);
-                    continued.for_each(|post| post.episode = next.stamp.sent_at);
-                }
-            }
+        if effect != Effect::Fires {
+            self.end_outage(at, episode);
+        } else if at == self.posts.len() && self.has_outage_expired(stamp.sent_at) {
+            self.takers.clear();
+            episode = None;
+        } else if episode.is_none() {
+            // A late firing joins the outage that follows it.
+            episode = self.firing_at(at).map(|next| next.episode);
         }
-        self.posts.insert(at, Post { stamp, effect, episode: episode.unwrap_or(stamp.sent_at), started_at: None });
+        // A post that belongs to no known outage begins its own.
+        let episode = episode.unwrap_or(stamp.sent_at);
+        self.posts.insert(at, Post { stamp, effect, episode, started_at: None });
+
         if self.posts.len() > MAX_POSTS {
-            // People acknowledge the first message of a long outage too.
-            self.posts.remove(usize::from(self.posts.iter().all(Post::fires)));
+            // People still acknowledge the first message of a long outage, so that one stays.
+            let surplus = if self.posts.iter().all(Post::fires) { 1 } else { 0 };
+            self.posts.remove(surplus);
         }
     }
 
@@ -139,32 +133,13 @@ impl Row {
         }
     }
 
-    /// Returns true if a firing that began at this time is another outage than the one that is open. That happens if the
-    /// sender has sent no resolution, as during a silence.
-    pub(super) fn is_new_outage(&self, started_at: Option<Timestamp>) -> bool {
-        let known = self.firings().iter().filter_map(|post| post.started_at).max();
-        started_at.zip(known).is_some_and(|(new, known)| new.saturating_since(known) > CLEARLY_LATER)
-    }
-
     /// Forgets the open outage and its takers, so that the next firing begins another.
     pub(super) fn forget_outage(&mut self) {
         self.posts.truncate(self.posts.len() - self.firings().len());
         self.takers.clear();
     }
 
-    /// Returns true if the sender has resolved this very outage a moment before its firing arrives.
-    pub(super) fn is_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>, chat: &Chat) -> bool {
-        let earlier = &self.posts[..self.position_for(firing)];
-        let mut ends = earlier.iter().rev().take_while(|post| !post.fires());
-        ends.any(|end| {
-            let is_same_outage = started_at.is_some() && end.started_at == started_at;
-            // If the clocks of two members disagree, nobody knows how much time has passed.
-            let is_recent =
-                end.stamp.sent_at <= firing.sent_at && firing.sent_at.saturating_since(end.stamp.sent_at) <= LATE_RETRY;
-            end.effect == Effect::Resolves && is_same_outage && is_recent && !end.stamp.is_retracted(chat)
-        })
-    }
-
+    /// Adds an acknowledgement, in place of any earlier one by the same person.
     pub(super) fn take(&mut self, taker: Taker) {
         self.give_back(|person| person == taker.person);
         if self.takers.len() == MAX_TAKERS {
@@ -174,16 +149,16 @@ impl Row {
         self.calls_when_taken = self.description.calls.clone();
     }
 
+    /// Removes the acknowledgements of the people that `is_meant` picks.
     pub(super) fn give_back(&mut self, is_meant: impl Fn(Person) -> bool) {
         self.takers.retain(|taker| !is_meant(taker.person));
     }
 
-    /// Forgets the messages after an index. Returns false if none is left.
-    pub(super) fn truncate(&mut self, last: u64) -> bool {
-        let stays = |stamp: Stamp| stamp.index.is_some_and(|index| index <= last);
+    /// Keeps only the posts and acknowledgements that the log has confirmed up to an index. That may leave no post.
+    pub(super) fn truncate(&mut self, last_index: u64) {
+        let stays = |stamp: Stamp| stamp.index.is_some_and(|index| index <= last_index);
         self.posts.retain(|post| stays(post.stamp));
         self.takers.retain(|taker| stays(taker.ack));
-        !self.posts.is_empty()
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -194,86 +169,155 @@ impl Row {
         self.posts.last().expect("a row in the table has a post")
     }
 
-    /// Returns the firings since it last ended.
+    /// Returns the firings since it last ended. There are none if its last post is an end.
     pub(super) fn firings(&self) -> &[Post] {
-        &self.posts[self.posts.iter().rposition(|post| !post.fires()).map_or(0, |end| end + 1)..]
+        match self.posts.iter().rposition(|post| !post.fires()) {
+            Some(last_end) => &self.posts[last_end + 1..],
+            None => &self.posts,
+        }
     }
 
-    /// Returns when its last outage ended. A script may repeat a resolution after every good run, so this is the time of
-    /// the first. If the last firing was retracted instead, it is the time of that firing.
+    /// Returns true if it fired in a message, and has not ended since.
+    pub(super) fn is_firing_since(&self, message: MessageId) -> bool {
+        self.firings().iter().any(|post| post.stamp.id == message)
+    }
+
+    /// Returns when its last outage ended. A script may repeat a resolution after every good run, so this is the time
+    /// of the first. If the last firing was retracted instead, it is the time of that firing.
     pub(super) fn ended_at(&self) -> Option<Timestamp> {
         let last_firing = self.posts.iter().rposition(Post::fires)?;
         let end = self.posts.get(last_firing + 1).unwrap_or(&self.posts[last_firing]);
         Some(end.stamp.sent_at)
     }
 
+    /// Returns the position of a message among the posts, if the row has it.
     pub(crate) fn position_of(&self, message: MessageId) -> Option<usize> {
         self.posts.iter().position(|post| post.stamp.id == message)
     }
 
-    /// Returns where a message belongs: at the end, unless it is late.
+    /// Returns where a message belongs among the posts: at the end, unless it is late.
     pub(super) fn position_for(&self, stamp: &Stamp) -> usize {
-        self.posts.iter().rposition(|post| !stamp.precedes(&post.stamp)).map_or(0, |older| older + 1)
+        match self.posts.iter().rposition(|post| !stamp.precedes(&post.stamp)) {
+            Some(last_older) => last_older + 1,
+            None => 0,
+        }
     }
 
-    /// Retractions are facts, which reach members in any order. So they are looked up, and never change a row.
+    /// Returns true if a firing with this start is another outage than the one that is open. That happens if the sender
+    /// has sent no resolution between the two, as when somebody had silenced the alert there.
+    pub(super) fn is_new_outage(&self, started_at: Option<Timestamp>) -> bool {
+        let Some(started_at) = started_at else { return false };
+        let Some(known_start) = self.firings().iter().filter_map(|post| post.started_at).max() else { return false };
+        started_at.saturating_since(known_start) > CLEARLY_LATER
+    }
+
+    /// Returns true if the sender has resolved this very outage a moment before its firing arrives.
+    pub(super) fn is_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>, chat: &Chat) -> bool {
+        // Only the sender's time of the start can tell a retry from a new outage.
+        if started_at.is_none() {
+            return false;
+        }
+        let earlier = &self.posts[..self.position_for(firing)];
+        for end in earlier.iter().rev().take_while(|post| !post.fires()) {
+            let resolves_same_outage = end.effect == Effect::Resolves && end.started_at == started_at;
+            // If the resolution seems to be the later one, two members' clocks disagree, and nobody knows how much time
+            // has passed.
+            let is_recent =
+                end.stamp.sent_at <= firing.sent_at && firing.sent_at.saturating_since(end.stamp.sent_at) <= LATE_RETRY;
+            if resolves_same_outage && is_recent && !end.stamp.is_retracted(chat) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns true if its last post fires, and nobody has retracted that message.
     pub(crate) fn is_open(&self, chat: &Chat) -> bool {
+        // Retractions are gossiped outside the log, and reach members in any order. So they are looked up each time,
+        // and never change a row.
         self.latest().fires() && !self.latest().stamp.is_retracted(chat)
     }
 
+    /// Returns true if it belongs on the list of open alerts.
     pub(crate) fn is_listed(&self, chat: &Chat, now: Timestamp) -> bool {
-        (self.has_state || !self.description.calls.is_empty() && self.is_fresh(now)) && self.is_open(chat)
+        if self.has_state {
+            return self.is_open(chat);
+        }
+        // No resolution can be expected for a plain notice. It is listed only if it calls somebody, and only for a
+        // while.
+        let calls_somebody = !self.description.calls.is_empty();
+        calls_somebody && self.is_fresh(now) && self.is_open(chat)
     }
 
+    /// Returns true if its last message is less than [`FRESH_FOR`] old.
     pub(crate) fn is_fresh(&self, now: Timestamp) -> bool {
         now.saturating_since(self.latest().stamp.sent_at) < FRESH_FOR
     }
 
-    /// Returns those who have it. Somebody who was removed does not.
+    /// Returns those who have it, without the acknowledgements that have become void.
     pub(super) fn takers(&self, chat: &Chat) -> impl Iterator<Item = &Taker> {
-        self.takers.iter().filter(|taker| {
-            let is_removed = chat.guests().is_removed(taker.person) || chat.is_removed_member(taker.person);
-            // A recovery may have lost a resolution, so any firing since the acknowledgement may be another outage.
-            let latest = self.latest().stamp;
-            let has_fired_again = taker.target != latest.id && taker.ack.sent_at < latest.sent_at;
-            let is_outdated = has_fired_again && Some(taker.ack.sent_at) < chat.last_recovery();
-            !is_removed && !is_outdated && !taker.ack.is_retracted(chat)
-        })
-    }
-
-    /// Returns true if the post at a position is the first since a recovery, and may therefore begin another outage.
-    pub(crate) fn is_first_since_recovery(&self, at: usize, chat: &Chat) -> bool {
-        let first_since = |time| self.posts.iter().position(|post| time <= post.stamp.sent_at);
-        at > 0 && chat.last_recovery().and_then(first_since) == Some(at)
+        self.takers.iter().filter(|taker| self.still_has_it(taker, chat))
     }
 
     pub(crate) fn is_taken(&self, chat: &Chat) -> bool {
         self.takers(chat).next().is_some()
     }
-}
 
-impl Post {
-    pub(crate) fn fires(&self) -> bool {
-        self.effect == Effect::Fires
-    }
-}
-
-impl Stamp {
-    pub(crate) fn annotation(&self) -> Annotation {
-        let mut annotation = Annotation::default();
-        annotation.key = self.key;
-        annotation
+    /// Returns true if the post at a position is the first since a *recovery*, which is a forced takeover or the
+    /// restore of a backup. That may have lost a resolution, so the post may begin another outage.
+    pub(crate) fn is_first_since_recovery(&self, at: usize, chat: &Chat) -> bool {
+        // The first post has no earlier outage to be mistaken for.
+        if at == 0 {
+            return false;
+        }
+        let Some(recovered_at) = chat.last_recovery() else { return false };
+        self.posts.iter().position(|post| recovered_at <= post.stamp.sent_at) == Some(at)
     }
 
-    fn precedes(&self, other: &Self) -> bool {
-        if self.id.session == other.id.session {
-            self.id.number < other.id.number
-        } else {
-            self.sent_at < other.sent_at && !self.is_skewed
+    /// Prepares for an end that is about to be inserted at a position. `episode` is the outage that is open there.
+    fn end_outage(&mut self, at: usize, episode: Option<Timestamp>) {
+        // Only those who have answered a later message keep the alert.
+        let later = &self.posts[at..];
+        self.takers.retain(|taker| later.iter().any(|post| post.stamp.id == taker.target));
+
+        // If the end is late, the firings after it were counted as the same outage. They turn out to be another.
+        let Some(next) = self.firing_at(at) else { return };
+        let next_episode = next.stamp.sent_at;
+        for post in &mut self.posts[at..] {
+            if Some(post.episode) != episode {
+                break;
+            }
+            post.episode = next_episode;
         }
     }
 
-    fn is_retracted(&self, chat: &Chat) -> bool {
-        chat.is_retracted(self.id, &self.annotation())
+    /// Returns true if a firing at this time comes too late to continue the last outage.
+    fn has_outage_expired(&self, sent_at: Timestamp) -> bool {
+        if let Some(taker) = self.takers.last() {
+            sent_at.saturating_since(taker.ack.sent_at) > TAKEN_FOR
+        } else if let Some(post) = self.posts.last() {
+            sent_at.saturating_since(post.stamp.sent_at) > FRESH_FOR
+        } else {
+            false
+        }
+    }
+
+    /// Returns the post at a position, if there is one and it fires.
+    fn firing_at(&self, at: usize) -> Option<&Post> {
+        self.posts.get(at).filter(|post| post.fires())
+    }
+
+    fn still_has_it(&self, taker: &Taker, chat: &Chat) -> bool {
+        // Somebody who was removed from the group cannot be relied on to deal with it.
+        if chat.guests().is_removed(taker.person) || chat.is_removed_member(taker.person) {
+            return false;
+        }
+        // A recovery since the acknowledgement may have lost a resolution, so a further firing may be another outage.
+        let latest = self.latest().stamp;
+        let has_fired_again = taker.target != latest.id && taker.ack.sent_at < latest.sent_at;
+        if has_fired_again && chat.last_recovery().is_some_and(|recovered_at| taker.ack.sent_at < recovered_at) {
+            return false;
+        }
+        !taker.ack.is_retracted(chat)
     }
 }

@@ -1,4 +1,15 @@
-//! The rows of alerts. Unconfirmed messages change them tentatively, because the log may give those another order.
+//! The rows of all alerts, with an undo log for the changes of unconfirmed messages.
+//!
+//! A message counts as soon as it arrives, but the log may later confirm messages in another order. So changes are
+//! *tentative* by default: before the first one to a row, the table keeps that row's confirmed state.
+//! [`Table::confirm`] puts those states back and makes lasting changes, and only lasting changes are stored.
+//!
+//! For example, Ana's `ack` arrives and marks an alert as taken. The log then confirms a resolution, but not yet her
+//! `ack`. The table goes back to the untaken row, and the resolution ends the alert for good. The caller then applies
+//! the `ack` again, which finds nothing to take.
+//!
+//! The row of an alert that has ended stays, because late messages are ordered against it. It is evicted only when the
+//! table is full. An alert that is on the list of open ones is never evicted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,21 +27,24 @@ pub const MAX_ALERTS: usize = 4_096;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
+    /// The rows, including their tentative changes.
     rows: BTreeMap<Key, Row>,
-    /// The rows that can give way to others, each with the time at which it leaves the list.
-    spare: BTreeSet<(Timestamp, Key)>,
-    /// The confirmed state of each row with tentative changes.
+    /// The candidates for eviction, ordered by the time at which each leaves, or has left, the list of open alerts.
+    eviction_order: BTreeSet<(Timestamp, Key)>,
+    /// The confirmed state of each row with tentative changes. It is `None` if the row itself is tentative.
     undo: BTreeMap<Key, Option<Row>>,
+    /// Whether the changes that are made at the moment are tentative.
     is_tentative: bool,
+    /// The rows with lasting changes that are not stored yet.
     unsaved: BTreeSet<Key>,
     pub(crate) losses: Losses,
-    /// The latest time of any message so far.
+    /// The latest time that any row's last message has had.
     newest: Option<Timestamp>,
-    /// The number of changes.
+    /// The number of changes so far, by which a reader can tell that nothing has changed.
     pub(crate) version: u64,
 }
 
-/// Why the table may be incomplete.
+/// Why the table may be incomplete. The order of the fields is part of the stored format.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Losses {
     /// The time of the latest alert that found no room.
@@ -40,13 +54,16 @@ pub(crate) struct Losses {
 }
 
 impl Table {
+    /// Builds the table from stored rows, which count as confirmed.
     pub(super) fn restore(rows: Vec<Row>, losses: Losses) -> Self {
         let mut table = Self { is_tentative: true, losses, ..Self::default() };
-        rows.into_iter().for_each(|row| _ = table.replace(row.key(), Some(row)));
+        for row in rows {
+            table.replace(row.key(), Some(row));
+        }
         table
     }
 
-    /// Undoes the tentative changes, and makes lasting ones.
+    /// Undoes all tentative changes, and then lets `change` make lasting ones.
     pub(super) fn confirm(&mut self, change: impl FnOnce(&mut Self)) {
         for (key, confirmed) in std::mem::take(&mut self.undo) {
             self.replace(key, confirmed);
@@ -56,39 +73,49 @@ impl Table {
         self.is_tentative = true;
     }
 
-    /// Adds or replaces a row. A new one is dropped if all others are open.
+    /// Adds or replaces a row. If the table is full of listed alerts, a further row is dropped.
     pub(super) fn put(&mut self, row: Row, chat: &Chat) {
-        if self.rows.len() >= MAX_ALERTS && !self.rows.contains_key(&row.key()) {
+        let needs_room = self.rows.len() >= MAX_ALERTS && !self.rows.contains_key(&row.key());
+        if needs_room {
+            // The message's time stands in for the clock, so that all members evict the same row.
             let now = row.latest().stamp.sent_at;
-            let spare = self.spare.first().map(|(_, key)| &self.rows[key]);
-            let Some(unlisted) = spare.into_iter().chain(self.iter()).find(|other| !other.is_listed(chat, now)) else {
-                self.losses.overflowed_at = self.losses.overflowed_at.max(row.is_listed(chat, now).then_some(now));
+            let Some(evicted) = self.find_unlisted(chat, now) else {
+                // Dropping a row is a loss only if people would have seen it on the list.
+                if row.is_listed(chat, now) {
+                    self.losses.overflowed_at = self.losses.overflowed_at.max(Some(now));
+                }
                 return;
             };
-            self.write(unlisted.key(), None);
+            self.write(evicted, None);
         }
         self.write(row.key(), Some(row));
     }
 
+    /// Changes a row, if the table has it.
     pub(super) fn change(&mut self, key: Key, change: impl FnOnce(&mut Row)) {
-        if let Some(mut row) = self.get(key).cloned() {
-            change(&mut row);
-            self.write(key, Some(row));
-        }
+        // The change is made to a copy, because the undo log may need the original.
+        let Some(mut row) = self.get(key).cloned() else { return };
+        change(&mut row);
+        self.write(key, Some(row));
     }
 
-    /// Forgets the messages after an index.
-    pub(super) fn truncate(&mut self, last: u64) {
+    /// Forgets the messages after an index of the log, and the rows that have no others.
+    pub(super) fn truncate(&mut self, last_index: u64) {
         for (key, mut row) in self.rows.clone() {
-            self.write(key, row.truncate(last).then_some(row));
+            row.truncate(last_index);
+            if row.posts.is_empty() {
+                self.write(key, None);
+            } else {
+                self.write(key, Some(row));
+            }
         }
     }
 
-    /// Returns the lasting changes since the last call.
+    /// Returns the records that store the lasting changes since the last call. Each row has two: see [`Extra`].
     pub(super) fn take_records(&mut self) -> Vec<Record> {
         let mut records = Vec::new();
         for key in std::mem::take(&mut self.unsaved) {
-            let confirmed = self.undo.get(&key).map_or_else(|| self.get(key), Option::as_ref);
+            let confirmed = self.confirmed(key);
             records.push(match confirmed {
                 Some(row) => Record::put(Record::ALERT, &Some(key), row),
                 None => Record::delete(Record::ALERT, &Some(key)),
@@ -113,38 +140,77 @@ impl Table {
         self.rows.values()
     }
 
+    /// Returns the rows that a resolution with this identity would end.
     pub(crate) fn overlapping(&self, identity: &Identity) -> impl Iterator<Item = &Row> {
         self.in_scope(identity.scope).filter(|row| row.identity.overlaps(identity))
     }
 
-    /// Returns a message that would make a new post look late, because its poster's clock was ahead of this one.
+    /// Returns a message that would make a report look late if it were posted `now`, because the clock of that
+    /// message's poster was ahead of this member's.
     pub(crate) fn ahead_of(&self, report: impl FnOnce() -> Option<Report>, now: Timestamp) -> Option<MessageId> {
-        let report = (Some(now) < self.newest).then(report)??;
-        let identities = report.alerts.iter().flat_map(|alert| &alert.identities).chain(&report.superseded);
-        let mut latest = identities.flat_map(|identity| self.overlapping(identity)).map(|row| row.latest().stamp);
-        latest.find(|stamp| now < stamp.sent_at).map(|stamp| stamp.id)
+        // Usually no message is from the future, and then the report need not be parsed.
+        let newest = self.newest?;
+        if newest <= now {
+            return None;
+        }
+        let report = report()?;
+        let reported = report.alerts.iter().flat_map(|alert| &alert.identities);
+        for identity in reported.chain(&report.superseded) {
+            for row in self.overlapping(identity) {
+                let latest = row.latest().stamp;
+                if now < latest.sent_at {
+                    return Some(latest.id);
+                }
+            }
+        }
+        None
     }
 
+    /// Returns the rows of one scope. Alerts in different scopes never affect each other.
     pub(super) fn in_scope(&self, scope: u64) -> impl Iterator<Item = &Row> {
         self.rows.range((scope, AlertId(0))..=(scope, AlertId(u64::MAX))).map(|(_, row)| row)
     }
 
+    /// Returns a row without its tentative changes.
+    fn confirmed(&self, key: Key) -> Option<&Row> {
+        match self.undo.get(&key) {
+            Some(confirmed) => confirmed.as_ref(),
+            None => self.get(key),
+        }
+    }
+
+    /// Returns a row that can be evicted, because it is not on the list of open alerts.
+    fn find_unlisted(&self, chat: &Chat, now: Timestamp) -> Option<Key> {
+        if let Some((_, key)) = self.eviction_order.first()
+            && !self.rows[key].is_listed(chat, now)
+        {
+            return Some(*key);
+        }
+        // A retraction takes an alert off the list without changing its row, so only a search finds such a row.
+        self.iter().find(|row| !row.is_listed(chat, now)).map(Row::key)
+    }
+
+    /// Sets or removes a row, and notes that the change must be undone or stored.
     fn write(&mut self, key: Key, row: Option<Row>) {
         let before = self.replace(key, row);
         if self.is_tentative {
+            // Only the state before the first tentative change is the confirmed one.
             self.undo.entry(key).or_insert(before);
         } else {
             self.unsaved.insert(key);
         }
     }
 
+    /// Sets or removes a row, and keeps the order of eviction up to date. Returns the previous row.
     fn replace(&mut self, key: Key, row: Option<Row>) -> Option<Row> {
         let before = self.rows.remove(&key);
         if let Some(time) = before.as_ref().and_then(unlisted_from) {
-            self.spare.remove(&(time, key));
+            self.eviction_order.remove(&(time, key));
         }
         if let Some(row) = row {
-            self.spare.extend(unlisted_from(&row).map(|time| (time, key)));
+            if let Some(time) = unlisted_from(&row) {
+                self.eviction_order.insert((time, key));
+            }
             self.newest = self.newest.max(Some(row.latest().stamp.sent_at));
             self.rows.insert(key, row);
         }
@@ -153,13 +219,16 @@ impl Table {
     }
 }
 
+/// Returns the time from which a row is not on the list of open alerts, or `None` if it stays until it is resolved.
 fn unlisted_from(row: &Row) -> Option<Timestamp> {
-    let sent_at = row.latest().stamp.sent_at;
-    match (row.latest().fires(), row.has_state) {
-        (true, true) => None,
-        (true, false) if !row.description.calls.is_empty() => {
-            Some(Timestamp::from_millis(sent_at.as_millis().saturating_add(FRESH_FOR.as_secs() * 1000)))
-        }
-        _ => Some(sent_at),
+    let latest = row.latest();
+    if latest.fires() && row.has_state {
+        return None;
     }
+    // A notice without a state is listed for a while if it calls somebody.
+    if latest.fires() && !row.description.calls.is_empty() {
+        let millis = latest.stamp.sent_at.as_millis().saturating_add(FRESH_FOR.as_secs() * 1000);
+        return Some(Timestamp::from_millis(millis));
+    }
+    Some(latest.stamp.sent_at)
 }

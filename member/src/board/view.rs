@@ -1,6 +1,14 @@
-//! The questions that front ends ask about alerts.
+//! Answers the questions that front ends ask about alerts, such as "what is open?" and "what would this `ack` take?".
+//!
+//! The table has a row for each alert, but a row alone cannot answer them. The chat knows whether its message was
+//! retracted, the group knows whom its mentions match, and the time decides whether it is still listed. A [`View`]
+//! borrows all of these for one moment, changes nothing, and returns its answers as [`OpenAlert`] values.
+//!
+//! For example, one message reports `Disk @ana` and `Web @ben`. [`View::list`] returns both alerts. For Ana,
+//! [`View::taken_with`] returns only `Disk`, because an acknowledgement takes the alerts that call its author. If
+//! nobody is called Ben, [`View::misaddressed`] returns `Web`.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeSet;
 
 use chat::alerting::{AlertId, Calls, Gist, Neighbours};
@@ -10,7 +18,7 @@ use group::{Group, Message, Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
-use super::fold::{covered, names_of};
+use super::fold::{names_of, taken_by_ack};
 use super::row::{FRESH_FOR, Row};
 use super::table::Table;
 use crate::identity::absent_owner;
@@ -39,7 +47,7 @@ pub struct OpenAlert {
     pub room: Option<RoomName>,
     /// One line of plain text.
     pub headline: String,
-    /// What it says beyond that.
+    /// What it says beyond its headline.
     pub detail: String,
     /// Its meaning, if it has a header. In a [list](View::list), it has only the labels that tell it from the others.
     #[doc(hidden)]
@@ -55,8 +63,13 @@ pub struct OpenAlert {
 }
 
 impl OpenAlert {
+    /// Describes a row. `audience` has the names against which its mentions are matched.
     pub(super) fn of(row: &Row, audience: &Audience, chat: &Chat) -> Self {
-        let first = row.firings().first().filter(|_| row.has_state).unwrap_or(row.latest());
+        // An alert with a state dates from its first firing. For a plain notice, the latest message stands in for that.
+        let first = match row.firings().first() {
+            Some(first) if row.has_state => first,
+            _ => row.latest(),
+        };
         Self {
             id: row.identity.id,
             hook: row.hook.clone(),
@@ -65,6 +78,7 @@ impl OpenAlert {
             detail: row.description.detail.clone(),
             gist: row.description.gist.clone(),
             message: row.latest().stamp.id,
+            // The outage may have begun with a message that the row has forgotten.
             since: first.stamp.sent_at.min(first.episode),
             calls: row.description.calls.names(audience),
             taken_by: row.takers(chat).map(|taker| taker.name.clone()).collect(),
@@ -76,105 +90,170 @@ impl<'a> View<'a> {
     /// Returns the untaken alerts and then the taken ones, each the newest first.
     pub fn list(self) -> Vec<OpenAlert> {
         let everybody = self.everybody();
-        let mut alerts: Vec<_> = self.listed().map(|row| OpenAlert::of(row, &everybody, self.chat)).collect();
         let neighbours = Neighbours::new(self.gists());
-        for gist in alerts.iter_mut().filter_map(|alert| alert.gist.as_mut()) {
-            *gist = neighbours.tell_apart(gist);
+        let mut alerts = Vec::new();
+        for row in self.listed() {
+            let mut alert = OpenAlert::of(row, &everybody, self.chat);
+            // A list shows only the labels that tell an alert from the others.
+            if let Some(gist) = &mut alert.gist {
+                *gist = neighbours.tell_apart(gist);
+            }
+            alerts.push(alert);
         }
-        alerts.sort_by_key(|alert| (!alert.taken_by.is_empty(), Reverse((alert.since, alert.message))));
+        alerts.sort_by(|a, b| untaken_first(a, b).then_with(|| newest_first(a, b)));
         alerts
     }
 
     /// Returns the alerts that somebody takes by acknowledging a message, the newest first.
     pub fn taken_with(self, message: MessageId, taker: PeerId) -> Vec<OpenAlert> {
         let names = self.names_of(taker);
-        let rows = covered(self.table, message, &names).into_iter().filter_map(|key| self.table.get(key));
-        let mut alerts: Vec<_> =
-            rows.filter(|row| row.is_open(self.chat)).map(|row| OpenAlert::of(row, &names, self.chat)).collect();
+        let mut alerts = Vec::new();
+        for key in taken_by_ack(self.table, message, &names) {
+            if let Some(row) = self.table.get(key)
+                && row.is_open(self.chat)
+            {
+                alerts.push(OpenAlert::of(row, &names, self.chat));
+            }
+        }
         alerts.sort_by_key(|alert| Reverse(alert.since));
         alerts
     }
 
-    /// Returns the untaken alerts that somebody means by acknowledging a message, but that this does not take: they have
-    /// forgotten the message, or have ended and fired again.
+    /// Returns the untaken alerts that somebody means by acknowledging a message, but that the acknowledgement does not
+    /// take. That happens if an alert's row has forgotten the message, or if the alert has ended and fired again since.
     pub fn missed_with(self, message: &Message, annotation: &Annotation, taker: PeerId) -> Vec<OpenAlert> {
         let names = self.names_of(taker);
-        let reported = self.chat.rooms().report(message, annotation).map(|report| report.alerts).unwrap_or_default();
-        let firing = reported.iter().filter(|alert| alert.is_open());
+        // The rows may not know the message, so its own text must say which alerts it reported.
+        let Some(report) = self.chat.rooms().report(message, annotation) else { return Vec::new() };
+        let firing = report.alerts.iter().filter(|alert| alert.is_open());
+        // The taker means the alerts that call them, or all if none does.
         let (calling, others): (Vec<_>, Vec<_>) =
             firing.partition(|alert| !alert.description.calls.among(&names).is_empty());
         let meant = if calling.is_empty() { others } else { calling };
-        let rows = meant.into_iter().filter_map(|alert| self.table.find(&alert.identities[0]));
-        rows.filter(|row| row.is_listed(self.chat, self.now) && !row.is_taken(self.chat))
-            .filter(|row| row.firings().iter().all(|post| post.stamp.id != message.id))
-            .map(|row| OpenAlert::of(row, &names, self.chat))
-            .collect()
+
+        let mut missed = Vec::new();
+        for alert in meant {
+            let Some(row) = self.table.find(&alert.identities[0]) else { continue };
+            let needs_taker = row.is_listed(self.chat, self.now) && !row.is_taken(self.chat);
+            if needs_taker && !row.is_firing_since(message.id) {
+                missed.push(OpenAlert::of(row, &names, self.chat));
+            }
+        }
+        missed
     }
 
-    /// Returns the newest untaken alerts of a message that has several.
+    /// Returns the newest untaken alerts of a message that reports several, and nothing for any other message.
     pub fn untaken_in(self, message: &Message, annotation: &Annotation) -> Vec<AlertId> {
-        let may_have_several = Person::of(message.from_id) == Person::HOOK && message.text.contains('\n');
-        let report = may_have_several.then(|| self.chat.rooms().report(message, annotation)).flatten();
-        let alerts = report.map(|report| report.alerts).filter(|alerts| alerts.len() > 1).unwrap_or_default();
-        let rows =
-            alerts.iter().filter(|alert| alert.is_open()).filter_map(|alert| self.table.find(&alert.identities[0]));
-        let mut untaken: Vec<_> = rows.filter(|row| row.latest().fires() && !row.is_taken(self.chat)).collect();
+        // This runs for every annotated message, so it parses only those that can have several alerts.
+        if Person::of(message.from_id) != Person::HOOK || !message.text.contains('\n') {
+            return Vec::new();
+        }
+        let Some(report) = self.chat.rooms().report(message, annotation) else { return Vec::new() };
+        if report.alerts.len() <= 1 {
+            return Vec::new();
+        }
+
+        let mut untaken = Vec::new();
+        for alert in report.alerts.iter().filter(|alert| alert.is_open()) {
+            let Some(row) = self.table.find(&alert.identities[0]) else { continue };
+            if row.latest().fires() && !row.is_taken(self.chat) {
+                untaken.push(row);
+            }
+        }
         untaken.sort_by_key(|row| Reverse(row.latest().episode));
         untaken.iter().take(MAX_NAMED).map(|row| row.identity.id).collect()
     }
 
     /// Returns the untaken alerts whose mentions all match nobody.
     pub fn misaddressed(self) -> Vec<OpenAlert> {
-        let calling = self.listed().filter(|row| !row.description.calls.is_empty() && !row.is_taken(self.chat));
         let everybody = self.everybody();
-        let lost = calling.filter(|row| self.reach_nobody(&row.description.calls, &everybody));
-        lost.map(|row| OpenAlert::of(row, &everybody, self.chat)).collect()
+        let mut alerts = Vec::new();
+        for row in self.listed() {
+            if !row.is_taken(self.chat) && self.reach_nobody(&row.description.calls, &everybody) {
+                alerts.push(OpenAlert::of(row, &everybody, self.chat));
+            }
+        }
+        alerts
     }
 
     /// Returns those of the names whose mention calls nobody.
     #[doc(hidden)]
     pub fn unknown_names(self, mut names: Vec<Name>) -> Vec<Name> {
         let everybody = self.everybody();
-        names.retain(|name| self.reach_nobody(&Calls::of(&format!("@{name}")), &everybody));
+        names.retain(|name| {
+            let mention = Calls::of(&format!("@{name}"));
+            self.reach_nobody(&mention, &everybody)
+        });
         names
     }
 
-    /// Returns the meanings of the listed alerts, each with all its labels.
+    /// Returns the parsed headers of the listed alerts, each with all its labels.
     pub(crate) fn gists(self) -> impl Iterator<Item = &'a Gist> {
         self.listed().filter_map(|row| row.description.gist.as_ref())
     }
 
     /// Returns true if an alert has found no room in the list within the last day.
     pub fn has_overflowed(self) -> bool {
-        self.table.losses.overflowed_at.is_some_and(|at| self.now.saturating_since(at) < FRESH_FOR)
+        self.table.losses.overflowed_at.is_some_and(|at| self.is_within_last_day(at))
     }
 
     /// Returns false for a day after the member has missed messages or alerts. Most senders repeat theirs in that time.
     pub fn is_complete(self) -> bool {
-        !self.has_overflowed() && self.table.losses.gap.is_none_or(|(_, at)| self.now.saturating_since(at) >= FRESH_FOR)
+        let has_recent_gap = self.table.losses.gap.is_some_and(|(_, found_at)| self.is_within_last_day(found_at));
+        !self.has_overflowed() && !has_recent_gap
     }
 
-    /// Returns the names of all accounts and guests, and of those who are here.
+    /// Returns the names of all guests and accounts, and of those who are present in the group.
     pub(crate) fn everybody(self) -> Audience {
         let guests = self.chat.guests();
-        let accounts = guests.all_accounts().map(|account| account.name.clone());
-        let present = self.group.members().into_iter().map(|member| member.name);
-        Audience::default()
-            .with_reserved(guests.iter().map(|guest| guest.name).chain(accounts).chain(present).collect())
+        let guest_names = guests.iter().map(|guest| guest.name);
+        let account_names = guests.all_accounts().map(|account| account.name.clone());
+        let present_names = self.group.members().into_iter().map(|member| member.name);
+        Audience::default().with_reserved(guest_names.chain(account_names).chain(present_names).collect())
     }
 
-    /// Returns true for mentions that match neither one of those nor a member that is away.
+    /// Returns true if there are mentions, and none matches a name in [`everybody`](Self::everybody) or an absent
+    /// member.
     pub(crate) fn reach_nobody(self, calls: &Calls, everybody: &Audience) -> bool {
-        let is_away =
-            |name: &String| name.parse().is_ok_and(|name| absent_owner(&name, self.chat, self.group).is_some());
-        !calls.is_empty() && calls.among(everybody).is_empty() && !calls.names(everybody).iter().any(is_away)
+        if calls.is_empty() || !calls.among(everybody).is_empty() {
+            return false;
+        }
+        // The name of a member that is merely away is no mistake in the alert.
+        for name in calls.names(everybody) {
+            if let Ok(name) = name.parse()
+                && absent_owner(&name, self.chat, self.group).is_some()
+            {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns the names by which an alert can call a user of this member, or else the member itself.
+    pub(super) fn names_of(self, taker: PeerId) -> Audience {
+        let name = self.group.user_name(taker).unwrap_or(self.group.name());
+        names_of(Person::of(taker), name, self.chat)
     }
 
     fn listed(self) -> impl Iterator<Item = &'a Row> {
         self.table.iter().filter(move |row| row.is_listed(self.chat, self.now))
     }
 
-    pub(super) fn names_of(self, taker: PeerId) -> Audience {
-        names_of(Person::of(taker), self.group.user_name(taker).unwrap_or(self.group.name()), self.chat)
+    fn is_within_last_day(self, time: Timestamp) -> bool {
+        self.now.saturating_since(time) < FRESH_FOR
     }
+}
+
+/// Puts an alert that still needs somebody before one that is taken.
+fn untaken_first(a: &OpenAlert, b: &OpenAlert) -> Ordering {
+    match (a.taken_by.is_empty(), b.taken_by.is_empty()) {
+        (true, false) => Ordering::Less,
+        (false, true) => Ordering::Greater,
+        _ => Ordering::Equal,
+    }
+}
+
+/// Puts the alert first that began later. The ids of their messages break a tie.
+fn newest_first(a: &OpenAlert, b: &OpenAlert) -> Ordering {
+    b.since.cmp(&a.since).then(b.message.cmp(&a.message))
 }
