@@ -1,4 +1,11 @@
-//! The voters' clocks, which date a claim at level 2.
+//! Asks the voters what time it is, so that one wrong clock cannot expire once-keys.
+//!
+//! The group forgets a key after a while, and tells its age by the times that later claims carry. If a claim carried
+//! its own host's time, a clock that is a year fast would expire every key, and their commands could run again. So from
+//! level 2 of the group's rules on, a member first *surveys* the voters, and its claim carries the median of their
+//! answers.
+//!
+//! For example, three voters answer 03:00:00, 03:00:01 and a time next year. The claim is dated 03:00:01.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,21 +18,22 @@ use serde::{Deserialize, Serialize};
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::Outbox;
 
-/// How long a claim waits for further answers once it has enough, and the pause before it asks again.
+/// How long a survey waits for answers. It then ends if it has enough, and otherwise asks again.
 const WAIT: Duration = Duration::from_millis(250);
 
-/// The order of the variants is part of the protocol.
+/// What members send for a survey. The order of the variants is part of the protocol.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
-    /// To the voters: a numbered question about the time.
+    /// To the voters: asks for the time, in the survey with this number.
     Ask(u64),
-    /// In answer: the number, and the sender's wall clock.
+    /// In answer: the survey's number, and the sender's wall clock.
     Time(u64, Timestamp),
 }
 
 /// One question to all voters.
 #[derive(Clone, Debug)]
 pub(super) struct Survey {
+    /// Tells the answers to this survey from those to others.
     number: u64,
     /// The length of the confirmed log before anybody was asked.
     asked_at: u64,
@@ -45,20 +53,26 @@ impl Survey {
         }
     }
 
-    /// Asks those who have not answered, if that is due. Returns the time once all voters in reach have answered or had
-    /// their chance. One answer is never enough where there could be more, since that clock may be the wrong one.
+    /// Asks the voters that have not answered, if that is due. Returns the time for the claim once there are enough
+    /// answers, and every voter in reach has answered or had its chance.
     pub(super) fn poll(&mut self, group: &Group, outbox: &mut Outbox, now: Now) -> Option<ClaimTime> {
-        let (log, me) = (group.history().log(), group.me().id);
+        let log = group.history().log();
         let voters = log.voters();
-        self.answers.entry(me).or_insert(now.wall);
+        // This member answers itself. Like any answer, that counts only while its sender is a voter.
+        self.answers.entry(group.me().id).or_insert(now.wall);
         self.answers.retain(|peer, _| voters.contains(peer));
+
+        // One answer is never enough where there could be more, since that clock may be the wrong one.
+        let answers_needed = log.fixed_voters()?.min(2);
         let is_silent = |peer: &PeerId| voters.contains(peer) && !self.answers.contains_key(peer);
         let silent: Vec<_> = group.reachable().filter(is_silent).collect();
         let has_waited = self.due.is_some_and(|due| due <= now.instant);
-        if self.answers.len() >= log.fixed_voters()?.min(2) && (silent.is_empty() || has_waited) {
+        if self.answers.len() >= answers_needed && (silent.is_empty() || has_waited) {
             return ClaimTime::new(self.answers.values().copied().collect(), self.asked_at);
         }
-        if has_waited || self.due.is_none() {
+
+        let has_asked = self.due.is_some();
+        if !has_asked || has_waited {
             self.due = Some(now.instant + WAIT);
             envelope::send(silent, TAG_CLOCK, &Message::Ask(self.number), outbox);
         }

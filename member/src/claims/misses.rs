@@ -1,9 +1,16 @@
-//! The runs that could not start.
+//! Keeps track of *missed* runs: those that a caller asked for with a once-key, but that could not start.
 //!
-//! A member that fails to start one appends a report to the history. Like a chat message, that reaches the others even
-//! without a quorum. Snapshots have no room for reports, so each member keeps those that it has seen on its own disk.
+//! A once-key lets a command run at most once, which allows it never to run, and the operator must hear of that. So a
+//! member that fails to start a run appends a *report* to the history. Like a chat message, that reaches the others
+//! even without a quorum. Snapshots have no room for reports, so each member keeps those that it has seen on its own
+//! disk.
 //!
-//! A report decides nothing. It counts only while its key is free, so another host's run clears it in either order.
+//! A report decides nothing, and counts only while its key is free. For example, alpha finds no quorum for
+//! `backup-2026-12-31`, and reports it. Every member lists that run as missed. If beta runs the key after all, the miss
+//! leaves the list, whether beta's claim arrives before or after the report.
+//!
+//! A member may also die while it claims a key. So each request is stored when it begins, and deleted when it ends. One
+//! that is still there after a restart is reported as missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,28 +26,31 @@ use crate::output::{Outbox, Output};
 use crate::verdict::MissedRun;
 use crate::work::shorten;
 
-/// The most missed runs on record. The oldest of the largest family goes first, so a minutely job hides no daily one.
+/// The most missed runs on record. Beyond that, the oldest of the largest *family* is dropped, so that a minutely job
+/// hides no daily one. A family is the keys that differ only in their digits.
 const MAX_MISSES: usize = 1_000;
 
 /// With so many unconfirmed entries, reports wait for a quorum. A long outage must leave the backlog to the chat.
 const MAX_UNCONFIRMED: usize = 256;
 
-/// The reason that stands if a claim's member does not live to give another.
+/// The reason for the miss of a request that an earlier process has left open.
 const INTERRUPTED: &str = "its member stopped before it could begin";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Misses {
     /// This member's claims and runs that are under way, by their requests.
     open: BTreeMap<u64, MissedRun>,
+    /// The misses that any member has reported, one for each key.
     known: BTreeMap<RunKey, Miss>,
     /// This member's own reports that it has yet to append.
     unsent: BTreeSet<RunKey>,
     /// The misses whose alarm on the disk is out of date.
     unsaved: BTreeSet<RunKey>,
+    /// The changes that the next poll stores.
     records: Vec<Record>,
 }
 
-/// The order of the fields is part of the stored format.
+/// A missed run on record. The order of the fields is part of the stored format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Miss {
     pub(crate) run: MissedRun,
@@ -50,18 +60,25 @@ pub(crate) struct Miss {
 /// What this member has told the operator about a miss. The order of the variants is part of the stored format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Alarm {
+    /// Nothing.
     None,
-    /// It could not tell whether a host out of reach had started the run.
+    /// That the run was missed, unless a host out of reach has started it.
     Suspected,
+    /// That the run was missed, as this member has seen with an up-to-date log.
     Confirmed,
 }
 
 impl Misses {
+    /// Restores what an earlier process has stored. `me` is this member's name.
     pub(super) fn restore(records: &[Record], me: &Name) -> Self {
-        let mut misses = Self { known: rows::read(Record::MISSED, records).into_iter().collect(), ..Self::default() };
-        // The last process may have ended before its reports left this host.
-        let is_owed = |miss: &&Miss| miss.alarm != Alarm::Confirmed && miss.run.host == *me;
-        misses.unsent = misses.iter().filter(is_owed).map(|miss| miss.run.key).collect();
+        let known = rows::read(Record::MISSED, records).into_iter().collect();
+        let mut misses = Self { known, ..Self::default() };
+        // That process may have ended before its reports left this host, so they are appended again.
+        for miss in misses.known.values() {
+            if miss.run.host == *me && miss.alarm != Alarm::Confirmed {
+                misses.unsent.insert(miss.run.key);
+            }
+        }
         for (request, run) in rows::read(Record::CLAIM, records) {
             misses.open.insert(request, run);
             misses.fail(request, INTERRUPTED);
@@ -81,15 +98,18 @@ impl Misses {
         self.open.get(&request).map(MissedRun::title)
     }
 
-    /// Forgets a request, as when some host has run its key.
+    /// Forgets a request without reporting a miss, as when some host has run its key. Returns it, if it was open.
     pub(super) fn close(&mut self, request: u64) -> Option<MissedRun> {
-        self.open.remove(&request).inspect(|_| self.records.push(Record::delete(Record::CLAIM, &request)))
+        let run = self.open.remove(&request)?;
+        self.records.push(Record::delete(Record::CLAIM, &request));
+        Some(run)
     }
 
     /// Reports that a request has ended without a run.
     pub(super) fn fail(&mut self, request: u64, reason: &str) {
         let Some(run) = self.close(request) else { return };
         info!(key = run.title(), reason, "a run has not started here");
+        // One report for each key is enough.
         if !self.known.contains_key(&run.key) {
             self.unsent.insert(run.key);
             self.insert(MissedRun { reason: reason.into(), ..run });
@@ -99,10 +119,16 @@ impl Misses {
     /// Takes a report from the history. The same one may come several times, and long after its key has run.
     pub(super) fn handle_report(&mut self, report: &[u8], group: &Group) {
         let Ok(run) = overlay::decode::<MissedRun>(report) else { return };
-        let is_earlier = |known: &Miss| (run.since, &run.host) < (known.run.since, &known.run.host);
-        if !has_ended(run.key, group) && self.known.get(&run.key).is_none_or(is_earlier) {
-            self.insert(run);
+        if has_ended(run.key, group) {
+            return;
         }
+        // Several hosts may report one key. All members keep the earliest report, in whatever order they get them.
+        if let Some(known) = self.known.get(&run.key)
+            && !is_earlier(&run, &known.run)
+        {
+            return;
+        }
+        self.insert(run);
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -111,14 +137,7 @@ impl Misses {
 
     /// Appends this member's reports, and stores what has changed.
     pub(super) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
-        self.unsent.retain(|key| {
-            let has_room = group.is_member() && (group.has_quorum() || group.unconfirmed() < MAX_UNCONFIRMED);
-            if !has_room || group.has_begun(*key) == Some(true) {
-                return true;
-            }
-            let report = overlay::encode(&self.known[key].run).expect("its texts are short");
-            group.report_miss(&report, now).is_err()
-        });
+        self.append_reports(group, now);
         if !self.records.is_empty() {
             outbox.push_back(Output::Store(std::mem::take(&mut self.records)));
         }
@@ -126,12 +145,18 @@ impl Misses {
 
     /// Forgets the misses whose keys have run, or may have.
     pub(crate) fn sweep(&mut self, group: &Group, now: Now) {
+        // Finding the horizon takes a pass over all runs.
         if self.known.is_empty() {
             return;
         }
         let horizon = group.run_horizon(now);
-        let is_over = |miss: &&Miss| has_ended(miss.run.key, group) || miss.has_expired(horizon, now.wall);
-        for key in self.iter().filter(is_over).map(|miss| miss.run.key).collect::<Vec<_>>() {
+        let mut obsolete = Vec::new();
+        for miss in self.known.values() {
+            if has_ended(miss.run.key, group) || miss.has_expired(horizon, now.wall) {
+                obsolete.push(miss.run.key);
+            }
+        }
+        for key in obsolete {
             self.remove(key);
         }
     }
@@ -144,6 +169,7 @@ impl Misses {
         }
     }
 
+    /// Makes the next poll store the alarms that have changed.
     pub(crate) fn save_alarms(&mut self) {
         for key in std::mem::take(&mut self.unsaved) {
             self.records.push(Record::put(Record::MISSED, &key, &self.known[&key]));
@@ -162,16 +188,47 @@ impl Misses {
     /// Returns the missed runs whose keys are free, the oldest first.
     pub(crate) fn list(&self, group: &Group, now: Now) -> Vec<MissedRun> {
         let horizon = group.run_horizon(now);
-        let counts = |miss: &&Miss| group.run(miss.run.key).is_none() && !miss.has_expired(horizon, now.wall);
-        let mut runs: Vec<_> = self.iter().filter(counts).map(|miss| miss.run.clone()).collect();
+        let mut runs = Vec::new();
+        for miss in self.known.values() {
+            let is_free = group.run(miss.run.key).is_none();
+            if is_free && !miss.has_expired(horizon, now.wall) {
+                runs.push(miss.run.clone());
+            }
+        }
         runs.sort_by_key(|run| run.since);
         runs
     }
 
+    /// Appends the reports that can go out. The others stay for the next poll.
+    fn append_reports(&mut self, group: &mut Group, now: Now) {
+        let mut sent = Vec::new();
+        for &key in &self.unsent {
+            let has_room = group.has_quorum() || group.unconfirmed() < MAX_UNCONFIRMED;
+            if !group.is_member() || !has_room {
+                break;
+            }
+            // Another host is running the key. The report is kept, because that host may still withdraw its claim.
+            if group.has_begun(key) == Some(true) {
+                continue;
+            }
+            let report = overlay::encode(&self.known[&key].run).expect("its texts are short");
+            let appended = group.report_miss(&report, now);
+            if appended.is_ok() {
+                sent.push(key);
+            }
+        }
+        for key in sent {
+            self.unsent.remove(&key);
+        }
+    }
+
+    /// Puts a miss on record, in place of any other with its key.
     fn insert(&mut self, mut run: MissedRun) {
         shorten(&mut run.reason);
         let key = run.key;
-        let miss = Miss { run, alarm: self.known.get(&key).map_or(Alarm::None, |known| known.alarm) };
+        // The alarm carries over, so that the operator does not hear of one key twice.
+        let alarm = self.known.get(&key).map_or(Alarm::None, |known| known.alarm);
+        let miss = Miss { run, alarm };
         self.records.push(Record::put(Record::MISSED, &key, &miss));
         self.known.insert(key, miss);
         if MAX_MISSES < self.known.len()
@@ -182,9 +239,11 @@ impl Misses {
     }
 
     fn oldest_of_largest_family(&self) -> Option<RunKey> {
-        let runs = || self.iter().map(|miss| &miss.run);
-        let (largest, size) = most_common(runs().map(MissedRun::family))?;
-        runs().filter(|run| size == 1 || run.family() == largest).min_by_key(|run| run.since).map(|run| run.key)
+        let (largest, size) = most_common(self.iter().map(|miss| miss.run.family()))?;
+        // If every family has one miss, none is the largest, and the oldest of all goes.
+        let candidates = self.iter().filter(|miss| size == 1 || miss.run.family() == largest);
+        let oldest = candidates.min_by_key(|miss| miss.run.since)?;
+        Some(oldest.run.key)
     }
 
     fn remove(&mut self, key: RunKey) {
@@ -196,10 +255,12 @@ impl Misses {
 }
 
 impl Miss {
-    /// Before the `horizon`, a free key may have run and been forgotten, so only a miss that was confirmed in time stands.
+    /// Returns true if this miss is too old to count. The group may have forgotten runs from before the `horizon`.
     fn has_expired(&self, horizon: Timestamp, now: Timestamp) -> bool {
         match self.alarm {
+            // The key was seen to be free in time, so the miss stays for as long as a run would.
             Alarm::Confirmed => MAX_KEY_AGE < now.saturating_since(self.run.since),
+            // Before the horizon, a key that looks free may have run and been forgotten.
             Alarm::None | Alarm::Suspected => self.run.since < horizon,
         }
     }
@@ -213,7 +274,12 @@ pub fn fuzz_miss(bytes: &[u8]) {
     }
 }
 
-/// A run that has merely begun can still be withdrawn.
+/// Returns true if one report of a key is earlier than another. The hosts' names break a tie.
+fn is_earlier(run: &MissedRun, other: &MissedRun) -> bool {
+    if run.since == other.since { run.host < other.host } else { run.since < other.since }
+}
+
+/// Returns true if the log has the end of a key's run. Only that is final: a run that has begun can still be withdrawn.
 fn has_ended(key: RunKey, group: &Group) -> bool {
     group.recorded_run(key).is_some_and(|recorded| recorded.has_ended)
 }
