@@ -1,7 +1,15 @@
-//! Tells the operator about failed, lost and missed runs, and about work that stalls or keeps failing.
+//! Tells the operator about runs of once-keys that have gone wrong, and about work that stalls or keeps failing.
 //!
-//! Every member logs and counts such runs, so they show even if their own host is dead. It needs no timer, because other
-//! parts wake the member every second.
+//! A *run* is a command that one host executes under a once-key, such as a nightly backup. It has *failed* if it exits
+//! with another code than 0, is *lost* if nobody reports its end, and is *missed* if no host could start it. The *work*
+//! is the job that runs on the leader.
+//!
+//! The host of such a run may be dead, so it cannot be relied on to say so. Instead, every member reviews the group's
+//! record of runs, and logs and counts what it finds. Members with `--announce` also post it to the chat, once for the
+//! group. For example, beta's backup exits with 3. All three members log "the run `backup` at beta has failed with 3"
+//! and raise their count of failed runs, and the chat gets that sentence once.
+//!
+//! The reviews need no timer, because other parts wake the member every second.
 
 mod announcer;
 mod misses;
@@ -12,7 +20,7 @@ use std::time::{Duration, Instant};
 
 use chat::Chat;
 use group::extension::Extension;
-use group::service::{RecordedRun, RunState};
+use group::service::RunState;
 use group::{Group, Now};
 use tracing::warn;
 
@@ -44,12 +52,13 @@ pub(crate) struct Incidents {
     runs: RunWatch,
     misses: MissWatch,
     pub(crate) counts: RunCounts,
+    /// `None` without `--announce`.
     announcer: Option<Announcer>,
 }
 
 impl Incidents {
     pub(crate) fn new(announces: bool, group: &Group, now: Instant) -> Self {
-        let announcer = announces.then(Announcer::default);
+        let announcer = if announces { Some(Announcer::default()) } else { None };
         Self {
             next_review: now,
             runs: RunWatch::new(group, now),
@@ -59,51 +68,70 @@ impl Incidents {
         }
     }
 
+    /// Shows the announcer an input, from which it learns what the members have posted.
     pub(crate) fn handle_extension(&mut self, extension: &Extension) {
         if let Some(announcer) = &mut self.announcer {
             announcer.handle_extension(extension);
         }
     }
 
-    /// Returns true if there was work.
+    /// Looks for incidents and reports them, if a review is due. Returns true if anything was reported or posted.
     pub(crate) fn poll(&mut self, work: &Work, claims: &mut Claims, chat: &Chat, group: &mut Group, now: Now) -> bool {
+        // Only a group with fixed voters, which has a charter, has runs and work.
         if now.instant < self.next_review || group.charter().is_none() {
             return false;
         }
         self.next_review = now.instant + INTERVAL;
+
         let was_returning = self.runs.is_returning();
         let mut reports = self.review_runs(claims, group, now);
-        reports.extend(self.misses.review(&mut claims.misses, group, now));
+        let reports_of_misses = self.misses.review(&mut claims.misses, group, now);
+        reports.extend(reports_of_misses);
         self.counts.missed = self.misses.count;
-        reports.iter().for_each(|report| warn!("{}", report.text));
-        let mut has_worked = !reports.is_empty();
-        if let Some(announcer) = &mut self.announcer {
-            if was_returning && !self.runs.is_returning() {
-                // This member may have stopped while it was waiting for its turn.
-                reports.extend(announcer::unannounced(group, now));
-            }
-            reports.into_iter().for_each(|report| announcer.add_run(report, now.instant));
-            announcer.review_work(&work.status(group, now.instant), work.streak(), group, now);
-            has_worked |= announcer.post(chat, group, now);
+        for report in &reports {
+            warn!("{}", report.text);
         }
-        if self.announcer.as_ref().is_none_or(Announcer::is_idle) {
+        let has_reported = !reports.is_empty();
+
+        let Some(announcer) = &mut self.announcer else {
+            claims.misses.save_alarms();
+            return has_reported;
+        };
+        let has_just_caught_up = was_returning && !self.runs.is_returning();
+        if has_just_caught_up {
+            // The last process may have stopped while it was waiting for its turn to post.
+            reports.extend(announcer::unannounced(group, now));
+        }
+        for report in reports {
+            announcer.add_run(report, now.instant);
+        }
+        announcer.review_work(&work.status(group, now.instant), work.streak(), group, now);
+        let has_posted = announcer.post(chat, group, now);
+        // A stored alarm is not raised again after a restart, so alarms are stored only once their reports are posted.
+        if announcer.is_idle() {
             claims.misses.save_alarms();
         }
-        has_worked
+        has_reported || has_posted
     }
 
+    /// Counts the runs that have failed or been lost since the last review. Returns the corrections of earlier reports,
+    /// followed by the reports of those runs.
     fn review_runs(&mut self, claims: &mut Claims, group: &Group, now: Now) -> Vec<Report> {
         let mut reports = self.runs.corrections(group);
-        for recorded @ RecordedRun { key, run, has_ended, .. } in &self.runs.review(group, now) {
-            match run.state {
+        for recorded in self.runs.review(group, now) {
+            match recorded.run.state {
                 RunState::Finished(_) => self.counts.failed += 1,
                 _ => self.counts.lost += 1,
             }
-            // Only the runner's member records a loss, because a late exit code would come through it too.
-            if !has_ended && run.runner == *group.name() && !claims.is_tending((*key, run.claim)) {
-                claims.report_end((*key, run.claim), Some(RunState::Lost), None);
+            // The log has no end for a run whose member has restarted without resuming it. Only that member records the
+            // loss, because a late exit code would come through it too.
+            let claim = (recorded.key, recorded.run.claim);
+            let is_own = recorded.run.runner == *group.name();
+            if is_own && !recorded.has_ended && !claims.is_tending(claim) {
+                claims.report_end(claim, Some(RunState::Lost), None);
             }
-            reports.push(self.runs.report(recorded, group));
+            let report = self.runs.report(&recorded, group);
+            reports.push(report);
         }
         reports
     }

@@ -1,4 +1,10 @@
-//! What the operator is told about a run.
+//! A sentence for the operator about a run that has gone wrong, with a key that identifies the event.
+//!
+//! Every member notices the same event, and several may post it to the chat. The chat shows only one of the messages
+//! that have the same key. So the key is a hash of the event, which all members compute alike, rather than of the text.
+//!
+//! For example, alpha and gamma both see that beta's backup has exited with 3. Both build "the run `backup` at beta has
+//! failed with 3" with the hash of that run's record as its key, and readers see the sentence once.
 
 use chat::MessageKey;
 use group::text::escape;
@@ -6,13 +12,13 @@ use serde::Serialize;
 
 #[derive(Clone, Debug)]
 pub(super) struct Report {
-    /// It is the same at every member that reports the same event.
+    /// The same at every member that reports the same event.
     pub(super) key: MessageKey,
     pub(super) text: String,
 }
 
 impl Report {
-    /// `news` completes a sentence that begins with the run's title.
+    /// Builds the sentence "the run `title` `news`". The key depends only on the encoding of `event`.
     pub(super) fn new(event: &impl Serialize, title: &str, news: &str) -> Self {
         let hash = blake3::hash(&overlay::encode(event).expect("a run fits a message"));
         let key = MessageKey(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"));
@@ -20,7 +26,9 @@ impl Report {
     }
 }
 
-/// Marks a text as code, in which it mentions nobody.
+/// Quotes a text as code, so that a mention in it calls nobody.
 pub(super) fn verbatim(text: &str) -> String {
-    format!("`{}`", escape(text).replace('`', "'"))
+    // A backtick would end the quote.
+    let quotable = escape(text).replace('`', "'");
+    format!("`{quotable}`")
 }
