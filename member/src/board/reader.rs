@@ -196,7 +196,7 @@ impl LogReader {
         for piece in entries.pieces() {
             let first_index = self.index + 1;
             self.index += piece.count();
-            // A piece is either a batch of one session's messages, or an entry of the log's own protocol.
+            // A piece is either a batch of one session's messages, or a single entry that is no message.
             let Some(batch) = piece.lines() else { continue };
 
             // Alerts and replies have annotations. Most batches have none, and are not even decoded.
