@@ -1,29 +1,36 @@
-//! The calls that a member knows: those that are open, and those that must not be paged again. Both outlast a restart.
+//! The calls that one pager knows, kept so that a restart neither loses a page nor sends it again.
+//!
+//! A *call* is a message about which one person should be paged. It is *open* until it is paged, read or given up, and is
+//! then remembered as *closed*, so that it does not open again when a peer or the history shows the message once more.
+//! For example, `@ana look` opens a call that is due in ten seconds. If Ana reads it in time, the call closes without a page.
+//!
+//! Two kinds of call id are *derived* from an alert instead of naming a message. A *repeat* is a reminder of an alert that
+//! nobody has taken. A *receipt* is only ever closed, and says that a person was paged about an outage.
+//!
+//! Changes are collected as rows for the disk, and [`Calls::flush`] hands them to the driver.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chat::alerting::{AlertId, Report};
 use chat::retention::{UNREAD_LIFETIME, age};
 use chat::{Person, Record};
 use group::{Now, Private, Timestamp};
 use history::MessageId;
 use overlay::{PeerId, decode};
-use tracing::{info, warn};
+use tracing::warn;
 
-use crate::board::Key;
+use super::open_call::{OpenCall, Subject};
 use crate::call::{Call, CallId, OwnCall};
 use crate::output::{Outbox, Output};
 
-/// The kind of the accounts' rows. Each has the time of its last change, and the call unless that is closed.
+/// The kind of the rows with the accounts' calls. Each has the time of its last change, and the call unless that is closed.
 const KIND: &str = "call";
 
 /// The time in which a person can read a call instead of being paged. The pagers also hear of each other's claims in it.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 
-/// The time in which a pager hears what the others claim, or have paged or retracted in its absence.
-pub(super) const LISTENING: Duration = Duration::from_secs(3);
+/// The time that a pager needs to hear what the others claim, or have paged or retracted in its absence.
+pub(super) const SETTLING_TIME: Duration = Duration::from_secs(3);
 
 /// How long a call is worth a page. A closed one is remembered twice as long.
 pub(super) const CALL_LIFETIME: Duration = Duration::from_secs(3600);
@@ -31,60 +38,44 @@ pub(super) const CALL_LIFETIME: Duration = Duration::from_secs(3600);
 /// How long it is remembered that somebody was paged about an outage, so that they hear of its end.
 const RECEIPT_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// The most open calls by people, and the bytes of their texts. Alerts have as much room again, and so have repeats.
+/// The most open calls of each kind of [`Subject`].
 const MAX_OPEN: usize = 2_048;
+
+/// The bytes of text from which no further call of the same kind of [`Subject`] opens.
 const MAX_OPEN_BYTES: usize = 16 << 20;
 
-/// The most closed calls, and the most receipts. Either fit one envelope.
+/// The most closed calls, and the most receipts. Either list fits into one message to a peer.
 const MAX_CLOSED: usize = 16_384;
 
-/// The parts of the owner's private message that its call lacks: the author, the text and the time.
+/// The stored parts of a private message to the owner that its call lacks: the author, the text and the time.
 type PrivateParts = (PeerId, String, Timestamp);
 
+/// A stored row's key, followed by its value. The call is `None` if it is closed.
+type StoredCall = (CallId, Timestamp, Option<Call>, Option<PrivateParts>);
+
+/// The open and closed calls of one paging command.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
+    /// True if these calls are for the person who runs the member (`--notify`), and false if they are for the accounts.
     pub(super) is_owners: bool,
     /// True if nothing else shows or keeps the owner's private messages. Their calls then last as long as unread ones.
     pub(super) is_only_reader: bool,
-    pub(super) open: BTreeMap<CallId, Open>,
-    /// What the open calls take: people's, alerts and repeats.
-    used: [Usage; 3],
-    closed: Ledger,
-    receipts: Ledger,
+    pub(super) open: BTreeMap<CallId, OpenCall>,
+    quotas: Quotas,
+    closed: ClosedSet,
+    receipts: ClosedSet,
+    /// The writes and deletions that the driver has not been given yet.
     rows: Vec<Record>,
+    /// The changes that the driver has not been told yet. It keeps a file of its own about the owner's calls.
     changes: Vec<OwnCall>,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct Open {
-    pub(super) call: Call,
-    pub(super) subject: Subject,
-    since: Timestamp,
-    /// The earliest time for its next run.
-    pub(super) due: Instant,
-    pub(super) failures: u32,
-    /// Those of its failures in which no other topic had a part.
-    pub(super) own_failures: u32,
-    /// True if it has failed while a later call got through. It is then retried on its own, and holds up nothing.
-    pub(super) is_aside: bool,
-    /// True once any run has failed here, so that all other pagers go first.
-    pub(super) is_yielded: bool,
-}
-
-/// What a call is about.
-#[derive(Clone, Debug)]
-pub(super) enum Subject {
-    Chat,
-    Alerts(Arc<Report>),
-    /// An alert that is still untaken, and when its outage began.
-    Repeat(Key, Timestamp),
-}
-
-/// What calls with much the same text have in common.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Topic {
-    Alert(AlertId),
-    Message(MessageId),
+/// The room that the open calls take. Each kind has its own, so that a storm of alerts cannot crowd out people's calls.
+#[derive(Clone, Copy, Debug, Default)]
+struct Quotas {
+    chat: Usage,
+    alerts: Usage,
+    repeats: Usage,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -93,13 +84,15 @@ struct Usage {
     bytes: usize,
 }
 
+/// Closed ids, which can be looked up and also dropped in the order of their closing.
 #[derive(Clone, Debug, Default)]
-struct Ledger {
+struct ClosedSet {
     ids: BTreeSet<CallId>,
     by_age: BTreeSet<(Timestamp, CallId)>,
 }
 
 impl Calls {
+    /// Reads the calls from the stored rows. A call's subject is not stored, so `subject_of` derives it again.
     pub(super) fn restore(
         rows: &[Record],
         is_owners: bool,
@@ -108,93 +101,77 @@ impl Calls {
     ) -> Self {
         let mut calls = Self { is_owners, ..Self::default() };
         let kind = calls.kind();
-        // An account's row ends before the optional private parts.
+        // An account's row ends before the optional private parts. A zero byte reads as their absence.
         let padding: &[u8] = if is_owners { &[] } else { &[0] };
         for row in rows.iter().filter(|row| row.kind == kind) {
-            let bytes = [&row.key, row.value.as_deref().unwrap_or_default(), padding].concat();
-            match decode::<(CallId, _, Option<Call>, Option<PrivateParts>)>(&bytes) {
-                Ok((id, wall, Some(mut call), parts)) => {
-                    call.details.private = parts.map(|(from_id, text, sent_at)| Private {
-                        id: id.message,
-                        from: call.from.clone(),
-                        from_id,
-                        to: call.to.clone(),
-                        text,
-                        sent_at,
-                    });
+            let value = row.value.as_deref().unwrap_or_default();
+            let bytes = [&row.key, value, padding].concat();
+            match decode::<StoredCall>(&bytes) {
+                Ok((id, opened_at, Some(mut call), parts)) => {
+                    if let Some((from_id, text, sent_at)) = parts {
+                        let from = call.from.clone();
+                        let to = call.to.clone();
+                        call.details.private = Some(Private { id: id.message, from, from_id, to, text, sent_at });
+                    }
                     let subject = subject_of(&call);
-                    calls.add(call, subject, Now { instant: now, wall });
+                    calls.add(call, subject, Now { instant: now, wall: opened_at });
                 }
-                Ok((id, wall, None, _)) => calls.close(id, wall),
+                Ok((id, closed_at, None, _)) => calls.close(id, closed_at),
                 Err(error) => warn!(%error, "a stored call is damaged"),
             }
         }
+        // What was just read need not be written again. Only the deletions of old closed calls remain to be done.
         calls.rows.retain(|row| row.value.is_none());
         calls
     }
 
-    /// Opens a call, unless it is known. Returns false if there is no room.
+    /// Opens a call, unless it is open or closed already. Returns false only if there is no room for it.
     pub(super) fn add(&mut self, call: Call, subject: Subject, now: Now) -> bool {
         if self.is_closed(call.id) || self.open.contains_key(&call.id) {
             return true;
         }
-        let used = &mut self.used[subject.class()];
+        let used = self.quotas.usage_mut(&subject);
         if used.calls >= MAX_OPEN || used.bytes >= MAX_OPEN_BYTES {
             return false;
         }
         used.calls += 1;
         used.bytes += call.text_bytes();
-        let delay = match subject {
-            Subject::Repeat(..) => LISTENING,
-            _ if self.is_owners => Duration::ZERO,
-            _ => GRACE,
+        let delay = if matches!(subject, Subject::Repeat { .. }) {
+            // Nobody can read a repeat, so it waits only for the other pagers' claims.
+            SETTLING_TIME
+        } else if self.is_owners {
+            Duration::ZERO
+        } else {
+            GRACE
         };
-        // A restarted pager finds its repeats in the table of alerts.
+        // An open repeat is not stored, because a restarted pager derives it from the table of alerts again.
         if !call.id.is_derived() {
             self.store(call.id, Some(&call), now.wall);
             self.changes.push(OwnCall::Opened(call.id.message, call.sent_at()));
         }
-        let due = now.instant + delay;
-        let open = Open {
-            call,
-            subject,
-            since: now.wall,
-            due,
-            failures: 0,
-            own_failures: 0,
-            is_aside: false,
-            is_yielded: false,
-        };
-        self.open.insert(open.call.id, open);
+        self.open.insert(call.id, OpenCall::new(call, subject, now.wall, now.instant + delay));
         true
     }
 
+    /// Remembers that a call needs no page. It need not be open: the news of its page can arrive before its message.
     pub(super) fn close(&mut self, id: CallId, now: Timestamp) {
         self.remove(id);
-        let kind = self.kind();
-        let (ledger, lifetime) = if id.is_receipt() {
-            (&mut self.receipts, RECEIPT_LIFETIME)
-        } else {
-            (&mut self.closed, 2 * CALL_LIFETIME)
-        };
-        if !ledger.ids.insert(id) {
+        if self.is_closed(id) {
             return;
         }
-        while let Some(&(at, oldest)) = ledger.by_age.first()
-            && (ledger.ids.len() > MAX_CLOSED || age(at, now) > lifetime)
-        {
-            ledger.by_age.pop_first();
-            ledger.ids.remove(&oldest);
-            self.rows.push(Record::delete(kind, &oldest));
+        let kind = self.kind();
+        let lifetime = if id.is_receipt() { RECEIPT_LIFETIME } else { 2 * CALL_LIFETIME };
+        let set = if id.is_receipt() { &mut self.receipts } else { &mut self.closed };
+        for evicted in set.insert(id, lifetime, now) {
+            self.rows.push(Record::delete(kind, &evicted));
         }
-        ledger.by_age.insert((now, id));
         self.store(id, None, now);
         if !id.is_derived() {
             self.changes.push(OwnCall::Closed(id.message));
         }
     }
 
-    /// Closes a call that needs no page from this member.
+    /// Closes a call that needs no page from this member. If it was open, the log gets the reason.
     pub(super) fn skip(&mut self, id: CallId, reason: &str, now: Timestamp) {
         if let Some(open) = self.open.get(&id) {
             open.log("a page is skipped", Some(reason));
@@ -202,7 +179,7 @@ impl Calls {
         self.close(id, now);
     }
 
-    /// Drops an open call, without a record that would count as a page.
+    /// Drops an open call without closing it, so that nothing takes it for paged.
     pub(super) fn forget(&mut self, id: CallId) {
         self.remove(id);
         if !id.is_derived() {
@@ -211,14 +188,14 @@ impl Calls {
         }
     }
 
-    /// Gives up the calls that are too old, and returns their number.
+    /// Gives up the open calls that are too old, and returns their number.
     pub(super) fn expire(&mut self, now: Timestamp) -> usize {
-        let old = self.select(|open| age(open.since, now) > self.lifetime(&open.call));
-        for id in &old {
+        let expired = self.select(|open| age(open.opened_at, now) > self.lifetime(&open.call));
+        for id in &expired {
             self.open[id].log("a page is given up", Some("its call is too old"));
             self.close(*id, now);
         }
-        old.len()
+        expired.len()
     }
 
     /// Hands the changes to the driver.
@@ -226,50 +203,66 @@ impl Calls {
         if !self.rows.is_empty() {
             outbox.push_back(Output::Store(std::mem::take(&mut self.rows)));
         }
-        if !self.changes.is_empty() {
-            outbox.extend(self.changes.drain(..).filter(|_| self.is_owners).map(Output::OwnCall));
+        if self.changes.is_empty() {
+            return;
+        }
+        if self.is_owners {
+            outbox.extend(self.changes.drain(..).map(Output::OwnCall));
+        } else {
+            self.changes.clear();
         }
     }
 
-    pub(super) fn select(&self, is_wanted: impl Fn(&Open) -> bool) -> Vec<CallId> {
+    /// Returns the ids of the open calls that meet a condition.
+    pub(super) fn select(&self, is_wanted: impl Fn(&OpenCall) -> bool) -> Vec<CallId> {
         self.open.values().filter(|open| is_wanted(open)).map(|open| open.call.id).collect()
     }
 
+    /// Returns true if a call or a receipt is closed.
     pub(super) fn is_closed(&self, id: CallId) -> bool {
-        if id.is_receipt() { &self.receipts } else { &self.closed }.ids.contains(&id)
+        let set = if id.is_receipt() { &self.receipts } else { &self.closed };
+        set.ids.contains(&id)
     }
 
-    /// Returns the closed calls, and the receipts.
-    pub(super) fn closed(&self) -> [Vec<CallId>; 2] {
-        [&self.closed, &self.receipts].map(|ledger| ledger.ids.iter().copied().collect())
-    }
-
-    /// Returns true if a call is closed under any of the links that its person has had.
+    /// Returns true if a message's call is closed under any of a person's ids. Each renewal of an account adds an id.
     pub(super) fn is_closed_for(&self, message: MessageId, identities: &[Person]) -> bool {
         identities.iter().any(|&person| self.is_closed(CallId { message, person }))
     }
 
+    /// Returns the closed calls, without the receipts.
+    pub(super) fn closed_ids(&self) -> Vec<CallId> {
+        self.closed.ids.iter().copied().collect()
+    }
+
+    pub(super) fn receipt_ids(&self) -> Vec<CallId> {
+        self.receipts.ids.iter().copied().collect()
+    }
+
+    /// Takes a call out of the open ones, and frees its room.
     fn remove(&mut self, id: CallId) {
         if let Some(open) = self.open.remove(&id) {
-            let used = &mut self.used[open.subject.class()];
+            let used = self.quotas.usage_mut(&open.subject);
             used.calls -= 1;
             used.bytes -= open.call.text_bytes();
         }
     }
 
+    /// Writes the row of an open call, or of a closed one if `call` is `None`.
     fn store(&mut self, id: CallId, call: Option<&Call>, now: Timestamp) {
-        let private = call.and_then(|call| call.details.private.as_ref());
-        let parts = private.map(|private| (private.from_id, &private.text, private.sent_at));
-        let kind = self.kind();
-        self.rows.push(if self.is_owners {
-            Record::put(kind, &id, &(now, call, parts))
+        let row = if self.is_owners {
+            // Only the owner's pages have the text of private messages.
+            let private = call.and_then(|call| call.details.private.as_ref());
+            let parts = private.map(|private| (private.from_id, &private.text, private.sent_at));
+            Record::put(self.kind(), &id, &(now, call, parts))
         } else {
-            Record::put(kind, &id, &(now, call))
-        });
+            Record::put(self.kind(), &id, &(now, call))
+        };
+        self.rows.push(row);
     }
 
     fn lifetime(&self, call: &Call) -> Duration {
-        if self.is_only_reader && call.details.private.is_some() { UNREAD_LIFETIME } else { CALL_LIFETIME }
+        let is_only_copy = self.is_only_reader && call.details.private.is_some();
+        if is_only_copy { UNREAD_LIFETIME } else { CALL_LIFETIME }
     }
 
     fn kind(&self) -> &'static str {
@@ -277,91 +270,35 @@ impl Calls {
     }
 }
 
-impl Open {
-    /// Logs what has become of this call, without its text.
-    pub(super) fn log(&self, what: &str, reason: Option<&str>) {
-        let Call { id, to, from, .. } = &self.call;
-        let alert = if let Topic::Alert(alert) = self.topic() { Some(alert) } else { None };
-        info!(
-            to = to.as_str(),
-            from = from.as_str(),
-            call = %id.message,
-            alert = alert.map(tracing::field::display),
-            failures = (self.failures > 0).then_some(self.failures),
-            reason,
-            "{what}"
-        );
-    }
-
-    pub(super) fn topic(&self) -> Topic {
-        match &self.subject {
-            Subject::Repeat((_, alert), _) => Topic::Alert(*alert),
-            Subject::Alerts(report) if report.alerts.len() == 1 => Topic::Alert(report.alerts[0].identities[0].id),
-            _ => Topic::Message(self.call.id.message),
+impl Quotas {
+    fn usage_mut(&mut self, subject: &Subject) -> &mut Usage {
+        match subject {
+            Subject::Chat => &mut self.chat,
+            Subject::Alerts(_) => &mut self.alerts,
+            Subject::Repeat { .. } => &mut self.repeats,
         }
-    }
-
-    /// Returns its position in its queue. Messages do not always arrive in the order in which they were sent.
-    pub(super) fn order(&self) -> (Timestamp, MessageId) {
-        (self.call.sent_at().map_or(self.since, |sent_at| sent_at.min(self.since)), self.call.id.message)
     }
 }
 
-impl Subject {
-    fn class(&self) -> usize {
-        match self {
-            Self::Chat => 0,
-            Self::Alerts(_) => 1,
-            Self::Repeat(..) => 2,
+impl ClosedSet {
+    /// Adds an id that is not in the set. Returns the ids that were dropped, because they are too old or too many.
+    fn insert(&mut self, id: CallId, lifetime: Duration, now: Timestamp) -> Vec<CallId> {
+        let mut evicted = Vec::new();
+        while let Some(&(closed_at, oldest)) = self.by_age.first() {
+            let is_full = self.ids.len() >= MAX_CLOSED;
+            let has_expired = age(closed_at, now) > lifetime;
+            if !is_full && !has_expired {
+                break;
+            }
+            self.by_age.pop_first();
+            self.ids.remove(&oldest);
+            evicted.push(oldest);
         }
+        self.ids.insert(id);
+        self.by_age.insert((now, id));
+        evicted
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use chat::Annotation;
-    use group::{Message, Name};
-    use history::Session;
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[test]
-    fn a_private_message_that_only_the_pager_reads_lasts_as_long_as_an_unread_one() {
-        let mut calls = restored_calls();
-        calls.is_only_reader = true;
-        assert_eq!(calls.expire(just_after(CALL_LIFETIME)), 1);
-        assert_eq!(calls.expire(just_after(UNREAD_LIFETIME - CALL_LIFETIME)), 0);
-        let left = calls.open.values().next().unwrap();
-        assert_eq!(left.call.details.private.as_ref().unwrap().text, "psst");
-        assert_eq!(calls.expire(just_after(UNREAD_LIFETIME)), 1);
-    }
-
-    #[test]
-    fn a_private_message_with_another_reader_is_given_up_like_any_call() {
-        assert_eq!(restored_calls().expire(just_after(CALL_LIFETIME)), 2);
-    }
-
-    fn just_after(time: Duration) -> Timestamp {
-        Timestamp::from_millis(time.as_secs() * 1000 + 1)
-    }
-
-    /// Returns a private and a public call for the owner, as a restart finds them.
-    fn restored_calls() -> Calls {
-        let id = |number| MessageId { session: Session::new(Uuid::from_u128(1)), number };
-        let from_id = PeerId::new(Uuid::from_u128(2));
-        let [from, to] = ["ben", "ana"].map(|name| name.parse::<Name>().unwrap());
-        let person = Person([3; 6]);
-        let sent_at = Timestamp::from_millis(0);
-        let said = Message { id: id(0), from: from.clone(), from_id, text: "@ana".into(), sent_at, earlier: false };
-        let public = Call::public(said, Annotation::default(), person, to.clone());
-        let mut private = Call::private(CallId { message: id(1), person }, from.clone(), to.clone());
-        private.details.private = Some(Private { id: id(1), from, from_id, to, text: "psst".into(), sent_at });
-        let now = Now { instant: testkit::start(), wall: sent_at };
-        let mut calls = Calls { is_owners: true, ..Calls::default() };
-        for call in [public, private] {
-            assert!(calls.add(call, Subject::Chat, now));
-        }
-        Calls::restore(&calls.rows, true, |_| Subject::Chat, now.instant)
-    }
-}
+mod tests;

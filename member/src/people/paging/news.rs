@@ -1,212 +1,268 @@
-//! Decides what a page about alerts says. That happens just before it goes out, since an alert may have changed meanwhile.
+//! Decides which alerts are still worth a page to one person.
+//!
+//! A *call* asks for a page about one message, which may report several alerts. It waits for at least some seconds, and
+//! much longer if the paging command fails. So this is decided just before the page goes out, against the table of alerts.
+//! That has a *row* for each alert, with a *post* for each message about it. The posts of one outage share an *episode*.
+//!
+//! For example, a message says that `DiskFull` fires for `@ana` and `HighLoad` for `@ben`. Ana's page has only `DiskFull`.
+//! With `--notify-repeat`, she gets none at all if Ben has taken that alert meanwhile, or if she was already paged about
+//! this outage. Without that option, every message pages, unless it would tell her an outdated state.
+//!
+//! To remember who was paged about which outage, each page also closes a *receipt*, which is a special call id.
 
-use std::collections::BTreeSet;
-
-use chat::alerting::{AlertId, Description, Reported};
+use chat::alerting::{Description, Report, Reported};
 use chat::{AlertState, Person};
-use group::Message;
 use history::MessageId;
 
-use super::callees::Recipients;
-use super::calls::{Calls, Open, Subject};
+use super::calls::Calls;
+use super::open_call::{OpenCall, Subject};
+use super::recipients::Recipients;
 use super::rounds::Rounds;
-use super::sent::{Sent, Source};
-use super::text::{PageText, rank};
+use super::sent::{AlertUpdate, SentUpdates};
+use super::text::Alert;
 use crate::board::{Row, View};
 use crate::call::{Call, CallId};
 
-/// Writes the pages of one person.
-pub(super) struct Editor<'a> {
+/// Picks the alerts for the pages of one person.
+pub(super) struct NewsFilter<'a> {
     pub(super) person: Person,
     pub(super) recipients: &'a Recipients<'a>,
     pub(super) calls: &'a Calls,
-    pub(super) sent: &'a Sent,
-    /// Present if alerts repeat.
+    pub(super) sent: &'a SentUpdates,
+    /// Present with `--notify-repeat`.
     pub(super) rounds: Option<&'a Rounds>,
     pub(super) view: View<'a>,
 }
 
 /// What a person should hear about one alert.
-pub(super) struct Item<'a> {
-    pub(super) id: AlertId,
-    pub(super) source: Source,
-    state: Option<AlertState>,
-    description: &'a Description,
-    /// The round, if it is a repeat.
-    round: Option<u64>,
-    /// What its page closes, beside its call.
+pub(super) struct NewsItem<'a> {
+    pub(super) update: AlertUpdate,
+    /// The state and the text that the page shows.
+    pub(super) alert: Alert<'a>,
+    /// The round of `--notify-repeat`, if this is only a reminder.
+    pub(super) round: Option<u64>,
+    /// The receipt and the repeat that a successful page closes, beside the call from which this item comes.
     pub(super) closes: Vec<CallId>,
 }
 
-impl<'a> Editor<'a> {
-    /// Returns what is still worth saying about a call for alerts.
-    pub(super) fn items(&self, open: &'a Open) -> Vec<Item<'a>> {
+/// One message's post in the row of one alert.
+#[derive(Clone, Copy)]
+struct PostInRow<'a> {
+    row: &'a Row,
+    /// Its index among the row's posts.
+    index: usize,
+}
+
+impl<'a> NewsFilter<'a> {
+    /// Returns what is still worth saying about the alerts of a call. If that is nothing, the call needs no page.
+    pub(super) fn items(&self, open: &'a OpenCall) -> Vec<NewsItem<'a>> {
         match &open.subject {
             Subject::Chat => Vec::new(),
-            Subject::Alerts(report) => {
-                let message = open.call.id.message;
-                let mut meant: Vec<_> = report.alerts.iter().filter(|alert| self.concerns(alert, message)).collect();
-                // The person may have changed their name since they were called.
-                if meant.is_empty() {
-                    meant.extend(&report.alerts);
-                }
-                meant
-                    .into_iter()
-                    .filter(|alert| self.is_news(alert, message))
-                    .filter_map(|alert| self.item(alert, &open.call))
-                    .collect()
-            }
-            Subject::Repeat(key, episode) => {
-                let row = self.view.table.get(*key).filter(|row| row.latest().episode == *episode);
-                Vec::from_iter(row.and_then(|row| self.repeat(row)))
-            }
+            Subject::Alerts(report) => self.items_of_report(report, &open.call),
+            Subject::Repeat { key, episode } => match self.view.table.get(*key) {
+                Some(row) if row.latest().episode == *episode => Vec::from_iter(self.item_of_repeat(row)),
+                // The alert has left the table, or another outage has begun.
+                _ => Vec::new(),
+            },
         }
     }
 
-    /// Returns the page for some calls, of which `first` is the oldest.
-    pub(super) fn page(&self, first: &Open, is_bundle: bool, mut items: Vec<Item<'_>>) -> Call {
-        // A phone shows only the beginning, so new outages come first. Of two items about an alert, the later one stays.
-        items.reverse();
-        let mut seen = BTreeSet::new();
-        items.sort_by_key(|item| item.round.is_some());
-        items.retain(|item| seen.insert(item.id));
-        items.reverse();
-        items.sort_by_key(|item| (item.state == Some(AlertState::Resolved), item.round.is_some()));
-        let alerts = items.iter().map(|item| (item.state, item.description)).collect();
-        let text = PageText::new(alerts, self.view.gists());
-        let summary = text.summary();
-        let mut call = first.call.clone();
-        if let Some((message, mut annotation)) = call.message().filter(|_| is_bundle || call.id.is_derived()) {
-            let row = if let Subject::Repeat(key, _) = first.subject { self.view.table.get(key) } else { None };
-            let repeated = row.map(|row| row.latest().stamp);
-            annotation.key = repeated.map_or(annotation.key, |stamp| stamp.key);
-            let room = row.filter(|_| !is_bundle).and_then(|row| row.room.as_ref());
-            let text = room.map_or_else(|| summary.clone(), |room| room.label(&summary));
-            let sent_at = repeated.map_or(message.sent_at, |stamp| stamp.sent_at);
-            call = Call::public(Message { text, sent_at, ..message }, annotation, call.id.person, call.to);
-            call.details.message = repeated.map(|stamp| stamp.id);
+    /// Returns true if an alert in a message is the resolution of an outage about which the person was paged.
+    pub(super) fn awaits_resolution(&self, alert: &Reported, message: MessageId) -> bool {
+        !alert.is_open() && posts_of(alert, message, self.view).any(|post| self.has_receipt(post))
+    }
+
+    fn items_of_report(&self, report: &'a Report, call: &Call) -> Vec<NewsItem<'a>> {
+        let message = call.id.message;
+        let mut alerts: Vec<_> = report.alerts.iter().filter(|alert| self.concerns_person(alert, message)).collect();
+        // The person may have changed their name since they were called. Any alert could then be the one for them.
+        if alerts.is_empty() {
+            alerts.extend(&report.alerts);
         }
-        call.details.repeat = items.iter().map(|item| item.round).min().flatten();
-        call.details.summary = Some(summary);
-        call.details.brief = text.brief();
-        let most_urgent = items.iter().min_by_key(|item| rank((item.state, item.description)));
-        call.details.opens = most_urgent.map(|item| item.source.message);
-        call.details.is_resolved = items.iter().all(|item| item.state == Some(AlertState::Resolved));
-        call
+        let mut items = Vec::new();
+        for alert in alerts {
+            if self.is_news(alert, message)
+                && let Some(item) = self.item_of_alert(alert, call)
+            {
+                items.push(item);
+            }
+        }
+        items
     }
 
-    /// Returns true if a resolution ends an outage about which the person was paged.
-    pub(super) fn awaits(&self, alert: &Reported, message: MessageId) -> bool {
-        !alert.is_open() && rows_of(alert, message, self.view).any(|(row, at)| self.was_told(row, at))
+    /// Returns true if one alert of a message is meant for the person.
+    fn concerns_person(&self, alert: &Reported, message: MessageId) -> bool {
+        let mentions = &alert.description.calls;
+        // A full list of mentions may have been cut off before this person's name.
+        mentions.is_full()
+            || self.recipients.called_by_alert(mentions).contains(&self.person)
+            || self.awaits_resolution(alert, message)
     }
 
-    fn concerns(&self, alert: &Reported, message: MessageId) -> bool {
-        let calls = &alert.description.calls;
-        calls.is_full() || self.recipients.called_by(calls).contains(&self.person) || self.awaits(alert, message)
-    }
-
+    /// Returns true if one alert of a message tells the person anything that they need to know.
     fn is_news(&self, alert: &Reported, message: MessageId) -> bool {
-        let chat = self.view.chat;
-        let mut rows = rows_of(alert, message, self.view).peekable();
-        // When in doubt, as with a full table, the person is paged.
-        if rows.peek().is_none() {
+        let mut posts = posts_of(alert, message, self.view).peekable();
+        // The table does not have this message, perhaps because it is full. When in doubt, the person is paged.
+        if posts.peek().is_none() {
             return true;
         }
         if self.rounds.is_none() {
-            // The table ignores a firing that is only a late retry.
-            let is_ignored = |row: &Row, at: usize| alert.is_open() && !row.posts[at].fires();
-            return !rows.any(|(row, at)| is_ignored(row, at) || self.has_heard_otherwise(row, at));
+            // Without repeats, every message pages, unless it would mislead.
+            !posts.any(|post| self.would_mislead(alert, post))
+        } else if alert.is_open() {
+            posts.any(|post| self.is_unheard_outage(post))
+        } else {
+            // A resolution is for those who were paged about the outage, and only while the alert has not fired again.
+            posts.any(|post| !post.row.latest().fires() && self.has_receipt(post))
         }
-        if !alert.is_open() {
-            return rows.any(|(row, at)| !row.latest().fires() && self.was_told(row, at));
+    }
+
+    /// Returns true if a page about a post would give the person a state that is known to be over.
+    fn would_mislead(&self, alert: &Reported, post: PostInRow<'_>) -> bool {
+        let PostInRow { row, index } = post;
+        let fires = row.posts[index].fires();
+        // The table does not count a firing that is only the sender's late retry, after its own resolution.
+        if alert.is_open() && !fires {
+            return true;
         }
-        rows.any(|(row, at)| {
-            let post = &row.posts[at];
-            let is_current = row.is_open(chat) && post.fires() && post.episode == row.latest().episode;
-            let is_among = |calls| self.recipients.called_by(calls).contains(&self.person);
-            let is_new_callee = || is_among(&row.description.calls) && !is_among(&row.calls_when_taken);
-            let is_relieved = row.is_taken(chat) && !is_new_callee();
-            let is_known = self.was_told(row, at) && !row.is_first_since_recovery(at, chat);
-            is_current && !is_relieved && !is_known
-        })
+        // The person may already have had a later message, in which the alert has the other state.
+        row.posts[index..].iter().any(|later| later.fires() != fires && self.is_closed(later.stamp.id))
     }
 
-    /// Returns true if the person has had a later message, in which the alert has the other state.
-    fn has_heard_otherwise(&self, row: &Row, at: usize) -> bool {
-        let mut others = row.posts[at..].iter().filter(|later| later.fires() != row.posts[at].fires());
-        others.any(|later| self.is_closed(later.stamp.id))
+    /// Returns true if a firing belongs to an outage that goes on, needs this person, and has not paged them yet.
+    fn is_unheard_outage(&self, post: PostInRow<'_>) -> bool {
+        let PostInRow { row, index } = post;
+        let chat = self.view.chat;
+        let firing = &row.posts[index];
+        let is_ongoing = row.is_open(chat) && firing.fires() && firing.episode == row.latest().episode;
+        if !is_ongoing {
+            return false;
+        }
+        // Taking an alert relieves those whom it called at that time, but not somebody whom a later message adds.
+        if row.is_taken(chat) {
+            let is_among = |mentions| self.recipients.called_by_alert(mentions).contains(&self.person);
+            let was_added = is_among(&row.description.calls) && !is_among(&row.calls_when_taken);
+            if !was_added {
+                return false;
+            }
+        }
+        // A takeover or a restored backup may have lost a resolution, so the first firing after it may be another outage.
+        !self.has_receipt(post) || row.is_first_since_recovery(index, chat)
     }
 
-    fn was_told(&self, row: &Row, at: usize) -> bool {
-        self.is_closed(CallId::receipt(row.identity.id, row.posts[at].episode, self.person).message)
-    }
-
-    fn is_closed(&self, message: MessageId) -> bool {
-        self.calls.is_closed_for(message, &self.view.chat.guests().identities(self.person))
-    }
-
-    fn repeat(&self, row: &'a Row) -> Option<Item<'a>> {
-        let id = row.identity.id;
-        let stamp = row.latest().stamp;
-        let source = Source { message: stamp.id, key: stamp.key, sent_at: stamp.sent_at, fires: true };
-        let is_wanted = row.is_open(self.view.chat) && !row.is_taken(self.view.chat);
-        let is_done = self.due_round(row).is_some_and(|round| self.is_closed(round.message));
-        (is_wanted && !is_done && !self.sent.outdates(self.person, id, source, Some(row))).then(|| Item {
-            id,
-            source,
-            state: row.has_state.then_some(AlertState::Firing),
-            description: &row.description,
-            round: self.rounds.map(|rounds| rounds.round(row, self.view.now).max(1)),
-            closes: self.closed_with(row, source),
-        })
-    }
-
-    fn item(&self, alert: &'a Reported, call: &Call) -> Option<Item<'a>> {
-        let id = alert.identities[0].id;
-        let source = Source {
+    /// Returns the item for one alert of a message, unless this pager has already sent a later state.
+    fn item_of_alert(&self, alert: &'a Reported, call: &Call) -> Option<NewsItem<'a>> {
+        let identity = &alert.identities[0];
+        let update = AlertUpdate {
+            alert: identity.id,
             message: call.id.message,
             key: call.annotation().key,
             sent_at: call.sent_at()?,
             fires: alert.is_open(),
         };
-        let row = self.view.table.find(&alert.identities[0]);
-        // A script's resolution may consist of its key, which means little to a person.
-        let is_bare = !alert.is_open() && alert.description.detail.is_empty() && alert.description.calls.is_empty();
-        let ended = row.map(|row| &row.description).filter(|ended| is_bare && !ended.headline.is_empty());
-        (!self.sent.outdates(self.person, id, source, row)).then(|| Item {
-            id,
-            source,
-            state: alert.state,
-            description: ended.unwrap_or(&alert.description),
-            round: None,
-            closes: row.map(|row| self.closed_with(row, source)).unwrap_or_default(),
+        let row = self.view.table.find(identity);
+        if self.sent.is_outdated(self.person, update, row) {
+            return None;
+        }
+        let closes = match row {
+            Some(row) => self.also_closed(row, update),
+            None => Vec::new(),
+        };
+        let description = description_to_show(alert, row);
+        Some(NewsItem { update, alert: Alert { state: alert.state, description }, round: None, closes })
+    }
+
+    /// Returns the reminder of an alert, unless it is over, is taken, or has paged the person in this round.
+    fn item_of_repeat(&self, row: &'a Row) -> Option<NewsItem<'a>> {
+        if !row.is_open(self.view.chat) || row.is_taken(self.view.chat) {
+            return None;
+        }
+        if let Some(repeat) = self.due_repeat(row)
+            && self.is_closed(repeat.message)
+        {
+            return None;
+        }
+        let stamp = row.latest().stamp;
+        let update = AlertUpdate {
+            alert: row.identity.id,
+            message: stamp.id,
+            key: stamp.key,
+            sent_at: stamp.sent_at,
+            fires: true,
+        };
+        if self.sent.is_outdated(self.person, update, Some(row)) {
+            return None;
+        }
+        let state = if row.has_state { Some(AlertState::Firing) } else { None };
+        Some(NewsItem {
+            update,
+            alert: Alert { state, description: &row.description },
+            round: self.rounds.map(|rounds| rounds.due_round(row, self.view.now).max(1)),
+            closes: self.also_closed(row, update),
         })
     }
 
-    /// Any page about an alert also serves as that of the round which is due.
-    fn closed_with(&self, row: &Row, source: Source) -> Vec<CallId> {
-        let post = if self.rounds.is_some() {
-            Some(row.latest())
-        } else {
-            // Another pager may repeat, and then needs the receipt to page the resolution. This one also pages outages
-            // that are over, which must not count for a later one.
-            let position = row.position_of(source.message).filter(|at| source.fires && !self.was_told(row, *at));
-            position.map(|at| &row.posts[at])
-        };
-        let receipt = post.map(|post| CallId::receipt(row.identity.id, post.episode, self.person));
-        self.due_round(row).into_iter().chain(receipt).collect()
+    /// Returns the ids that a page about an alert closes beside its own call.
+    fn also_closed(&self, row: &Row, update: AlertUpdate) -> Vec<CallId> {
+        let mut ids = Vec::new();
+        // Any page about an alert also serves as the reminder that is due.
+        ids.extend(self.due_repeat(row));
+        if self.rounds.is_some() {
+            ids.push(CallId::receipt(row.identity.id, row.latest().episode, self.person));
+        } else if update.fires
+            && let Some(index) = row.position_of(update.message)
+            && !self.has_receipt(PostInRow { row, index })
+        {
+            // This pager does not repeat, but another may, and that one needs the receipt to page the resolution. This
+            // one also pages outages that are over, so the receipt is for the message's outage, and not for the latest.
+            ids.push(CallId::receipt(row.identity.id, row.posts[index].episode, self.person));
+        }
+        ids
     }
 
-    fn due_round(&self, row: &Row) -> Option<CallId> {
-        let round = self.rounds?.round(row, self.view.now);
-        (round > 0).then(|| CallId::of_round(row.identity.id, row.latest().episode, round, self.person))
+    /// Returns the id of the person's latest reminder that is due for an alert, if there is one.
+    fn due_repeat(&self, row: &Row) -> Option<CallId> {
+        let round = self.rounds?.due_round(row, self.view.now);
+        if round == 0 {
+            return None;
+        }
+        Some(CallId::of_round(row.identity.id, row.latest().episode, round, self.person))
+    }
+
+    /// Returns true if the person was paged about the outage that a post reports or ends.
+    fn has_receipt(&self, post: PostInRow<'_>) -> bool {
+        let episode = post.row.posts[post.index].episode;
+        self.is_closed(CallId::receipt(post.row.identity.id, episode, self.person).message)
+    }
+
+    /// Returns true if the person's call for a message is closed, under any id that their account has had.
+    fn is_closed(&self, message: MessageId) -> bool {
+        self.calls.is_closed_for(message, &self.view.chat.guests().identities(self.person))
     }
 }
 
-/// Returns the rows that a message has opened or ended with one of its alerts, each with the position of that message.
-fn rows_of<'a>(alert: &'a Reported, message: MessageId, view: View<'a>) -> impl Iterator<Item = (&'a Row, usize)> {
-    let opened = view.table.find(&alert.identities[0]).filter(|_| alert.is_open());
-    let ended =
-        alert.identities.iter().filter(|_| !alert.is_open()).flat_map(|identity| view.table.overlapping(identity));
-    opened.into_iter().chain(ended).filter_map(move |row| Some((row, row.position_of(message)?)))
+/// Returns the text for an alert in a page. That is its own, unless it is a resolution that says next to nothing.
+fn description_to_show<'a>(alert: &'a Reported, row: Option<&'a Row>) -> &'a Description {
+    let own = &alert.description;
+    // A script's resolution may consist of the alert's key, which means little to a person. The row says what has ended.
+    let is_bare_resolution = !alert.is_open() && own.detail.is_empty() && own.calls.is_empty();
+    match row {
+        Some(row) if is_bare_resolution && !row.description.headline.is_empty() => &row.description,
+        _ => own,
+    }
+}
+
+/// Returns the posts that a message has added to the table with one of its alerts.
+fn posts_of<'a>(alert: &'a Reported, message: MessageId, view: View<'a>) -> impl Iterator<Item = PostInRow<'a>> {
+    // A firing belongs to one row. A resolution ends every row that overlaps any of its identities.
+    let mut fired_row = None;
+    let mut resolved_identities: &[_] = &[];
+    if alert.is_open() {
+        fired_row = view.table.find(&alert.identities[0]);
+    } else {
+        resolved_identities = &alert.identities;
+    }
+    let resolved_rows = resolved_identities.iter().flat_map(move |identity| view.table.overlapping(identity));
+    let rows = fired_row.into_iter().chain(resolved_rows);
+    rows.filter_map(move |row| row.position_of(message).map(|index| PostInRow { row, index }))
 }

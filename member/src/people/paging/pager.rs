@@ -1,4 +1,13 @@
-//! The work behind one paging command, from finding its calls to running them.
+//! Drives one paging command: it opens the calls for it, and starts a run of the command when one is due.
+//!
+//! A *call* asks for a page to one person about one message. For example, `@ana look` opens a call for Ana, which is due in
+//! ten seconds. While any call is open, the pager *ticks* once a second. It drops the calls that have become needless,
+//! asks the [`Scheduler`] which go next, and announces to the other pagers which calls it *claims*, so that only one of
+//! them pages her. If Ana has not read the message in time, it emits [`Output::Page`]. The driver runs the command, and
+//! reports to [`Pager::handle_paged`]. A success closes the call, and after a failure it is tried again.
+//!
+//! A member has one pager for the accounts, and may have another for its *owner*, the person who runs it. The owner's
+//! calls are due at once, and concern no other member.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -7,20 +16,23 @@ use std::time::{Duration, Instant};
 
 use chat::alerting::{Report, Reported};
 use chat::mention::Audience;
-use chat::retention::age;
 use chat::{Chat, Person, Record};
 use group::text::escape;
-use group::{Message, Name, Timestamp};
+use group::{Message, Timestamp};
+use history::MessageId;
 use tracing::{info, warn};
 
-use super::callees::Recipients;
-use super::calls::{CALL_LIFETIME, Calls, LISTENING, Open, Subject};
-use super::claims::{Claims, Rivals};
+use super::calls::{Calls, SETTLING_TIME};
+use super::claims::{Claims, PeerClaims};
 use super::lookups::Thread;
-use super::news::Editor;
+use super::news::NewsFilter;
+use super::obsolete::drop_obsolete;
+use super::open_call::Subject;
+use super::page;
+use super::recipients::{Recipients, Role};
 use super::rounds::Rounds;
-use super::sent::Sent;
-use super::turns::Turns;
+use super::scheduler::Scheduler;
+use super::sent::SentUpdates;
 use crate::board::View;
 use crate::call::{Call, CallId, OwnCall};
 use crate::holdback::has_facts;
@@ -33,35 +45,32 @@ const TICK: Duration = Duration::from_secs(1);
 /// If alerts repeat, a person gets at most one page about them in this time, or in each round if that is shorter.
 const BUNDLE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Whom a command pages.
-#[derive(Clone, Debug)]
-pub(super) enum Role {
-    Accounts {
-        fallback: Option<Name>,
-    },
-    /// The person who runs the member. Nobody else hears of their calls.
-    Owner {
-        original_names: Vec<Name>,
-    },
-}
-
 #[derive(Clone, Debug)]
 pub(super) struct Pager {
     pub(super) role: Role,
-    /// Since when the member has had the command. Without one, it only keeps calls for other members.
+    /// Since when the member has had the command. Without one, it pages nobody, and only keeps calls for other members.
     pub(super) since: Option<Timestamp>,
     pub(super) calls: Calls,
-    pub(super) rivals: Rivals,
-    turns: Turns,
-    sent: Sent,
+    pub(super) peer_claims: PeerClaims,
+    scheduler: Scheduler,
+    sent: SentUpdates,
+    /// Present with `--notify-repeat`, which repeats untaken alerts and sends each person's alerts in bundles.
     rounds: Option<Rounds>,
-    /// The time of the next look, unless there is nothing to look at.
+    /// The time of the next tick, unless there is nothing to do.
     tick_at: Option<Instant>,
-    /// True if the next look need not wait for that.
-    may_proceed: bool,
+    /// True if a run may be able to start before the next tick.
+    is_woken: bool,
+}
+
+/// The input for one run of the command.
+struct Page {
+    call: Call,
+    /// The calls and receipts that its success closes.
+    closes: Vec<CallId>,
 }
 
 impl Pager {
+    /// Restores a pager from the stored `rows`. `repeat` is the interval of `--notify-repeat`.
     pub(super) fn new(
         role: Role,
         since: Option<Timestamp>,
@@ -70,23 +79,29 @@ impl Pager {
         chat: &Chat,
         now: Instant,
     ) -> Self {
-        let repeat = repeat.filter(|_| since.is_some());
-        // The rows of one message follow each other.
-        let mut last = None;
-        let subject_of = |call: &Call| {
-            last.take_if(|(message, _)| *message != call.id.message);
-            last.get_or_insert_with(|| (call.id.message, subject_of(call, chat))).1.clone()
+        // The option may be meant for the member's other command.
+        let repeat = if since.is_some() { repeat } else { None };
+        // The rows of one message follow each other, so remembering the last subject parses each message once.
+        let mut last: Option<(MessageId, Subject)> = None;
+        let cached_subject_of = |call: &Call| match &last {
+            Some((message, subject)) if *message == call.id.message => subject.clone(),
+            _ => {
+                let subject = subject_of(call, chat);
+                last = Some((call.id.message, subject.clone()));
+                subject
+            }
         };
+        let is_owners = matches!(role, Role::Owner { .. });
         Self {
-            calls: Calls::restore(rows, matches!(role, Role::Owner { .. }), subject_of, now),
             role,
             since,
-            rivals: Rivals::default(),
-            turns: Turns::new(repeat.map(|interval| interval.min(BUNDLE_INTERVAL))),
+            calls: Calls::restore(rows, is_owners, cached_subject_of, now),
+            peer_claims: PeerClaims::default(),
+            scheduler: Scheduler::new(repeat.map(|interval| interval.min(BUNDLE_INTERVAL))),
+            sent: SentUpdates::default(),
             rounds: repeat.map(Rounds::new),
-            sent: Sent::default(),
             tick_at: None,
-            may_proceed: false,
+            is_woken: false,
         }
     }
 
@@ -94,30 +109,24 @@ impl Pager {
     pub(super) fn handle_thread(&mut self, thread: &Thread, cx: &mut Context<'_>) {
         let Thread { message, annotation, .. } = thread;
         let view = cx.view();
-        let recipients = self.role.recipients(view);
-        let author = |message: &Message| view.chat.guests().current(Person::of(message.from_id));
-        let callees = |version: &Message| {
-            // The text of a file's message is only its name.
-            let mut called = if annotation.file.is_some() { BTreeSet::new() } else { recipients.mentioned_in(version) };
-            // A hook replies only to put its post in order.
-            called.extend(thread.replied_to().filter(|_| author(message) != Person::HOOK).map(author));
-            called
-        };
-        let mut called = callees(message);
-        // For recent versions, the closed calls say who was reached.
-        for old in thread.earlier_versions().filter(|version| age(version.sent_at, view.now) > CALL_LIFETIME) {
-            called = &called - &callees(old);
+        let recipients = Recipients::new(&self.role, view);
+        let mut called = recipients.called_by_thread(thread);
+        let mut subject = Subject::Chat;
+        if let Some(report) = view.chat.rooms().report(message, annotation) {
+            called.extend(fallback_for(message, &report, &recipients, view));
+            called.extend(self.awaiting_resolution(message, &report, &recipients, view));
+            subject = Subject::Alerts(Arc::new(report));
         }
-        called.remove(&author(message));
-        let report = view.chat.rooms().report(message, annotation);
-        if let Some(report) = &report {
-            called.extend(self.unmentioned_callees(message, report, &recipients, view));
+        let people = recipients.people;
+        for (person, recipient) in people {
+            // A message from the history does not call an account that was added after it.
+            let predates_account = message.earlier && recipient.created.is_some_and(|at| message.sent_at < at);
+            if called.contains(&person) && !predates_account {
+                let call = Call::public(message.clone(), annotation.clone(), person, recipient.name);
+                self.add(call, subject.clone(), cx);
+            }
         }
-        let people = recipients.people.into_iter().filter(|(person, _)| called.contains(person));
-        let subject = report.map_or(Subject::Chat, |report| Subject::Alerts(Arc::new(report)));
-        for (person, recipient) in people.filter(|(_, it)| !message.earlier || it.created <= Some(message.sent_at)) {
-            self.add(Call::public(message.clone(), annotation.clone(), person, recipient.name), subject.clone(), cx);
-        }
+        // The message may be a reply to somebody who should have been paged.
         if !thread.is_complete() {
             self.report_loss(cx.outbox);
         }
@@ -131,48 +140,57 @@ impl Pager {
         }
     }
 
-    /// Takes the calls that were paged or read elsewhere.
+    /// Closes the calls that were paged or read at another member.
     pub(super) fn handle_closed(&mut self, ids: &[CallId], cx: &Context<'_>) {
-        // Only the report of a page about alerts has both calls and receipts.
-        if let Some(receipt) = ids.iter().find(|id| id.is_receipt()).filter(|_| !ids[0].is_receipt()) {
-            self.turns.handle_bundled(receipt.person, cx.now.instant);
+        // A receipt says that somebody was paged about an outage. A list that has calls and then receipts reports a page
+        // that has just gone out. The old receipts that a peer sends on contact come in a list of their own.
+        if let Some(receipt) = ids.iter().find(|id| id.is_receipt())
+            && !ids[0].is_receipt()
+        {
+            self.scheduler.handle_bundled(receipt.person, cx.now.instant);
         }
-        ids.iter().for_each(|id| self.calls.skip(*id, "it was paged or read at another member", cx.now.wall));
+        for &id in ids {
+            self.calls.skip(id, "it was paged or read at another member", cx.now.wall);
+        }
     }
 
-    /// Ends a run, and returns the calls that it has closed.
+    /// Takes the outcome of a run, and returns the calls that it has closed.
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &Context<'_>) -> Vec<CallId> {
-        self.may_proceed = true;
+        self.is_woken = true;
         if !has_succeeded {
-            self.turns.handle_failure(id, &mut self.calls, cx.now.instant);
+            self.scheduler.handle_failure(id, &mut self.calls, cx.now.instant);
             return Vec::new();
         }
-        let closed = self.turns.handle_success(id, &mut self.calls);
-        closed.iter().for_each(|id| self.calls.close(*id, cx.now.wall));
+        let closed = self.scheduler.handle_success(id, &mut self.calls);
+        for &id in &closed {
+            self.calls.close(id, cx.now.wall);
+        }
         closed
     }
 
-    /// Does what is due. Returns the claims, if it is time to announce them.
+    /// Does what is due. Returns this pager's claims, if it is time to announce them.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Option<Claims> {
-        let now = cx.now.instant;
-        let is_idle = self.calls.open.is_empty() && self.rounds.as_ref().is_none_or(|rounds| rounds.is_idle(cx.view()));
-        self.tick_at = (!is_idle).then(|| self.tick_at.unwrap_or(now));
-        // After a suspension, the others may have paged meanwhile.
-        if self.tick_at.is_some_and(|at| at + LISTENING < now) && !self.calls.is_owners {
-            self.calls.open.values_mut().for_each(|open| open.due = open.due.max(now + LISTENING));
-        }
-        let is_tick = self.tick_at.is_some_and(|at| at <= now);
+        let is_tick = self.advance_timer(cx);
         if is_tick {
-            self.tick_at = Some(now + TICK);
             self.open_rounds(cx);
         }
         let announces = is_tick && self.since.is_some() && !self.calls.open.is_empty();
-        if std::mem::take(&mut self.may_proceed) || is_tick {
-            self.drop_pointless(cx);
-            self.begin_runs(cx);
+        if is_tick || self.is_woken {
+            self.is_woken = false;
+            drop_obsolete(&mut self.calls, cx.chat, cx.now);
+            let given_up = self.calls.expire(cx.now.wall);
+            if given_up > 0 {
+                self.report_loss(cx.outbox);
+            }
+            if self.may_run(cx) {
+                let pages = self.begin_runs(cx.view(), cx.now.instant);
+                // The driver gets a call's row before its page.
+                self.calls.flush(cx.outbox);
+                cx.outbox.extend(pages);
+            }
         }
         self.calls.flush(cx.outbox);
-        announces.then(|| Claims::new(&self.calls, self.turns.running()))
+        if announces { Some(Claims::new(&self.calls, self.scheduler.running())) } else { None }
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
@@ -181,9 +199,10 @@ impl Pager {
 
     /// Returns true if the page with this receipt has gone out. A phone may ring before the command has ended.
     pub(super) fn has_sent(&self, receipt: CallId) -> bool {
-        self.calls.is_closed(receipt) || self.turns.is_sending(receipt)
+        self.calls.is_closed(receipt) || self.scheduler.is_sending(receipt)
     }
 
+    /// Tells the driver that calls were given up or may have gone unseen, if this pager has a command.
     pub(super) fn report_loss(&self, outbox: &mut Outbox) {
         if self.since.is_some() {
             outbox.push_back(if self.calls.is_owners { Output::OwnCall(OwnCall::Missed) } else { Output::CallsMissed });
@@ -193,145 +212,175 @@ impl Pager {
     fn add(&mut self, call: Call, subject: Subject, cx: &mut Context<'_>) {
         let id = call.id.message;
         let to = call.to.clone();
-        if !self.calls.add(call, subject, cx.now) {
+        let has_room = self.calls.add(call, subject, cx.now);
+        if !has_room {
             info!(to = to.as_str(), call = %id, reason = "too many calls are open", "a page is given up");
             self.report_loss(cx.outbox);
         }
-        self.may_proceed |= self.calls.is_owners;
+        // The owner's calls are due at once.
+        if self.calls.is_owners {
+            self.is_woken = true;
+        }
     }
 
-    /// Returns the fallback if an alert reaches nobody, and those who were paged about an outage that has ended.
-    fn unmentioned_callees(
+    /// Returns those who were paged about an outage that a message ends. With repeats, they hear of that unmentioned.
+    fn awaiting_resolution(
         &self,
         message: &Message,
         report: &Report,
         recipients: &Recipients<'_>,
         view: View<'_>,
     ) -> Vec<Person> {
-        let lost: Vec<_> =
-            report.alerts.iter().filter(|alert| recipients.reach_nobody(&alert.description.calls)).collect();
-        let is_taken =
-            |alert: &Reported| view.table.find(&alert.identities[0]).is_some_and(|row| row.is_taken(view.chat));
-        if let Some(alert) = lost.iter().find(|alert| alert.is_open() && !is_taken(alert) && !message.earlier) {
-            let names = Vec::from_iter(alert.description.calls.names(&Audience::default())).join(", ");
-            let headline = escape(&alert.description.headline);
-            warn!("an alert calls only {}, and nobody has such a name: {headline}", escape(&names));
+        if self.rounds.is_none() {
+            return Vec::new();
         }
-        let awaits_end = |person: &Person| {
-            let editor = self.editor(*person, recipients, view);
-            report.alerts.iter().any(|alert| editor.awaits(alert, message.id))
-        };
-        let told = recipients.people.keys().copied().filter(|_| self.rounds.is_some()).filter(awaits_end);
-        told.chain(recipients.fallback.filter(|_| !lost.is_empty())).collect()
+        let mut people = Vec::new();
+        for &person in recipients.people.keys() {
+            let filter = self.news_filter(person, recipients, view);
+            if report.alerts.iter().any(|alert| filter.awaits_resolution(alert, message.id)) {
+                people.push(person);
+            }
+        }
+        people
+    }
+
+    /// Starts, stops or advances the timer. Returns true if it is time for a tick.
+    fn advance_timer(&mut self, cx: &Context<'_>) -> bool {
+        let now = cx.now.instant;
+        let is_idle = self.calls.open.is_empty() && self.rounds.as_ref().is_none_or(|rounds| rounds.is_idle(cx.view()));
+        if is_idle {
+            self.tick_at = None;
+            return false;
+        }
+        // A pager that was idle ticks at once.
+        let tick_at = self.tick_at.unwrap_or(now);
+        if now < tick_at {
+            return false;
+        }
+        // A very late tick means that the process was suspended. It must first hear what the others have paged meanwhile.
+        let was_suspended = tick_at + SETTLING_TIME < now;
+        if was_suspended && !self.calls.is_owners {
+            for open in self.calls.open.values_mut() {
+                open.due = open.due.max(now + SETTLING_TIME);
+            }
+        }
+        self.tick_at = Some(now + TICK);
+        true
     }
 
     fn open_rounds(&mut self, cx: &Context<'_>) {
-        // A table that is being built lacks acknowledgements and resolutions.
+        // A table of alerts that is still being built lacks acknowledgements and resolutions.
         if let Some(rounds) = &mut self.rounds
             && cx.group.is_member()
             && cx.board.is_current(cx.group)
         {
-            rounds.open(&mut self.calls, || self.role.recipients(cx.view()), cx.view(), cx.now);
+            rounds.open(&mut self.calls, &self.role, cx.view(), cx.now);
         }
     }
 
-    fn drop_pointless(&mut self, cx: &mut Context<'_>) {
-        // Before a call is due, the facts about its account may still be on their way.
-        let is_due = |open: &Open| open.due <= cx.now.instant;
-        // A retracted call is not closed, because a correction may inherit it. One whose message has turned out to be a
-        // copy stays, since this member may never have shown the original.
-        for id in self
-            .calls
-            .select(|open| is_due(open) && cx.chat.is_retracted(open.call.id.message, &open.call.annotation()))
-        {
-            self.calls.open[&id].log("a page is skipped", Some("its message was retracted or edited"));
-            self.calls.forget(id);
+    fn may_run(&self, cx: &Context<'_>) -> bool {
+        if self.since.is_none() {
+            return false;
         }
-        let is_void = |CallId { message, person }| {
-            let identities = cx.chat.guests().identities(person);
-            let mut versions = cx.chat.versions(message).into_iter().chain([message]);
-            !self.calls.is_owners && cx.chat.guests().is_gone(person)
-                || versions.any(|version| self.calls.is_closed_for(version, &identities))
-        };
-        for id in self.calls.select(|open| is_due(open) && is_void(open.call.id)) {
-            // A restart finds a renewed account's calls again, and the log has already told their end.
-            if self.calls.is_closed_for(id.message, &cx.chat.guests().identities(id.person)) {
-                self.calls.close(id, cx.now.wall);
-                continue;
-            }
-            let is_gone = !self.calls.is_owners && cx.chat.guests().is_gone(id.person);
-            let reason = if is_gone { "the account is gone" } else { "another version of it was paged or read" };
-            self.calls.skip(id, reason, cx.now.wall);
-        }
-        if self.calls.expire(cx.now.wall) > 0 {
-            self.report_loss(cx.outbox);
-        }
+        // The owner's stored calls are due at once, and may have been retracted while the member was away. So they wait
+        // until it has rejoined, and has the gossiped facts, among which are the retractions.
+        !self.calls.is_owners || (cx.group.is_member() && has_facts(cx.chat, cx.group))
     }
 
-    fn begin_runs(&mut self, cx: &mut Context<'_>) {
-        // The owner's stored calls are due at once, and may have been retracted while the member was away.
-        if self.since.is_none() || self.calls.is_owners && !(cx.group.is_member() && has_facts(cx.chat, cx.group)) {
-            return;
-        }
-        let now = cx.now.instant;
-        self.rivals.forget_silent(now);
+    /// Starts every run that the scheduler allows, and returns the outputs for them.
+    fn begin_runs(&mut self, view: View<'_>, now: Instant) -> Vec<Output> {
+        self.peer_claims.forget_silent(now);
+        let me = view.group.me().id;
+        let guests = view.chat.guests();
         let role = self.role.clone();
-        let view = cx.view();
-        let recipients = LazyCell::new(|| role.recipients(view));
-        let mut pages = Vec::new();
-        while let Some(ids) = self.turns.next(&self.calls, &self.rivals, cx.me(), now) {
+        // Only pages about alerts need the index of names.
+        let recipients = LazyCell::new(|| Recipients::new(&role, view));
+        let mut outputs = Vec::new();
+        while let Some(ids) = self.scheduler.next(&self.calls, &self.peer_claims, me, now) {
             let first = &self.calls.open[&ids[0]].call;
-            let page =
-                if first.is_alert() { self.compose(&ids, &recipients, view) } else { Some((first.clone(), ids)) };
-            let Some((mut call, closes)) = page else { continue };
-            call.details.is_late = self.turns.begin(&self.calls.open[&call.id], closes, now) && !call.id.is_derived();
+            let page = if first.is_alert() {
+                self.compose_alerts(&ids, &recipients, view)
+            } else {
+                Some(Page { call: first.clone(), closes: ids })
+            };
+            // Calls with nothing left to say have been closed, so the scheduler does not return them again.
+            let Some(Page { mut call, closes }) = page else { continue };
+            let is_overtaken = self.scheduler.begin(&self.calls.open[&call.id], closes, now);
+            call.details.is_late = is_overtaken && !call.id.is_derived();
             call.details.is_for_owner = self.calls.is_owners;
-            let guests = view.chat.guests();
+            // An account that cannot sign in gets no text. After a restore, it may be one that had been removed.
             if !self.calls.is_owners && guests.get(guests.current(call.id.person)).is_none() {
                 call.redact();
             }
-            pages.push(Output::Page(call.into()));
+            outputs.push(Output::Page(call.into()));
         }
-        drop(recipients);
-        self.calls.flush(cx.outbox);
-        cx.outbox.extend(pages);
+        outputs
     }
 
-    /// Returns the page for some calls about alerts, and what it closes. Those with nothing left to say end here.
-    fn compose(&mut self, ids: &[CallId], recipients: &Recipients<'_>, view: View<'_>) -> Option<(Call, Vec<CallId>)> {
-        let editor = self.editor(view.chat.guests().current(ids[0].person), recipients, view);
+    /// Returns one page for a person's calls about alerts, unless none has anything left to say. Such calls are closed.
+    fn compose_alerts(&mut self, ids: &[CallId], recipients: &Recipients<'_>, view: View<'_>) -> Option<Page> {
+        let person = view.chat.guests().current(ids[0].person);
+        let filter = self.news_filter(person, recipients, view);
         let mut items = Vec::new();
-        let (mut told, void): (Vec<CallId>, Vec<_>) = ids.iter().partition(|id| {
-            let before = items.len();
-            items.extend(editor.items(&self.calls.open[id]));
-            items.len() > before
-        });
-        let is_bundle = told.len() > 1;
-        let first = told.first().map(|id| &self.calls.open[id]);
-        let further: BTreeSet<_> = items.iter().flat_map(|item| &item.closes).filter(|id| !told.contains(id)).collect();
-        told.extend(further);
-        let states: Vec<_> = items.iter().map(|item| ((editor.person, item.id), item.source)).collect();
-        let page = first.map(|first| (editor.page(first, is_bundle, items), told));
-        self.sent.note(states);
-        void.into_iter().for_each(|id| self.calls.skip(id, "its alerts are taken, over or already paged", view.now));
+        let mut included = Vec::new();
+        let mut needless = Vec::new();
+        for id in ids {
+            let open = &self.calls.open[id];
+            let news = filter.items(open);
+            if news.is_empty() {
+                needless.push(*id);
+            } else {
+                included.push(open);
+                items.extend(news);
+            }
+        }
+
+        let mut page = None;
+        if !included.is_empty() {
+            // The page's own calls come first, which is how other pagers recognise the report of a page.
+            let mut closes: Vec<_> = included.iter().map(|open| open.call.id).collect();
+            let also_closed = items.iter().flat_map(|item| &item.closes);
+            let further: BTreeSet<_> = also_closed.filter(|id| !closes.contains(id)).collect();
+            closes.extend(further);
+            let updates = items.iter().map(|item| item.update).collect();
+            page = Some(Page { call: page::assemble(&included, items, view), closes });
+            self.sent.record(person, updates);
+        }
+        for id in needless {
+            self.calls.skip(id, "its alerts are taken, over or already paged", view.now);
+        }
         page
     }
 
-    fn editor<'a>(&'a self, person: Person, recipients: &'a Recipients<'a>, view: View<'a>) -> Editor<'a> {
-        Editor { person, recipients, calls: &self.calls, sent: &self.sent, rounds: self.rounds.as_ref(), view }
+    fn news_filter<'a>(&'a self, person: Person, recipients: &'a Recipients<'a>, view: View<'a>) -> NewsFilter<'a> {
+        NewsFilter { person, recipients, calls: &self.calls, sent: &self.sent, rounds: self.rounds.as_ref(), view }
     }
 }
 
-impl Role {
-    fn recipients<'a>(&self, view: View<'a>) -> Recipients<'a> {
-        match self {
-            Self::Accounts { fallback } => Recipients::accounts(fallback.as_ref(), view),
-            Self::Owner { original_names } => Recipients::owner(original_names, view),
-        }
+/// Returns the fallback account, if a message has an alert whose mentions match nobody. It also warns of such an alert.
+fn fallback_for(message: &Message, report: &Report, recipients: &Recipients<'_>, view: View<'_>) -> Option<Person> {
+    let misaddressed: Vec<_> =
+        report.alerts.iter().filter(|alert| recipients.is_misaddressed(&alert.description.calls)).collect();
+    if misaddressed.is_empty() {
+        return None;
     }
+    let is_taken = |alert: &Reported| view.table.find(&alert.identities[0]).is_some_and(|row| row.is_taken(view.chat));
+    // Only a live message warns, and only about an alert that still needs somebody.
+    if !message.earlier
+        && let Some(alert) = misaddressed.iter().find(|alert| alert.is_open() && !is_taken(alert))
+    {
+        let names = Vec::from_iter(alert.description.calls.names(&Audience::default())).join(", ");
+        let headline = escape(&alert.description.headline);
+        warn!("an alert calls only {}, and nobody has such a name: {headline}", escape(&names));
+    }
+    recipients.fallback
 }
 
+/// Parses a call's message to see whether it reports alerts. A private call has no message.
 fn subject_of(call: &Call, chat: &Chat) -> Subject {
-    let report = call.message().and_then(|(message, annotation)| chat.rooms().report(&message, &annotation));
-    report.map_or(Subject::Chat, |report| Subject::Alerts(Arc::new(report)))
+    let Some((message, annotation)) = call.message() else { return Subject::Chat };
+    match chat.rooms().report(&message, &annotation) {
+        Some(report) => Subject::Alerts(Arc::new(report)),
+        None => Subject::Chat,
+    }
 }

@@ -1,28 +1,48 @@
-//! The messages that a member's earlier runs have stored, even if `--keep` has deleted them since.
+//! Tells a restarted member which messages it had already received before it stopped.
+//!
+//! A member with `--notify` pages its owner about the mentions that came while it was down, but not about those that an
+//! earlier run has handled. Looking for a message on the disk cannot tell the two apart, because `--keep` deletes old
+//! messages. So this takes, once at the start, the highest message number that the disk knows of each sender's session.
+//!
+//! For example, if the disk knows of Ben's message 7, then his messages 0 to 7 count as seen, and 8 was missed.
 
 use std::collections::BTreeMap;
 
 use group::Restored;
 use history::{Entry, MessageId, Session};
 
+/// The messages that this member's earlier runs have stored. It does not change after the start.
 #[derive(Clone, Debug)]
 pub(super) struct Seen {
-    /// A session's messages arrive in order, so its next number stands for them all.
+    /// The first unseen number of each session. A session's messages arrive in order, so all lower ones were seen.
     next: BTreeMap<Session, u64>,
 }
 
 impl Seen {
-    /// Returns `None` if the member has never been in a group.
-    pub(super) fn of(Restored { log, pool, epoch, .. }: &Restored) -> Option<Self> {
-        let rows = log.start.iter().flat_map(|snapshot| snapshot.applied.rows());
-        let mut seen = Self { next: rows.map(|row| (row.session, row.next)).collect() };
-        for (_, entry) in (log.base..log.decided).zip(log.entries.iter()) {
-            if let Entry::Line(say) = &*entry {
-                seen.add(say.id);
+    /// Reads what was restored from the disk. Returns `None` if the member has never been in a group.
+    pub(super) fn of(restored: &Restored) -> Option<Self> {
+        let Restored { log, pool, epoch, .. } = restored;
+        if epoch.is_none() {
+            return None;
+        }
+        let mut seen = Self { next: BTreeMap::new() };
+        // The snapshot's deduplication table covers the messages that were trimmed from the log.
+        if let Some(snapshot) = &log.start {
+            for row in snapshot.applied.rows() {
+                seen.next.insert(row.session, row.next);
             }
         }
-        pool.iter().for_each(|say| seen.add(say.id));
-        epoch.is_some().then_some(seen)
+        // Of the log itself, only the decided entries count.
+        for (_index, entry) in (log.base..log.decided).zip(log.entries.iter()) {
+            if let Entry::Line(message) = &*entry {
+                seen.add(message.id);
+            }
+        }
+        // The pool has the messages that were received, but not yet confirmed.
+        for message in pool.iter() {
+            seen.add(message.id);
+        }
+        Some(seen)
     }
 
     pub(super) fn contains(&self, id: MessageId) -> bool {

@@ -1,7 +1,12 @@
-//! The state of each alert that a pager has last sent to each person.
+//! Keeps a pager from telling a person an alert's older state after its newer one.
 //!
-//! The table of alerts normally says which of two messages is later. But it lacks messages while histories merge, and a
-//! call can come from another member ahead of its message.
+//! Suppose that `DiskFull` fires at 10:00 and resolves at 10:01, and that the resolution reaches this member first. Once
+//! Ana has been paged with "resolved", a page with "firing" would leave her believing that the disk is still full.
+//!
+//! The table of alerts (the *board*) normally says which of two messages is later. But it lacks messages while two
+//! histories merge, and another member can ask for a page before the message itself has arrived. So each pager also
+//! remembers the last state that it has sent to each person about each alert, and falls back on the messages' times.
+//! This memory does not survive a restart.
 
 use std::collections::BTreeMap;
 
@@ -12,45 +17,70 @@ use history::MessageId;
 
 use crate::board::Row;
 
-/// The most states. Beyond that, the older half is forgotten.
+/// The most states that are remembered. Beyond that, the older half is forgotten.
 const MAX_SENT: usize = 16_384;
 
+/// The last update that this pager has put into a page, for each person and alert.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Sent(BTreeMap<(Person, AlertId), Source>);
+pub(super) struct SentUpdates {
+    last: BTreeMap<(Person, AlertId), AlertUpdate>,
+}
 
-/// A message, and the state that it gives an alert.
+/// The state that one message gives one alert.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Source {
+pub(super) struct AlertUpdate {
+    pub(super) alert: AlertId,
     pub(super) message: MessageId,
-    /// Copies of a post share their key, and a row may have only one of them.
+    /// The message's deduplication key. Copies of a message share it, and the board may have only one of the copies.
     pub(super) key: Option<(Person, MessageKey)>,
     pub(super) sent_at: Timestamp,
+    /// True if the alert is firing, and false if it is resolved.
     pub(super) fires: bool,
 }
 
-impl Sent {
-    pub(super) fn note(&mut self, states: Vec<((Person, AlertId), Source)>) {
-        for (key, source) in states {
-            let last = self.0.entry(key).or_insert(source);
-            if last.fires != source.fires || last.sent_at < source.sent_at {
-                *last = source;
+impl SentUpdates {
+    /// Remembers the updates in a page to a person.
+    pub(super) fn record(&mut self, person: Person, updates: Vec<AlertUpdate>) {
+        for update in updates {
+            let last = self.last.entry((person, update.alert)).or_insert(update);
+            // A changed state is what the person believes from here on, whatever its time. For an unchanged one, the
+            // latest time is kept, because it outdates the most messages.
+            let state_changed = last.fires != update.fires;
+            let is_newer = last.sent_at < update.sent_at;
+            if state_changed || is_newer {
+                *last = update;
             }
         }
-        if self.0.len() > MAX_SENT {
-            let mut times: Vec<_> = self.0.values().map(|source| source.sent_at).collect();
-            let (_, &mut middle, _) = times.select_nth_unstable(MAX_SENT / 2);
-            self.0.retain(|_, source| middle < source.sent_at);
+        if self.last.len() > MAX_SENT {
+            self.forget_older_half();
         }
     }
 
-    /// Returns true if a later message with the other state has gone out, and the alert's row cannot tell.
-    pub(super) fn outdates(&self, person: Person, alert: AlertId, source: Source, row: Option<&Row>) -> bool {
-        let is_in_row = |source: &Source| {
-            let mut stamps = row.iter().flat_map(|row| &row.posts).map(|post| &post.stamp);
-            stamps.any(|stamp| stamp.id == source.message || stamp.key.is_some() && stamp.key == source.key)
-        };
-        self.0.get(&(person, alert)).is_some_and(|last| {
-            last.fires != source.fires && source.sent_at < last.sent_at && !(is_in_row(last) && is_in_row(&source))
+    /// Returns true if an update must not be paged, because the person has been sent a later one with the other state.
+    ///
+    /// `row` is the alert's row on the board. If it has both messages, this returns false and leaves the decision to the
+    /// board, whose order does not depend on the members' clocks alone.
+    pub(super) fn is_outdated(&self, person: Person, update: AlertUpdate, row: Option<&Row>) -> bool {
+        let Some(last) = self.last.get(&(person, update.alert)) else { return false };
+        let state_changed = last.fires != update.fires;
+        let is_older = update.sent_at < last.sent_at;
+        let board_orders_both = row.is_some_and(|row| last.is_in(row) && update.is_in(row));
+        state_changed && is_older && !board_orders_both
+    }
+
+    fn forget_older_half(&mut self) {
+        let mut times: Vec<_> = self.last.values().map(|update| update.sent_at).collect();
+        let (_, &mut median, _) = times.select_nth_unstable(MAX_SENT / 2);
+        self.last.retain(|_, update| median < update.sent_at);
+    }
+}
+
+impl AlertUpdate {
+    /// Returns true if an alert's row on the board has this message, or a copy of it.
+    fn is_in(&self, row: &Row) -> bool {
+        row.posts.iter().any(|post| {
+            let is_copy = self.key.is_some() && post.stamp.key == self.key;
+            post.stamp.id == self.message || is_copy
         })
     }
 }

@@ -1,0 +1,56 @@
+//! Drops the open calls that need no page any more, just before a pager would send them.
+//!
+//! A *call* asks for a page to one person about one message, and waits some seconds before it is due. Much can happen in
+//! that time. Suppose that Ben writes `@ana lok` and corrects it to `@ana look`. Each version has a call of its own, but
+//! Ana should get one page. If the first is still open, it is dropped, because an edit retracts the earlier version. If
+//! she was already paged about it, the second is dropped instead. A call is also dropped if its account is gone.
+//!
+//! Only calls that are due are judged, because before that the facts about their accounts may still be on their way.
+
+use chat::Chat;
+use group::Now;
+
+use super::calls::Calls;
+use crate::call::CallId;
+
+/// Drops the due calls whose message is retracted, whose account is gone, or that another call has made needless.
+pub(super) fn drop_obsolete(calls: &mut Calls, chat: &Chat, now: Now) {
+    // The call of a message that has only turned out to be a copy stays, since this member may never have shown the
+    // original.
+    let retracted = calls
+        .select(|open| open.due <= now.instant && chat.is_retracted(open.call.id.message, &open.call.annotation()));
+    for id in retracted {
+        calls.open[&id].log("a page is skipped", Some("its message was retracted or edited"));
+        // A closed call would count as paged, and so cancel the page for the corrected version too.
+        calls.forget(id);
+    }
+
+    let needless = calls.select(|open| {
+        let id = open.call.id;
+        open.due <= now.instant && (is_account_gone(id, calls, chat) || is_any_version_closed(id, calls, chat))
+    });
+    for id in needless {
+        if calls.is_closed_for(id.message, &chat.guests().identities(id.person)) {
+            // After a restart, a renewed account's calls are found again under its present id. The log has already said
+            // how they ended, so this adds nothing to it.
+            calls.close(id, now.wall);
+        } else if is_account_gone(id, calls, chat) {
+            calls.skip(id, "the account is gone", now.wall);
+        } else {
+            calls.skip(id, "another version of it was paged or read", now.wall);
+        }
+    }
+}
+
+fn is_account_gone(id: CallId, calls: &Calls, chat: &Chat) -> bool {
+    // The person who runs the member needs no account.
+    !calls.is_owners && chat.guests().is_gone(id.person)
+}
+
+/// Returns true if the person's call is closed for any version of the message, under any id that their account has had.
+fn is_any_version_closed(id: CallId, calls: &Calls, chat: &Chat) -> bool {
+    let identities = chat.guests().identities(id.person);
+    // A message that was never edited has no list of versions.
+    let mut versions = chat.versions(id.message).into_iter().chain([id.message]);
+    versions.any(|version| calls.is_closed_for(version, &identities))
+}
