@@ -1,11 +1,12 @@
 //! The calls that one pager knows, kept so that a restart neither loses a page nor sends it again.
 //!
-//! A *call* is a message about which one person should be paged. It is *open* until it is paged, read or given up, and is
-//! then remembered as *closed*, so that it does not open again when a peer or the history shows the message once more.
-//! For example, `@ana look` opens a call that is due in ten seconds. If Ana reads it in time, the call closes without a page.
+//! A *call* is a message about which one person should be paged. It is *open* until it is paged, read or
+//! given up, and is then remembered as *closed*, so that it does not open again when a peer or the history
+//! shows the message once more. For example, `@ana look` opens a call that is due in ten seconds. If Ana
+//! reads it in time, the call closes without a page.
 //!
-//! Two kinds of call id are *derived* from an alert instead of naming a message. A *repeat* is a reminder of an alert that
-//! nobody has taken. A *receipt* is only ever closed, and says that a person was paged about an outage.
+//! Two kinds of call id are *derived* from an alert instead of naming a message. A *repeat* is a reminder of an alert
+//! that nobody has taken. A *receipt* is only ever closed, and says that a person was paged about an outage.
 //!
 //! Changes are collected as rows for the disk, and [`Calls::flush`] hands them to the driver.
 
@@ -23,10 +24,12 @@ use super::open_call::{OpenCall, Subject};
 use crate::call::{Call, CallId, OwnCall};
 use crate::output::{Outbox, Output};
 
-/// The kind of the rows with the accounts' calls. Each has the time of its last change, and the call unless that is closed.
+/// The kind of the rows with the accounts' calls. Each has the time of its last change, and the call unless
+/// that is closed.
 const KIND: &str = "call";
 
-/// The time in which a person can read a call instead of being paged. The pagers also hear of each other's claims in it.
+/// The time in which a person can read a call instead of being paged. The pagers also hear of each other's
+/// claims in it.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 
 /// The time that a pager needs to hear what the others claim, or have paged or retracted in its absence.
@@ -162,9 +165,10 @@ impl Calls {
         let kind = self.kind();
         let lifetime = if id.is_receipt() { RECEIPT_LIFETIME } else { 2 * CALL_LIFETIME };
         let set = if id.is_receipt() { &mut self.receipts } else { &mut self.closed };
-        for evicted in set.insert(id, lifetime, now) {
+        while let Some(evicted) = set.pop_excess(lifetime, now) {
             self.rows.push(Record::delete(kind, &evicted));
         }
+        set.insert(id, now);
         self.store(id, None, now);
         if !id.is_derived() {
             self.changes.push(OwnCall::Closed(id.message));
@@ -281,22 +285,22 @@ impl Quotas {
 }
 
 impl ClosedSet {
-    /// Adds an id that is not in the set. Returns the ids that were dropped, because they are too old or too many.
-    fn insert(&mut self, id: CallId, lifetime: Duration, now: Timestamp) -> Vec<CallId> {
-        let mut evicted = Vec::new();
-        while let Some(&(closed_at, oldest)) = self.by_age.first() {
-            let is_full = self.ids.len() >= MAX_CLOSED;
-            let has_expired = age(closed_at, now) > lifetime;
-            if !is_full && !has_expired {
-                break;
-            }
-            self.by_age.pop_first();
-            self.ids.remove(&oldest);
-            evicted.push(oldest);
-        }
+    fn insert(&mut self, id: CallId, now: Timestamp) {
         self.ids.insert(id);
         self.by_age.insert((now, id));
-        evicted
+    }
+
+    /// Removes and returns the oldest id, if it has outlived `lifetime` or there is no room for another.
+    fn pop_excess(&mut self, lifetime: Duration, now: Timestamp) -> Option<CallId> {
+        let &(closed_at, oldest) = self.by_age.first()?;
+        let is_full = self.ids.len() >= MAX_CLOSED;
+        let has_expired = age(closed_at, now) > lifetime;
+        if !is_full && !has_expired {
+            return None;
+        }
+        self.by_age.pop_first();
+        self.ids.remove(&oldest);
+        Some(oldest)
     }
 }
 

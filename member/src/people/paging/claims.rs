@@ -1,13 +1,13 @@
 //! Decides which of several pagers sends a page, without a leader or a quorum.
 //!
 //! A *pager* is a member with a command that rings people's phones, and a *call* is a message about which one person
-//! should be paged. All pagers know the same calls, but the phone should ring once. So every second, each pager announces
-//! its *claims*: the calls that it means to page, and those for which its command is running. It leaves a call to any
-//! pager that is running it, and to any with a lower id that means to.
+//! should be paged. All pagers know the same calls, but the phone should ring once. So every second, each pager
+//! announces its *claims*: the calls that it means to page, and those for which its command is running. It leaves a
+//! call to any pager that is running it, and to any with a lower id that means to.
 //!
-//! For example, pagers 1 and 2 both claim a call for Ana, so only 1 runs its command. If 1 dies, its claims expire after
-//! five seconds, and 2 pages her. If 1's command fails, 1 *yields*: it withdraws its claims, and lets all others go
-//! first. So nobody waits for a pager that is silent, has failed, or lacks the message.
+//! For example, pagers 1 and 2 both claim a call for Ana, so only 1 runs its command. If 1 dies, its claims expire
+//! after five seconds, and 2 pages her. If 1's command fails, 1 *yields*: it withdraws its claims, and lets all others
+//! go first. So nobody waits for a pager that is silent, has failed, or lacks the message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,9 +1,9 @@
 //! Finds the messages that an incoming one replies to or corrects, since they decide who is paged about it.
 //!
-//! If Ben replies to a message of Ana's, she is paged although he does not mention her. But his reply has only the id of
-//! her message, which may be so old that it is only on the disk. This crate does no I/O, so it asks the driver with
-//! [`Output::FindMessage`], and the reply waits here until the answer comes or five seconds have passed. Waiting messages
-//! leave in the order in which they came. A message that needs nothing from the disk does not wait at all.
+//! If Ben replies to a message of Ana's, she is paged although he does not mention her. But his reply has only the id
+//! of her message, which may be so old that it is only on the disk. This crate does no I/O, so it asks the driver with
+//! [`Output::FindMessage`], and the reply waits here until the answer comes or five seconds have passed. Waiting
+//! messages leave in the order in which they came. A message that needs nothing from the disk does not wait at all.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};

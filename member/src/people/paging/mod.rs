@@ -1,16 +1,18 @@
-//! Rings people's phones about the messages that they have not read: once if nothing fails, and otherwise at least once.
+//! Rings people's phones about the messages that they have not read: once if nothing fails, and otherwise at
+//! least once.
 //!
-//! A *call* is a mention, a reply or a private message for one person, and a *pager* is a member that runs a command for
-//! calls. Suppose that members A and B both have `--notify-person`, and that Ben writes `@ana look`. Each finds the call
-//! in the message by itself. If Ana has not read it after ten seconds, the two have compared their claims, and only A runs
-//! its command. A then tells everybody that the call is closed. Had A died or its command failed, B would have paged her.
+//! A *call* is a mention, a reply or a private message for one person, and a *pager* is a member that runs a
+//! command for calls. Suppose that members A and B both have `--notify-person`, and that Ben writes
+//! `@ana look`. Each finds the call in the message by itself. If Ana has not read it after ten seconds, the
+//! two have compared their claims, and only A runs its command. A then tells everybody that the call is
+//! closed. Had A died or its command failed, B would have paged her.
 //!
 //! Pagers cannot see private messages, so the sender's member tells them of those calls, without the text. Whenever a
 //! member meets a pager, it also sends all the calls that it knows, so neither a restart nor a partition loses one.
 //!
-//! This file has the messages between members, and routes each input to the member's two [`Pager`]s. Every member has one
-//! for the accounts, even without a command. With `--notify` it has another for its *owner*, the person who runs it, whose
-//! calls never leave the member.
+//! This file has the messages between members, and routes each input to the member's two [`Pager`]s. Every member has
+//! one for the accounts, even without a command. With `--notify` it has another for its *owner*, the person who runs
+//! it, whose calls never leave the member.
 //!
 //! | step | modules |
 //! | --- | --- |
@@ -363,7 +365,8 @@ impl Paging {
     }
 }
 
-/// Adapts the stored rows to the options of this run. Returns since when the member has had `--notify-person`, if it has.
+/// Adapts the stored rows to the options of this run. Returns since when the member has had
+/// `--notify-person`, if it has.
 fn update_stored_rows(setup: &Setup, outbox: &mut Outbox, now: Timestamp) -> Option<Timestamp> {
     let mut changes = Vec::new();
     // Without `--notify`, nothing would ever delete the private text in the owner's calls.

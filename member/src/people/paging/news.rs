@@ -1,12 +1,14 @@
 //! Decides which alerts are still worth a page to one person.
 //!
 //! A *call* asks for a page about one message, which may report several alerts. It waits for at least some seconds, and
-//! much longer if the paging command fails. So this is decided just before the page goes out, against the table of alerts.
-//! That has a *row* for each alert, with a *post* for each message about it. The posts of one outage share an *episode*.
+//! much longer if the paging command fails. So this is decided just before the page goes out, against the
+//! table of alerts. That has a *row* for each alert, with a *post* for each message about it. The posts of
+//! one outage share an *episode*.
 //!
-//! For example, a message says that `DiskFull` fires for `@ana` and `HighLoad` for `@ben`. Ana's page has only `DiskFull`.
-//! With `--notify-repeat`, she gets none at all if Ben has taken that alert meanwhile, or if she was already paged about
-//! this outage. Without that option, every message pages, unless it would tell her an outdated state.
+//! For example, a message says that `DiskFull` fires for `@ana` and `HighLoad` for `@ben`. Ana's page has
+//! only `DiskFull`. With `--notify-repeat`, she gets none at all if Ben has taken that alert meanwhile, or if
+//! she was already paged about this outage. Without that option, every message pages, unless it would tell
+//! her an outdated state.
 //!
 //! To remember who was paged about which outage, each page also closes a *receipt*, which is a special call id.
 
@@ -146,7 +148,8 @@ impl<'a> NewsFilter<'a> {
                 return false;
             }
         }
-        // A takeover or a restored backup may have lost a resolution, so the first firing after it may be another outage.
+        // A takeover or a restored backup may have lost a resolution, so the first firing after it may be
+        // another outage.
         !self.has_receipt(post) || row.is_first_since_recovery(index, chat)
     }
 
@@ -244,7 +247,8 @@ impl<'a> NewsFilter<'a> {
 /// Returns the text for an alert in a page. That is its own, unless it is a resolution that says next to nothing.
 fn description_to_show<'a>(alert: &'a Reported, row: Option<&'a Row>) -> &'a Description {
     let own = &alert.description;
-    // A script's resolution may consist of the alert's key, which means little to a person. The row says what has ended.
+    // A script's resolution may consist of the alert's key, which means little to a person. The row says what
+    // has ended.
     let is_bare_resolution = !alert.is_open() && own.detail.is_empty() && own.calls.is_empty();
     match row {
         Some(row) if is_bare_resolution && !row.description.headline.is_empty() => &row.description,

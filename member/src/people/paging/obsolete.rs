@@ -1,9 +1,10 @@
 //! Drops the open calls that need no page any more, just before a pager would send them.
 //!
-//! A *call* asks for a page to one person about one message, and waits some seconds before it is due. Much can happen in
-//! that time. Suppose that Ben writes `@ana lok` and corrects it to `@ana look`. Each version has a call of its own, but
-//! Ana should get one page. If the first is still open, it is dropped, because an edit retracts the earlier version. If
-//! she was already paged about it, the second is dropped instead. A call is also dropped if its account is gone.
+//! A *call* asks for a page to one person about one message, and waits some seconds before it is due. Much
+//! can happen in that time. Suppose that Ben writes `@ana lok` and corrects it to `@ana look`. Each version
+//! has a call of its own, but Ana should get one page. If the first is still open, it is dropped, because an
+//! edit retracts the earlier version. If she was already paged about it, the second is dropped instead. A
+//! call is also dropped if its account is gone.
 //!
 //! Only calls that are due are judged, because before that the facts about their accounts may still be on their way.
 

@@ -1,7 +1,8 @@
 //! One call that still awaits its page, with what this pager has learnt from trying to send it.
 //!
-//! A *call* is a message about which one person should be paged, so `@ana @ben look` makes two. Pagers exchange and store
-//! only the [`Call`] itself. [`OpenCall`] adds what is local to one pager: when the call is due, and how it has failed.
+//! A *call* is a message about which one person should be paged, so `@ana @ben look` makes two. Pagers
+//! exchange and store only the [`Call`] itself. [`OpenCall`] adds what is local to one pager: when the call
+//! is due, and how it has failed.
 //!
 //! The failures tell a broken push service from one text that the service refuses. For example, if the page about
 //! `DiskFull` fails while a later one about `HighLoad` gets through, the text is to blame. The first call is then

@@ -1,8 +1,9 @@
 //! Assembles the page that the paging command gets for one person's alerts.
 //!
-//! The command takes one [`Call`]: a message, its recipient, and some details. Usually that is the message that reported
-//! the alerts, and this only adds the details, such as a summary and the target of the link. But a *bundle* stands for
-//! several messages, and a *repeat* (a reminder of an untaken alert) for none, so for those the summary replaces the text.
+//! The command takes one [`Call`]: a message, its recipient, and some details. Usually that is the message
+//! that reported the alerts, and this only adds the details, such as a summary and the target of the link.
+//! But a *bundle* stands for several messages, and a *repeat* (a reminder of an untaken alert) for none, so
+//! for those the summary replaces the text.
 //!
 //! For example, if a reminder of `DiskFull` and a first message about `HighLoad` both wait for Ana, she gets one page
 //! with the line `2 alerts`, then `HighLoad`, and then `DiskFull`.

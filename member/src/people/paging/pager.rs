@@ -1,10 +1,10 @@
 //! Drives one paging command: it opens the calls for it, and starts a run of the command when one is due.
 //!
-//! A *call* asks for a page to one person about one message. For example, `@ana look` opens a call for Ana, which is due in
-//! ten seconds. While any call is open, the pager *ticks* once a second. It drops the calls that have become needless,
-//! asks the [`Scheduler`] which go next, and announces to the other pagers which calls it *claims*, so that only one of
-//! them pages her. If Ana has not read the message in time, it emits [`Output::Page`]. The driver runs the command, and
-//! reports to [`Pager::handle_paged`]. A success closes the call, and after a failure it is tried again.
+//! A *call* asks for a page to one person about one message. For example, `@ana look` opens a call for Ana, which is
+//! due in ten seconds. While any call is open, the pager *ticks* once a second. It drops the calls that have become
+//! needless, asks the [`Scheduler`] which go next, and announces to the other pagers which calls it *claims*, so that
+//! only one of them pages her. If Ana has not read the message in time, it emits [`Output::Page`]. The driver runs the
+//! command, and reports to [`Pager::handle_paged`]. A success closes the call, and after a failure it is tried again.
 //!
 //! A member has one pager for the accounts, and may have another for its *owner*, the person who runs it. The owner's
 //! calls are due at once, and concern no other member.
@@ -142,8 +142,8 @@ impl Pager {
 
     /// Closes the calls that were paged or read at another member.
     pub(super) fn handle_closed(&mut self, ids: &[CallId], cx: &Context<'_>) {
-        // A receipt says that somebody was paged about an outage. A list that has calls and then receipts reports a page
-        // that has just gone out. The old receipts that a peer sends on contact come in a list of their own.
+        // A receipt says that somebody was paged about an outage. A list that has calls and then receipts reports a
+        // page that has just gone out. The old receipts that a peer sends on contact come in a list of their own.
         if let Some(receipt) = ids.iter().find(|id| id.is_receipt())
             && !ids[0].is_receipt()
         {
@@ -257,7 +257,8 @@ impl Pager {
         if now < tick_at {
             return false;
         }
-        // A very late tick means that the process was suspended. It must first hear what the others have paged meanwhile.
+        // A very late tick means that the process was suspended. It must first hear what the others have
+        // paged meanwhile.
         let was_suspended = tick_at + SETTLING_TIME < now;
         if was_suspended && !self.calls.is_owners {
             for open in self.calls.open.values_mut() {

@@ -4,11 +4,11 @@
 //! storm of alerts. Normally a queue sends its oldest call. With `--notify-repeat`, the queue of alerts sends all that
 //! waits as one *bundle* instead, and then rests for the bundle interval.
 //!
-//! A failure pauses the whole queue: for 2 s, then 10 s, and so on up to a minute. If the oldest call fails again, another
-//! is tried at once as a *probe*. For example, if Ana's page about `DiskFull` fails twice and the probe about `HighLoad`
-//! gets through, the push service works and refuses only that text. The scheduler then *quarantines* its call, which is
-//! retried apart from the queue. If the text is somewhere in a bundle, the queue *splits*: it sends one topic at a time
-//! until the text is found.
+//! A failure pauses the whole queue: for 2 s, then 10 s, and so on up to a minute. If the oldest call fails again,
+//! another is tried at once as a *probe*. For example, if Ana's page about `DiskFull` fails twice and the probe about
+//! `HighLoad` gets through, the push service works and refuses only that text. The scheduler then *quarantines* its
+//! call, which is retried apart from the queue. If the text is somewhere in a bundle, the queue *splits*: it sends one
+//! topic at a time until the text is found.
 
 use std::time::{Duration, Instant};
 
@@ -29,7 +29,8 @@ const URGENT_PAUSE: Duration = Duration::from_secs(5);
 /// How long a call from a person is urgent after it falls due. An alert never is.
 const URGENT_FOR: Duration = Duration::from_secs(60);
 
-/// The longest that failed alerts wait for failing urgent calls. Those to somebody without an address never stop failing.
+/// The longest that failed alerts wait for failing urgent calls. Those to somebody without an address never
+/// stop failing.
 const MAX_DEFERRAL: Duration = Duration::from_secs(120);
 
 /// Names one of a person's two queues.
@@ -61,7 +62,8 @@ pub(super) struct Queue {
 pub(super) struct Policy {
     /// The least time between two bundles, or `None` if this queue sends each call as a page of its own.
     pub(super) bundle_interval: Option<Duration>,
-    /// True if this queue should hold back its retries, so that a rate limit leaves room for the urgent calls of others.
+    /// True if this queue should hold back its retries, so that a rate limit leaves room for the urgent calls
+    /// of others.
     pub(super) defers_retries: bool,
 }
 

@@ -1,8 +1,8 @@
 //! Finds the people whom a public message calls, and who should therefore be paged about it.
 //!
 //! A message calls those whom it mentions, and the author of the message that it replies to. `@ana look` calls the
-//! account `ana`, and also an account whose guest has chosen that nickname. `@all` calls everybody. An alert whose mentions
-//! match nobody, such as a mistyped `@anna`, calls the *fallback* account of `--notify-fallback` instead.
+//! account `ana`, and also an account whose guest has chosen that nickname. `@all` calls everybody. An alert whose
+//! mentions match nobody, such as a mistyped `@anna`, calls the *fallback* account of `--notify-fallback` instead.
 //!
 //! [`Recipients`] is an index of all names that one paging command answers to, so a text is searched once, however many
 //! people there are. It is built for one moment and then dropped, because accounts and names change.
@@ -70,8 +70,8 @@ impl<'a> Recipients<'a> {
     /// Returns whom a message calls by mentioning them or replying to them. That may include people who are not paged.
     pub(super) fn called_by_thread(&self, thread: &Thread) -> BTreeSet<Person> {
         let mut called = self.called_by_version(&thread.message, thread);
-        // An edit must not call the same people again. For a recent version, the pager remembers whom it has paged. For an
-        // older one it may have forgotten, so everybody whom that version called counts as reached.
+        // An edit must not call the same people again. For a recent version, the pager remembers whom it has paged. For
+        // an older one it may have forgotten, so everybody whom that version called counts as reached.
         for version in thread.earlier_versions() {
             if age(version.sent_at, self.view.now) > CALL_LIFETIME {
                 let reached = self.called_by_version(version, thread);

@@ -1,14 +1,15 @@
 //! Decides for which calls a pager runs its command next, and draws the conclusions from each success or failure.
 //!
 //! A *call* asks for a page to one person, and a *run* is one execution of the paging command. The due calls are sorted
-//! into [queues](super::queue): two for each person, one for alerts and one for people's calls. People's queues go first,
-//! and otherwise the queue that was served longest ago. So if 100 alerts wait for Ana and one for Ben, his goes out
-//! after her first at the latest, and a colleague's `@ana look` waits for none of them.
+//! into [queues](super::queue): two for each person, one for alerts and one for people's calls. People's queues go
+//! first, and otherwise the queue that was served longest ago. So if 100 alerts wait for Ana and one for Ben, his goes
+//! out after her first at the latest, and a colleague's `@ana look` waits for none of them.
 //!
-//! A failure pauses its queue. The cause is either the push service, or one text that it refuses. If one call fails while
-//! another of the same queue gets through, the text is to blame, and its call is *quarantined*: it is retried on its own,
-//! and the queue moves on. With `--notify-repeat`, a person's alerts go out together as a *bundle*. A failed bundle does
-//! not show which text is to blame, so the queue then *splits*, and sends one topic (roughly, one alert) at a time.
+//! A failure pauses its queue. The cause is either the push service, or one text that it refuses. If one call
+//! fails while another of the same queue gets through, the text is to blame, and its call is *quarantined*:
+//! it is retried on its own, and the queue moves on. With `--notify-repeat`, a person's alerts go out
+//! together as a *bundle*. A failed bundle does not show which text is to blame, so the queue then *splits*,
+//! and sends one topic (roughly, one alert) at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -218,7 +219,8 @@ impl Scheduler {
                 return true;
             }
             // A queue has one run at a time, which keeps its pages in order. But the command of the person who runs the
-            // member may keep a dialogue open, so there only bundles and pages that depend on each other wait for its end.
+            // member may keep a dialogue open, so there only bundles and pages that depend on each other wait
+            // for its end.
             if run_queue == id && (!is_owners || sends_bundles || depends_on(open, &run.first)) {
                 return true;
             }
@@ -279,7 +281,8 @@ fn choose_in_queue(queue: Queue, mut waiting: Vec<&OpenCall>, policy: Policy, no
     queue.choose(quarantined, policy, now)
 }
 
-/// Ends the quarantine of the topics in a successful run. Their texts were not to blame, so their alerts must repeat again.
+/// Ends the quarantine of the topics in a successful run. Their texts were not to blame, so their alerts must
+/// repeat again.
 fn release_delivered_topics(run: &Run, calls: &mut Calls) {
     let queue_id = QueueId::of(&run.first.call);
     let delivered: BTreeSet<_> = run.open_calls(calls).map(OpenCall::topic).collect();

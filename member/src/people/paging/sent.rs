@@ -1,7 +1,7 @@
 //! Keeps a pager from telling a person an alert's older state after its newer one.
 //!
-//! Suppose that `DiskFull` fires at 10:00 and resolves at 10:01, and that the resolution reaches this member first. Once
-//! Ana has been paged with "resolved", a page with "firing" would leave her believing that the disk is still full.
+//! Suppose that `DiskFull` fires at 10:00 and resolves at 10:01, and that the resolution reaches this member first.
+//! Once Ana has been paged with "resolved", a page with "firing" would leave her believing that the disk is still full.
 //!
 //! The table of alerts (the *board*) normally says which of two messages is later. But it lacks messages while two
 //! histories merge, and another member can ask for a page before the message itself has arrived. So each pager also
@@ -58,8 +58,8 @@ impl SentUpdates {
 
     /// Returns true if an update must not be paged, because the person has been sent a later one with the other state.
     ///
-    /// `row` is the alert's row on the board. If it has both messages, this returns false and leaves the decision to the
-    /// board, whose order does not depend on the members' clocks alone.
+    /// `row` is the alert's row on the board. If it has both messages, this returns false and leaves the decision to
+    /// the board, whose order does not depend on the members' clocks alone.
     pub(super) fn is_outdated(&self, person: Person, update: AlertUpdate, row: Option<&Row>) -> bool {
         let Some(last) = self.last.get(&(person, update.alert)) else { return false };
         let state_changed = last.fires != update.fires;

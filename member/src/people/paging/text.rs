@@ -8,9 +8,9 @@
 //! brief     [FIRING] critical DiskFull (instance=db1): db1 has 2% left
 //! ```
 //!
-//! In that summary, the part before the colon is the alert's *headline*, and the rest is its *detail*. The brief is made
-//! from the alert's [`Gist`], which is its parsed meaning. Only alerts with a header have one. If a page has several
-//! alerts, both texts begin with a line such as `3 alerts`, and have one line for each.
+//! In that summary, the part before the colon is the alert's *headline*, and the rest is its *detail*. The brief is
+//! made from the alert's [`Gist`], which is its parsed meaning. Only alerts with a header have one. If a page has
+//! several alerts, both texts begin with a line such as `3 alerts`, and have one line for each.
 
 use chat::AlertState;
 use chat::alerting::{Description, Gist, Neighbours, Urgency};
