@@ -1,7 +1,13 @@
-//! Moves a private message into its recipient's record at once, so that it arrives even if its sender's laptop is closed.
+//! Leaves a private message for an absent account with other members, so that it arrives even if its sender's
+//! member is off.
 //!
-//! The sender's mailbox keeps its own copy, and reports the message's state. In each *round* this member asks the
-//! [keepers] about all that still waits. It thus hears of deliveries, and deposits again what nobody holds.
+//! Each guest has a *record* with their private messages, and the [keepers] are the members that can hold one. Suppose
+//! that Ben writes to Ana, who is away, and then closes the laptop that runs his member. His member has at once
+//! *deposited* the message in her record at two keepers, so she gets it from them when she returns.
+//!
+//! The sender's mailbox keeps its own copy, and reports the message's state to its author. So in each *round*, this
+//! member asks the keepers about all messages that still wait. It thus hears that Ana has had hers, and deposits again
+//! whatever no keeper holds. Rounds are a second apart after a change, and slow down to a minute while nothing happens.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,12 +15,12 @@ use std::time::{Duration, Instant};
 use chat::Person;
 use group::Private;
 use group::extension::Extension;
-use history::MessageId;
+use history::{Earliest as _, MessageId};
 use overlay::PeerId;
 
 use super::context::Context;
 use super::devices::custody::{Custody, Message};
-use super::devices::{Devices, keepers, owner};
+use super::devices::{Devices, keepers, record_owner};
 use crate::envelope::{self, TAG_DEPOSITS};
 use crate::holdback;
 use crate::personal::{Entry, EntryState};
@@ -25,7 +31,8 @@ const SHORT_ROUND: Duration = Duration::from_secs(1);
 /// The longest time between two rounds.
 const LONG_ROUND: Duration = Duration::from_secs(60);
 
-/// The least time between two repeated deposits of one message.
+/// The least time between two repeated deposits of one message. A full record or a slow connection must not get it in
+/// every round.
 const RETRY: Duration = Duration::from_secs(15);
 
 /// The number of keepers that get a deposit. With two, it arrives even if one has just died.
@@ -36,49 +43,66 @@ const MAX_QUERIED: usize = 4096;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Deposits {
-    /// The messages of the last round.
-    asked: BTreeMap<MessageId, Asked>,
-    /// When those that were deposited again may next be. A full record or a thin link must not get them in every round.
+    /// The messages about which the last round has asked.
+    queried: BTreeMap<MessageId, Queried>,
+    /// For each message that was recently deposited again, the earliest time for the next attempt.
     retry_at: BTreeMap<MessageId, Instant>,
+    /// The time of the next round, unless nothing waits.
     round_at: Option<Instant>,
     /// The pause after the next round. It doubles while nothing changes.
     pause: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Asked {
+struct Queried {
     author: Person,
     to_id: PeerId,
+    /// True once any member has answered in this round that it holds the message, or has delivered it.
     is_held: bool,
 }
 
+/// How good a place for a deposit a keeper is. The fields are compared in order, and true is better.
+///
+/// This member needs no network. The others that have the record already come next, since any other would
+/// fetch all of it.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Preference {
+    is_me: bool,
+    is_home: bool,
+    is_standby: bool,
+}
+
 impl Deposits {
-    /// Deposits a message with some keepers. A plain guest's is deposited only with this member.
+    /// Deposits a message with the best keepers. One for a guest without an account is deposited only with this member.
     pub(super) fn deposit(private: Private, to_id: PeerId, devices: &mut Devices, cx: &mut Context<'_>) {
-        let Some(reader) = owner(Person::of(to_id), cx) else { return };
-        // Both copies then expire together.
-        let sent_at = private.sent_at;
-        let entry = Entry::new(private, to_id, false, sent_at);
+        let Some(recipient) = record_owner(Person::of(to_id), cx) else { return };
+        // The deposit's lifetime counts from the sending, so that it expires together with the copy in the mailbox.
+        let kept_at = private.sent_at;
+        let is_own = false;
+        let entry = Entry::new(private, to_id, is_own, kept_at);
+        let standby = devices.standby_of(recipient.person);
         let mut keepers = keepers(cx.chat, cx.group);
-        // Those that have the record already go first, since any other would fetch all of it.
-        let standby = devices.standby_of(reader.person);
-        keepers.sort_by_key(|peer| (*peer == cx.me(), *peer == reader.home, Some(*peer) == standby));
+        keepers.sort_by_key(|&peer| Preference {
+            is_me: peer == cx.me(),
+            is_home: peer == recipient.home,
+            is_standby: Some(peer) == standby,
+        });
         for keeper in keepers.into_iter().rev().take(COPIES) {
             if keeper == cx.me() {
                 devices.deposit(entry.clone(), keeper, cx);
-            } else if cx.chat.guests().has_had_account(reader.person) {
+            } else if cx.chat.guests().has_had_account(recipient.person) {
                 Message::Deposit(entry.clone().into()).send(vec![keeper], cx);
             }
         }
     }
 
-    /// Has a round begin soon, because a message is new or the keepers may have changed.
+    /// Has a round begin soon, because a message has been sent or the keepers may have changed.
     pub(super) fn hurry(&mut self, now: Instant) {
-        self.round_at = self.round_at.into_iter().chain([now + SHORT_ROUND]).min();
+        self.round_at = self.round_at.earliest(Some(now + SHORT_ROUND));
         self.pause = SHORT_ROUND;
     }
 
-    /// Returns true if the envelope was for this part.
+    /// Takes a message from another member, as a keeper or as a sender. Returns true if it was about deposits.
     pub(super) fn handle_envelope(
         &mut self,
         extension: &Extension,
@@ -87,22 +111,29 @@ impl Deposits {
     ) -> bool {
         let Some((from, message)) = envelope::read(extension, TAG_DEPOSITS) else { return false };
         match message {
-            Message::Deposit(entry) if group::text::check(&entry.text).is_ok() => {
-                let kept_at = entry.kept_at.min(cx.now.wall);
-                devices.deposit(Entry::new(entry.private(), entry.to_id, false, kept_at), from, cx);
+            Message::Deposit(entry) => {
+                if group::text::check(&entry.text).is_ok() {
+                    // The entry is built afresh, so that a peer can choose neither its state nor a time in the future.
+                    let kept_at = entry.kept_at.min(cx.now.wall);
+                    let is_own = false;
+                    devices.deposit(Entry::new(entry.private(), entry.to_id, is_own, kept_at), from, cx);
+                }
             }
-            Message::Deposit(_) => {}
             Message::Full(id) => devices.refusals.insert(id),
             Message::Query(messages) => {
-                let asked = messages.into_iter().take(MAX_QUERIED);
-                let held: Vec<_> = asked.filter_map(|(reader, id)| Some((id, devices.custody(reader, id)?))).collect();
+                let mut held = Vec::new();
+                for (recipient, id) in messages.into_iter().take(MAX_QUERIED) {
+                    if let Some(custody) = devices.custody(recipient, id) {
+                        held.push((id, custody));
+                    }
+                }
                 if !held.is_empty() {
                     Message::Answer(held).send(vec![from], cx);
                 }
             }
             Message::Answer(answers) => {
                 for (id, custody) in answers.into_iter().take(MAX_QUERIED) {
-                    self.note(id, custody, devices, cx);
+                    self.note_custody(id, custody, devices, cx);
                     cx.chat.handle_deposited(id, custody != Custody::Refused);
                 }
             }
@@ -110,18 +141,20 @@ impl Deposits {
         true
     }
 
-    /// Returns true if there was work.
+    /// Begins a round if one is due, and returns true if it was.
     pub(super) fn poll(&mut self, devices: &mut Devices, cx: &mut Context<'_>) -> bool {
         let now = cx.now.instant;
-        if self.round_at.take_if(|at| *at <= now).is_none() {
+        let is_due = self.round_at.is_some_and(|at| at <= now);
+        if !is_due {
             return false;
         }
-        // Without the facts, the messages of a removed guest would go out.
+        self.round_at = None;
+        // Until this member has caught up with the gossiped facts, it could send out the messages of a removed guest.
         if holdback::has_facts(cx.chat, cx.group) && !keepers(cx.chat, cx.group).is_empty() {
             self.deposit_unheld(devices, cx);
         }
-        self.ask(devices, cx);
-        if !self.asked.is_empty() {
+        self.query_keepers(devices, cx);
+        if !self.queried.is_empty() {
             self.round_at = Some(now + self.pause);
             self.pause = (2 * self.pause).min(LONG_ROUND);
         }
@@ -132,49 +165,67 @@ impl Deposits {
         self.round_at
     }
 
+    /// Deposits again the messages of the last round for which no keeper has answered.
     fn deposit_unheld(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
         self.retry_at.retain(|_, at| cx.now.instant < *at);
-        let unheld = self.asked.iter().filter(|(id, asked)| !asked.is_held && !self.retry_at.contains_key(id));
-        for (&id, asked) in unheld.collect::<Vec<_>>() {
-            // A guest's own copy may be the only one that has survived the member which took the message.
-            let own_copy = || devices.undelivered().find(|entry| entry.id == id).map(Entry::private);
-            if let Some(private) = cx.chat.waiting_message(id).or_else(own_copy) {
-                self.retry_at.insert(id, cx.now.instant + RETRY);
-                cx.chat.handle_deposited(id, false);
-                Self::deposit(private, cx.chat.current_id(asked.to_id), devices, cx);
+        for (&id, queried) in &self.queried {
+            if queried.is_held || self.retry_at.contains_key(&id) {
+                continue;
             }
+            // The copy in the author's own record may be the only one that has outlived the member which took
+            // the message.
+            let authors_copy = || devices.undelivered().find(|entry| entry.id == id).map(Entry::private);
+            let Some(private) = cx.chat.waiting_message(id).or_else(authors_copy) else { continue };
+            self.retry_at.insert(id, cx.now.instant + RETRY);
+            cx.chat.handle_deposited(id, false);
+            Self::deposit(private, cx.chat.current_id(queried.to_id), devices, cx);
         }
     }
 
-    fn ask(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
-        let asked = |author, to_id| Asked { author, to_id, is_held: false };
-        let in_mailbox = cx.chat.all_waiting().map(|kept| (kept.id, asked(kept.author, kept.to_id)));
-        // The member that took a guest's message may be gone for good.
-        let in_records = devices.undelivered().map(|entry| (entry.id, asked(entry.author(), entry.to_id)));
-        self.asked = in_mailbox
-            .chain(in_records)
-            .filter(|(_, it)| cx.chat.guests().has_had_account(Person::of(it.to_id)))
-            .collect();
-
-        let messages: Vec<_> = self.asked.iter().map(|(id, asked)| (Person::of(asked.to_id), *id)).collect();
+    /// Asks all keepers about every waiting message to an account.
+    fn query_keepers(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
+        self.queried = waiting_messages(devices, cx);
+        let messages: Vec<_> = self.queried.iter().map(|(id, queried)| (Person::of(queried.to_id), *id)).collect();
         let mut others = keepers(cx.chat, cx.group);
         others.retain(|peer| *peer != cx.me());
-        for part in messages.chunks(MAX_QUERIED) {
-            Message::Query(part.to_vec()).send(others.clone(), cx);
+        for chunk in messages.chunks(MAX_QUERIED) {
+            Message::Query(chunk.to_vec()).send(others.clone(), cx);
         }
-        for (reader, id) in messages {
-            if let Some(custody) = devices.custody(reader, id) {
-                self.note(id, custody, devices, cx);
+        // This member may have a copy of the recipient's record too, and answers itself at once.
+        for (recipient, id) in messages {
+            if let Some(custody) = devices.custody(recipient, id) {
+                self.note_custody(id, custody, devices, cx);
             }
         }
     }
 
-    fn note(&mut self, id: MessageId, custody: Custody, devices: &mut Devices, cx: &mut Context<'_>) {
-        let Some(asked) = self.asked.get_mut(&id) else { return };
-        asked.is_held |= custody != Custody::Refused;
+    /// Takes one member's answer about a message of this round.
+    fn note_custody(&mut self, id: MessageId, custody: Custody, devices: &mut Devices, cx: &mut Context<'_>) {
+        let Some(queried) = self.queried.get_mut(&id) else { return };
+        if custody != Custody::Refused {
+            queried.is_held = true;
+        }
         if custody == Custody::Delivered {
-            devices.note_outcome(asked.author, id, EntryState::Delivered);
+            devices.note_outcome(queried.author, id, EntryState::Delivered);
             cx.chat.handle_delivered_elsewhere(id);
         }
     }
+}
+
+/// Returns the undelivered messages to accounts that this member knows of. None counts as held yet.
+fn waiting_messages(devices: &Devices, cx: &Context<'_>) -> BTreeMap<MessageId, Queried> {
+    let is_for_account = |to_id| cx.chat.guests().has_had_account(Person::of(to_id));
+    let mut waiting = BTreeMap::new();
+    for kept in cx.chat.all_waiting() {
+        if is_for_account(kept.to_id) {
+            waiting.insert(kept.id, Queried { author: kept.author, to_id: kept.to_id, is_held: false });
+        }
+    }
+    // A guest's own record has their messages too. The member whose mailbox took one may be gone for good.
+    for entry in devices.undelivered() {
+        if is_for_account(entry.to_id) {
+            waiting.insert(entry.id, Queried { author: entry.author(), to_id: entry.to_id, is_held: false });
+        }
+    }
+    waiting
 }

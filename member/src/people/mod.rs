@@ -1,6 +1,14 @@
-//! The layer that makes a guest one person: it serves their [`devices`], and does the [`paging`] when none is in use.
+//! The layer of a member that makes a guest one person, whichever of their devices is on, or even if none is.
 //!
-//! It watches the member's outputs on their way to the driver, so it sees exactly the messages that readers do.
+//! A *guest* is a user in a browser, and an *account* is a guest with a reserved name. Suppose that Ben sends a private
+//! message to the account Ana while her laptop and her phone are both off. Three parts work together:
+//!
+//! - [`deposits`] leaves the message with other members, so that it arrives even if Ben's member is off by then.
+//! - [`devices`] keeps it in her *record* of private messages and read marks, which all her devices share.
+//! - [`paging`] runs a command that rings her phone, unless she reads the message within ten seconds.
+//!
+//! This file routes the member's inputs to those parts. It also watches the member's outputs on their way to the
+//! driver, which does the I/O, so it sees exactly the messages that readers do.
 
 mod context;
 mod deposits;
@@ -10,7 +18,7 @@ mod paging;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use chat::{Annotation, Chat, KeptState, Notice, Person};
+use chat::{Annotation, Chat, Kept, KeptState, Notice, Person};
 use group::extension::Extension;
 use group::{Event, Message, Name, Now, Private, Settings, Timestamp};
 use history::{Earliest as _, MessageId};
@@ -21,8 +29,7 @@ use self::deposits::Deposits;
 use self::devices::Devices;
 pub(crate) use self::devices::keepers;
 use self::paging::Paging;
-use crate::board::Missed;
-use crate::board::Row;
+use crate::board::{Missed, Row};
 use crate::call::{Call, CallId};
 use crate::output::{Outbox, Output};
 use crate::personal::{Entry, EntryState, Report};
@@ -34,30 +41,42 @@ pub(crate) struct People {
     pub(crate) devices: Devices,
     deposits: Deposits,
     paging: Paging,
+    /// The options of `--notify-person`, if this member has it.
     pub(crate) pager_options: Option<PagerOptions>,
+    /// True if guests' private messages go to their records. Otherwise they go to the driver, like any user's.
     serves_devices: bool,
-    /// The messages from or to guests whose only attempt is under way, each with its recipient.
-    attempts: BTreeMap<MessageId, (Private, PeerId)>,
-    /// The latest private message of the member itself, which has no record.
+    /// The messages from or to guests whose only attempt at delivery is under way, by the id of that attempt.
+    attempts: BTreeMap<MessageId, Attempt>,
+    /// The id and the time of the latest private message from the member itself, which has no record.
     pub(crate) last_own: Option<(MessageId, Timestamp)>,
+}
+
+/// A private message that is on its way to a recipient who seemed to be present.
+#[derive(Clone, Debug)]
+struct Attempt {
+    private: Private,
+    to_id: PeerId,
 }
 
 impl People {
     pub(crate) fn new(settings: &Settings, setup: &Setup, chat: &Chat, outbox: &mut Outbox, now: Now) -> Self {
+        let pager_options = if setup.is_pager {
+            Some(PagerOptions { repeat: setup.paging.repeat, fallback: setup.paging.fallback.clone() })
+        } else {
+            None
+        };
         Self {
             devices: Devices::new(&setup.records, settings.disk.is_some(), settings.seed, now.instant),
             deposits: Deposits::default(),
             paging: Paging::new(settings, setup, chat, outbox, now),
-            pager_options: setup
-                .is_pager
-                .then(|| PagerOptions { repeat: setup.paging.repeat, fallback: setup.paging.fallback.clone() }),
+            pager_options,
             serves_devices: setup.serves_devices,
             attempts: BTreeMap::new(),
             last_own: None,
         }
     }
 
-    /// Returns true if the input concerns nobody else.
+    /// Takes the news that a peer is reachable or lost, or a message from one. Returns true if no other layer needs it.
     pub(crate) fn handle_extension(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
         match *extension {
             Extension::Contact(peer) if !cx.group.predates_accounts(peer) => {
@@ -65,23 +84,26 @@ impl People {
                 self.devices.handle_contact(peer);
                 self.paging.handle_contact(peer, cx);
             }
+            // A peer that is too old for this layer is as good as lost.
             Extension::Contact(peer) | Extension::Lost(peer) => {
                 cx.peers.remove(&peer);
                 self.devices.review_all();
             }
             _ => {}
         }
-        self.devices.handle_envelope(extension, cx)
-            || self.deposits.handle_envelope(extension, &mut self.devices, cx)
-            || self.paging.handle_envelope(extension, cx)
+        // A message is for at most one part, and the others ignore it.
+        let is_for_devices = self.devices.handle_envelope(extension, cx);
+        let is_for_deposits = self.deposits.handle_envelope(extension, &mut self.devices, cx);
+        let is_for_paging = self.paging.handle_envelope(extension, cx);
+        is_for_devices || is_for_deposits || is_for_paging
     }
 
     /// Takes the outcome of an attempt to deliver a private message.
     pub(crate) fn handle_delivered(&mut self, id: MessageId, is_delivered: bool, cx: &mut Context<'_>) {
-        let Some((private, to_id)) = self.attempts.remove(&id) else { return };
+        let Some(Attempt { private, to_id }) = self.attempts.remove(&id) else { return };
         let state = if is_delivered { EntryState::Delivered } else { EntryState::Unknown };
         self.devices.note_outcome(Person::of(private.from_id), private.id, state);
-        // The account is paged about it, and must then be able to read it.
+        // An account is paged about the message even if it did not arrive, and must then be able to read it.
         if !is_delivered && cx.chat.guests().has_had_account(Person::of(to_id)) {
             Deposits::deposit(private, to_id, &mut self.devices, cx);
         }
@@ -90,14 +112,8 @@ impl People {
     /// Looks at an output on its way to the driver.
     pub(crate) fn observe(&mut self, output: &Output, cx: &mut Context<'_>) {
         match output {
-            Output::Notice(Notice::Kept(kept)) if kept.state != KeptState::Waiting => {
-                let state =
-                    if kept.state == KeptState::Delivered { EntryState::Delivered } else { EntryState::Expired };
-                self.devices.note_outcome(kept.author, kept.id, state);
-                if kept.state == KeptState::Retracted {
-                    self.paging.close(vec![CallId { message: kept.id, person: Person::of(kept.to_id) }], cx);
-                }
-            }
+            Output::Notice(Notice::Kept(kept)) => self.handle_kept(kept, cx),
+            // The guests have changed, or the members that serve a web page and so can hold their records.
             Output::Guests(_) | Output::Notice(Notice::Pages) => {
                 self.devices.review_all();
                 if self.serves_devices {
@@ -105,7 +121,9 @@ impl People {
                 }
             }
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
+            // Messages were left out, and any calls in them too.
             Output::Omitted(_) => self.paging.report_loss(cx),
+            // Without a paging command, the events are not worth cloning.
             Output::Group(group::Output::News(news)) if self.paging.is_active() => {
                 for event in news.clone() {
                     match event {
@@ -120,18 +138,25 @@ impl People {
         }
     }
 
-    /// Notes a private message that this member has accepted from its author.
+    /// Notes a private message that this member has accepted from its author. `may_wait` is true if the message
+    /// stays in this member's mailbox until its recipient has it, and false if it gets only one attempt.
     pub(crate) fn handle_sent(&mut self, private: Private, to_id: PeerId, may_wait: bool, cx: &mut Context<'_>) {
         let author = Person::of(private.from_id);
-        let id = CallId { message: private.id, person: Person::of(to_id) };
-        if let Some(account) = cx.chat.guests().account(id.person).filter(|_| id.person != author) {
+        let recipient = Person::of(to_id);
+        // Only accounts are paged, and not about their notes to themselves.
+        if recipient != author
+            && let Some(account) = cx.chat.guests().account(recipient)
+        {
+            let id = CallId { message: private.id, person: recipient };
             self.paging.request(Call::private(id, private.from.clone(), account.name.clone()), cx);
         }
         if private.from_id == cx.me() {
             self.last_own = Some((private.id, private.sent_at));
         }
+        // The author's other devices show the message too.
         if self.has_record(private.from_id, cx.chat) {
-            self.devices.note_sent(Entry::new(private.clone(), to_id, true, cx.now.wall), cx.now.wall);
+            let is_own = true;
+            self.devices.note_sent(Entry::new(private.clone(), to_id, is_own, cx.now.wall), cx.now.wall);
         }
         if !may_wait {
             self.handle_attempt(private.id, private, to_id, cx.chat);
@@ -143,25 +168,31 @@ impl People {
 
     /// Notes an attempt to deliver a message that does not wait.
     pub(crate) fn handle_attempt(&mut self, attempt: MessageId, private: Private, to_id: PeerId, chat: &Chat) {
+        // An earlier attempt may have met a full record, but this one has its own outcome.
         self.devices.refusals.remove(attempt);
         if self.has_record(private.from_id, chat) || self.has_record(to_id, chat) {
-            self.attempts.insert(attempt, (private, to_id));
+            self.attempts.insert(attempt, Attempt { private, to_id });
         }
     }
 
+    /// Looks for missed calls in a message of the history that the member's start did not show.
     pub(crate) fn handle_earlier(&mut self, message: Message, annotation: &Annotation, cx: &mut Context<'_>) {
         self.paging.handle_message(&Message { earlier: true, ..message }, annotation, cx);
     }
 
+    /// Looks for calls in the messages that reached the log while the member started or returned.
     pub(crate) fn handle_missed(&mut self, missed: Missed, cx: &mut Context<'_>) {
         self.paging.handle_missed(missed, cx);
     }
 
+    /// Takes the driver's answer to [`Output::FindMessage`].
     pub(crate) fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.paging.handle_found(id, message);
     }
 
+    /// Takes what a guest's device has received, read or muted.
     pub(crate) fn handle_report(&mut self, person: Person, report: Report, cx: &mut Context<'_>) {
+        // Only reading cancels a page, because a hidden tab receives messages too.
         if let Report::Read(messages) = &report
             && cx.chat.guests().account(person).is_some()
         {
@@ -170,17 +201,27 @@ impl People {
         self.devices.report(person, report, cx.now.wall);
     }
 
+    /// Takes the outcome of [`Output::SyncRecords`].
     pub(crate) fn handle_synced(&mut self, is_on_disk: bool, cx: &mut Context<'_>) {
         self.devices.handle_synced(is_on_disk, cx);
     }
 
+    /// Takes the outcome of an [`Output::Page`].
     pub(crate) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         self.paging.handle_paged(id, has_succeeded, cx);
     }
 
-    /// Returns true if there was work.
+    /// Polls the parts in turn, up to the first that has work. Returns true if one had, and must then be called again.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
-        self.devices.poll(cx) || self.deposits.poll(&mut self.devices, cx) || self.paging.poll(cx)
+        let devices_had_work = self.devices.poll(cx);
+        if devices_had_work {
+            return true;
+        }
+        let deposits_had_work = self.deposits.poll(&mut self.devices, cx);
+        if deposits_had_work {
+            return true;
+        }
+        self.paging.poll(cx)
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
@@ -192,6 +233,7 @@ impl People {
         self.paging.has_paged(person, alert)
     }
 
+    /// Returns the name given with `--notify-fallback`.
     pub(crate) fn fallback(&self) -> Option<&Name> {
         self.paging.fallback()
     }
@@ -199,5 +241,20 @@ impl People {
     /// Returns true if a user's private messages go to a record, and not to the driver.
     pub(crate) fn has_record(&self, user: PeerId, chat: &Chat) -> bool {
         self.serves_devices && chat.is_guest(Person::of(user))
+    }
+
+    /// Copies the outcome of a message that has waited in this member's mailbox to its author's record.
+    fn handle_kept(&mut self, kept: &Kept, cx: &mut Context<'_>) {
+        let state = match kept.state {
+            KeptState::Waiting => return,
+            KeptState::Delivered => EntryState::Delivered,
+            // A record has only one state for all the ways in which a message can fail to arrive.
+            _ => EntryState::Expired,
+        };
+        self.devices.note_outcome(kept.author, kept.id, state);
+        // Nobody is paged about a message that its author has withdrawn.
+        if kept.state == KeptState::Retracted {
+            self.paging.close(vec![CallId { message: kept.id, person: Person::of(kept.to_id) }], cx);
+        }
     }
 }

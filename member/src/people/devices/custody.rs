@@ -1,4 +1,18 @@
-//! The messages between a sender's member and those that hold its private messages. Their layout is part of the protocol.
+//! The messages by which a sender's member leaves a private message with other members, and asks what has become of it.
+//!
+//! Each guest has a *record* with their private messages, of which some members hold copies. Suppose that Ben writes to
+//! Ana while she is away, and then closes his laptop. His member has *deposited* the message in her record at other
+//! members, so she still gets it. When he is back, his member asks them whether she has:
+//!
+//! ```text
+//! Ben's member                        a holder of Ana's record
+//!     Deposit(message)      -------->
+//!                           <--------   Answer(Held), once it is on the disk
+//!     Query(Ana, id)        -------->
+//!                           <--------   Answer(Delivered), if a device of hers has had it meanwhile
+//! ```
+//!
+//! The layout of these messages is part of the protocol. The logic that sends them is in `people/deposits.rs`.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +25,7 @@ use crate::envelope::{self, TAG_DEPOSITS};
 use crate::people::context::Context;
 use crate::personal::Entry;
 
-/// The most refusals that a sender remembers: as many as it can have messages under way. The oldest goes first.
+/// The most refusals that a sender remembers: as many as it can have messages under way. The lowest id goes first.
 const MAX_REFUSALS: usize = 4096;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -20,8 +34,9 @@ pub(in crate::people) enum Message {
     Deposit(Box<Entry>),
     /// Say which of these messages, each with its recipient, you hold. A member that holds none stays silent.
     Query(Vec<(Person, MessageId)>),
+    /// The answer to a `Deposit` or a `Query`.
     Answer(Vec<(MessageId, Custody)>),
-    /// From the recipient's home, in place of a receipt: their record has no room for this message.
+    /// The recipient's record has no room for this message. The member that serves them sends it in place of a receipt.
     Full(MessageId),
 }
 
@@ -30,7 +45,9 @@ pub(in crate::people) enum Message {
 pub(in crate::people) enum Custody {
     /// The record is full, its owner is unknown, or the disk has failed.
     Refused,
+    /// It is in the record, and waits for a device of its recipient.
     Held,
+    /// A device of its recipient has had it.
     Delivered,
 }
 
@@ -40,7 +57,7 @@ impl Message {
     }
 }
 
-/// The messages from this member whose latest attempt has met a full record.
+/// The messages from this member whose latest attempt has met a full record, so that their authors can be told why.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Refusals(BTreeSet<MessageId>);
 

@@ -1,4 +1,17 @@
-//! The exchange of one guest's record between two members. Each sends one delta at a time, until it is acknowledged.
+//! Keeps one peer's copy of one guest's record (their private messages and read marks) up to date with ours.
+//!
+//! Every change to our copy has a *version* number. A [`Link`] remembers the version through which the peer has
+//! acknowledged everything, and sends what came after it as a *delta*. Only one delta is under way at a time, and it is
+//! repeated with a growing pause until it is acknowledged. The peer does the same in the other direction.
+//!
+//! ```text
+//! this member, at version 9                  peer, which has acknowledged version 5
+//!     Update(after 5, through 9)  -------->
+//!                                 <--------  Ack(after 5, through 9), once it has tried to write that to its disk
+//! ```
+//!
+//! Versions mean nothing after a restart, and a copy can be deleted. So each message also names the *incarnation* of
+//! its sender's copy. When the peer's incarnation changes, the link starts again from version 0.
 
 use std::time::{Duration, Instant};
 
@@ -6,16 +19,18 @@ use serde::{Deserialize, Serialize};
 
 use super::record::{Delta, PersonalRecord};
 
-/// The time after which a delta is sent again. It doubles up to the limit, so that repeats cannot fill a thin link.
+/// The time after which a delta is first sent again.
 const RETRY: Duration = Duration::from_secs(1);
+
+/// That time doubles up to this limit, so that repeats cannot fill a slow connection.
 const MAX_RETRY: Duration = Duration::from_secs(16);
 
-/// What follows the person in an envelope with [`TAG_DEVICES`](crate::TAG_DEVICES).
+/// What follows the person in an envelope with [`TAG_DEVICES`](crate::TAG_DEVICES). The layout is part of the protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
-    /// It also subscribes its sender to the receiver's changes.
-    Update(Standing, Delta),
-    /// It follows once the delta is on the disk, if there is one.
+    /// Changes to merge and acknowledge. It also subscribes its sender to the receiver's changes.
+    Update(ReplicaStatus, Delta),
+    /// The answer to an `Update`. It follows once the delta is on the disk, if the member has one.
     Ack(Ack),
     /// The answer of a member that has no copy of the record, and wants none.
     Unsubscribe,
@@ -23,66 +38,79 @@ pub(super) enum Message {
 
 /// What a member says about its own copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) struct Standing {
+pub(super) struct ReplicaStatus {
     /// A number that changes when the member restarts, or deletes its copy.
-    pub(super) copy: u64,
-    /// The version of the guest's seat, if that makes this member the home.
+    pub(super) incarnation: u64,
+    /// Present if the member takes itself for the guest's *home*, which receives their private messages. It is the
+    /// [`version`](chat::Guest::version) of the guest that says so, and rises whenever they move.
     pub(super) home_at: Option<u64>,
+    /// True if a device of the guest is connected to it.
     pub(super) has_device: bool,
-    /// True if it has chosen the receiver as the record's [standby](super::standby).
+    /// True if it has chosen the receiver as the record's [standby](super::standby), which must keep its copy.
     pub(super) wants_standby: bool,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Ack {
-    pub(super) by: Standing,
-    /// The copy from which the delta came, and its versions there.
-    pub(super) copy: u64,
+    /// The status of the member that acknowledges.
+    pub(super) by: ReplicaStatus,
+    /// The incarnation of the copy from which the delta came. `after` and `through` are the delta's versions there.
+    pub(super) incarnation: u64,
     pub(super) after: u64,
     pub(super) through: u64,
+    /// False if the member has no disk, or the write has failed.
     pub(super) is_on_disk: bool,
 }
 
+/// What this member knows about one peer's copy.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Link {
-    peer: Option<Standing>,
-    /// The peer's version at which it said that.
-    heard: u64,
+    peer: Option<ReplicaStatus>,
+    /// The peer's version at which it reported that status.
+    status_version: u64,
     /// Our version through which the peer has everything.
     acked: u64,
-    /// True if some of that is only in its memory.
+    /// True if some of what the peer has acknowledged is only in its memory.
     is_volatile: bool,
+    /// When the delta that is under way is sent again.
     retry_at: Option<Instant>,
     backoff: Duration,
 }
 
 impl Link {
-    pub(super) fn handle_update(&mut self, from: Standing, through: u64) {
-        self.meet(from);
-        if self.heard <= through {
-            self.heard = through;
-            self.peer = Some(from);
+    /// Notes the status in an update whose delta ends at the peer's version `through`.
+    pub(super) fn handle_update(&mut self, status: ReplicaStatus, through: u64) {
+        self.check_incarnation(status);
+        // An update that was overtaken must not bring back an older status.
+        if self.status_version <= through {
+            self.status_version = through;
+            self.peer = Some(status);
         }
     }
 
     pub(super) fn handle_ack(&mut self, ack: Ack) {
-        self.meet(ack.by);
-        if (ack.after..ack.through).contains(&self.acked) {
+        self.check_incarnation(ack.by);
+        let leaves_no_gap = ack.after <= self.acked;
+        let is_progress = self.acked < ack.through;
+        if leaves_no_gap && is_progress {
             self.acked = ack.through;
-            self.is_volatile |= !ack.is_on_disk;
-            self.hurry();
+            if !ack.is_on_disk {
+                self.is_volatile = true;
+            }
+            self.reset_backoff();
         }
     }
 
-    /// Lets the next delta go without waiting for the last.
-    pub(super) fn hurry(&mut self) {
+    /// Lets the next delta go at once, without waiting for an answer to the last.
+    pub(super) fn reset_backoff(&mut self) {
         self.retry_at = None;
         self.backoff = Duration::ZERO;
     }
 
-    /// Returns the delta to send now.
+    /// Returns the delta to send, if the peer lacks anything and the last one has had its time.
     pub(super) fn poll(&mut self, record: &PersonalRecord, now: Instant) -> Option<Delta> {
-        if self.has_all_of(record) || self.retry_at.is_some_and(|at| now < at) {
+        let awaits_ack = self.retry_at.is_some_and(|at| now < at);
+        if self.has_all_of(record) || awaits_ack {
             return None;
         }
         self.backoff = (2 * self.backoff).clamp(RETRY, MAX_RETRY);
@@ -90,16 +118,24 @@ impl Link {
         Some(record.delta(self.acked))
     }
 
-    /// Returns all deltas that the peer has not acknowledged.
-    pub(super) fn remainder(&self, record: &PersonalRecord) -> impl Iterator<Item = Delta> {
-        let after = |version| (version < record.version()).then(|| record.delta(version));
-        std::iter::successors(after(self.acked), move |last| after(last.through))
+    /// Returns all that the peer has not acknowledged, in as many deltas as it takes.
+    pub(super) fn unacknowledged(&self, record: &PersonalRecord) -> Vec<Delta> {
+        let mut deltas = Vec::new();
+        let mut version = self.acked;
+        while version < record.version() {
+            let delta = record.delta(version);
+            version = delta.through;
+            deltas.push(delta);
+        }
+        deltas
     }
 
+    /// Returns true if the peer has acknowledged the present version of our copy.
     pub(super) fn has_all_of(&self, record: &PersonalRecord) -> bool {
         record.version() <= self.acked
     }
 
+    /// Returns true if the peer relies on this member to keep its copy.
     pub(super) fn wants_standby(&self) -> bool {
         self.peer.is_some_and(|peer| peer.wants_standby)
     }
@@ -108,15 +144,21 @@ impl Link {
         self.is_volatile
     }
 
-    /// Returns whether the peer serves a device, if it has said so as the home of this version of the seat.
-    pub(super) fn has_device(&self, seat_version: u64) -> Option<bool> {
-        self.peer.filter(|peer| peer.home_at == Some(seat_version)).map(|peer| peer.has_device)
+    /// Returns whether the peer serves a device, or `None` until it has said so as the home of this version
+    /// of the guest.
+    pub(super) fn has_device(&self, guest_version: u64) -> Option<bool> {
+        let peer = self.peer?;
+        if peer.home_at == Some(guest_version) { Some(peer.has_device) } else { None }
     }
 
     /// Starts over if the peer has another copy than before, which may lack what the earlier one had.
-    fn meet(&mut self, peer: Standing) {
-        if self.peer.get_or_insert(peer).copy != peer.copy {
-            *self = Self { peer: Some(peer), ..Self::default() };
+    fn check_incarnation(&mut self, status: ReplicaStatus) {
+        match self.peer {
+            None => self.peer = Some(status),
+            Some(known) if known.incarnation != status.incarnation => {
+                *self = Self { peer: Some(status), ..Self::default() };
+            }
+            Some(_) => {}
         }
     }
 }
@@ -142,9 +184,9 @@ mod tests {
         let mutes = [("x".into(), (time, true))].into();
         let rooms = [("db".into(), (7, time))].into();
         let marks = Marks { index: 7, time, read: [(id, time)].into(), mutes, reports_reading: true, rooms };
-        let by = Standing { copy: 8, home_at: Some(9), has_device: true, wants_standby: false };
+        let by = ReplicaStatus { incarnation: 8, home_at: Some(9), has_device: true, wants_standby: false };
         let update = Message::Update(by, Delta { after: 10, through: 11, entries: vec![entry], marks: Some(marks) });
-        let ack = Message::Ack(Ack { by, copy: 12, after: 10, through: 11, is_on_disk: true });
+        let ack = Message::Ack(Ack { by, incarnation: 12, after: 10, through: 11, is_on_disk: true });
 
         let standing = (8_u64, Some(9_u64), true, false);
         let entries = vec![(id, "ben", from_id, "ana", to_id, "hi", 5_u64, 6_u64, true, 0_u32)];

@@ -1,13 +1,27 @@
-//! One guest's record at one member: its contents, its limits, and its rows on the disk.
+//! One member's copy of one guest's *record*: the private messages that they have sent and received, and their *marks*,
+//! which say how far they have read and what they have muted.
+//!
+//! Copies at different members merge in any order. A message that is inserted twice stays one, and its furthest state
+//! wins. Every change gets the next *version* number of this member, so a peer or a device can be sent just
+//! what it lacks. For example, a message for Ana arrives at version 7, and she reads it at version 9. A
+//! device that asks for the changes after 5 gets it as added, and one that asks after 7 gets it as updated.
+//! Versions hold only for one run of one member.
+//!
+//! A record has a limit. When it is full, it drops old messages, but never an unread one: it refuses further ones
+//! instead. A week after a message is read, its text is erased. The rest stays for a while as a *tombstone*, so that a
+//! stale copy cannot bring the message back as unread. Each change also adds a row for the disk to the [`ChangeLog`].
+
+mod slot;
 
 use std::collections::BTreeSet;
 
-use chat::retention::{LIFETIME, MAX_RECORD, SENDER_SHARE, UNREAD_LIFETIME, age};
+use chat::retention::{MAX_RECORD, SENDER_SHARE};
 use chat::{Chat, Person, Record};
 use group::Timestamp;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use self::slot::{EvictionRank, Slot, is_too_old};
 use crate::personal::{Changes, Entry, EntryState, Marks};
 
 /// The bytes of messages after which a delta ends.
@@ -16,9 +30,11 @@ const DELTA_BYTES: usize = 64 << 10;
 /// Numbers the changes of all records at a member, and collects their rows for the disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChangeLog {
+    /// The latest version of any record.
     version: u64,
+    /// The writes and deletions that the driver has not been given yet.
     pub(super) rows: Vec<Record>,
-    /// The bytes of all their messages.
+    /// The bytes of the messages in all records.
     pub(super) bytes: usize,
 }
 
@@ -27,25 +43,18 @@ pub(super) struct PersonalRecord {
     person: Person,
     /// True once it is certain that the person has no account.
     is_plain_guest: bool,
-    /// In the order of their arrival.
+    /// The messages, in the order of their arrival.
     slots: Vec<Slot>,
+    /// The bytes of the messages.
     bytes: usize,
     marks: Marks,
+    /// The version at which the marks last changed.
     marks_version: u64,
+    /// The version at which anything last changed.
     version: u64,
 }
 
-/// A message, with the versions of its arrival and of its last change.
-#[derive(Clone, Debug)]
-struct Slot {
-    entry: Entry,
-    added: u64,
-    changed: u64,
-    /// When it was read, once that has been looked up. Its mark may give way before its week is over.
-    read_at: Option<Timestamp>,
-}
-
-/// All that has changed in a record after one version, through another.
+/// All that has changed in a record after one version, through another. The layout is part of the protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Delta {
     pub(super) after: u64,
@@ -69,6 +78,7 @@ impl PersonalRecord {
 
     /// Adds a message, or merges it with the one that it repeats. Returns its id in this record.
     pub(super) fn insert(&mut self, mut entry: Entry, log: &mut ChangeLog, now: Timestamp) -> MessageId {
+        // The mark that it was read can arrive before the message does.
         if !entry.is_own && self.marks.read.contains_key(&entry.id) {
             entry.state = EntryState::Read;
         }
@@ -77,13 +87,21 @@ impl PersonalRecord {
             if entry.is_tombstone() {
                 self.erase_at(at, log);
             }
+            // A sender that has restarted repeats a message under another id. The first one stays.
             return self.slots[at].entry.id;
         }
         let id = entry.id;
-        if !is_too_old(&entry, self.is_plain_guest, now) {
-            log.rows.push(self.row(&entry));
-            self.restore(entry, log);
-            while used_by(self.entries()) > 1.0 && self.evict(log) {}
+        // Otherwise, a stale copy would bring back a message that has expired here.
+        if is_too_old(&entry, self.is_plain_guest, now) {
+            return id;
+        }
+        log.rows.push(self.row(&entry));
+        self.restore(entry, log);
+        while used_by(self.entries()) > 1.0 {
+            let has_evicted = self.evict(log);
+            if !has_evicted {
+                break;
+            }
         }
         id
     }
@@ -93,19 +111,19 @@ impl PersonalRecord {
         let version = self.touch(log);
         self.bytes += entry.size();
         log.bytes += entry.size();
-        self.slots.push(Slot { entry, added: version, changed: version, read_at: None });
+        self.slots.push(Slot::new(entry, version));
     }
 
     /// Raises the state of a message that the guest has sent.
     pub(super) fn advance_own(&mut self, id: MessageId, state: EntryState, log: &mut ChangeLog) {
-        if let Some(at) = self.position(id, true) {
+        if let Some(at) = self.index_of_sent(id) {
             self.advance_at(at, state, log);
         }
     }
 
     /// Marks the received messages up to this one as delivered.
     pub(super) fn acknowledge(&mut self, id: MessageId, log: &mut ChangeLog) {
-        let Some(last) = self.position(id, false) else { return };
+        let Some(last) = self.index_of_received(id) else { return };
         for at in 0..=last {
             if !self.slots[at].entry.is_own {
                 self.advance_at(at, EntryState::Delivered, log);
@@ -114,18 +132,20 @@ impl PersonalRecord {
     }
 
     fn mark_read(&mut self, id: MessageId, log: &mut ChangeLog) {
-        if let Some(at) = self.position(id, false) {
+        if let Some(at) = self.index_of_received(id) {
             self.advance_at(at, EntryState::Read, log);
         }
     }
 
+    /// Merges marks from a device or from another copy, and applies them to the messages that they name as read.
     pub(super) fn merge_marks(&mut self, marks: Marks, log: &mut ChangeLog) {
         let unread = self.entries().filter(|entry| !entry.is_own && entry.state < EntryState::Read);
         let read: Vec<_> = unread.map(|entry| entry.id).filter(|id| marks.read.contains_key(id)).collect();
         for id in read {
             self.mark_read(id, log);
         }
-        if self.marks.merge(marks) {
+        let has_changed = self.marks.merge(marks);
+        if has_changed {
             self.marks_version = self.touch(log);
             log.rows.push(Record::put(Record::MARKS, &self.person, &self.marks));
         }
@@ -135,15 +155,17 @@ impl PersonalRecord {
     ///
     /// All members drop in the same order, or they would hand each other the dropped messages without end.
     pub(super) fn evict(&mut self, log: &mut ChangeLog) -> bool {
-        let rank = |entry: &Entry| (!entry.is_tombstone(), entry.kept_at, entry.id, entry.is_own);
-        let oldest = self.entries().filter(|entry| !self.is_unread(entry)).map(rank).min();
-        self.remove_if(|entry| Some(rank(entry)) == oldest, log);
-        oldest.is_some()
+        let candidates = self.entries().filter(|entry| !self.is_unread(entry));
+        let Some(first) = candidates.map(EvictionRank::of).min() else { return false };
+        self.remove_if(|entry| EvictionRank::of(entry) == first, log);
+        true
     }
 
+    /// Erases the texts whose time is over, and drops the entries that are too old even for a tombstone.
     pub(super) fn expire(&mut self, log: &mut ChangeLog, now: Timestamp) {
         for at in 0..self.slots.len() {
-            if self.slots[at].has_expired(&self.marks, now) {
+            self.slots[at].note_read_time(&self.marks);
+            if self.slots[at].has_text_expired(now) {
                 self.erase_at(at, log);
             }
         }
@@ -153,12 +175,13 @@ impl PersonalRecord {
 
     /// Says whether the person lacks an account. Until that is known, nothing goes that an account would keep.
     pub(super) fn set_plain_guest(&mut self, is_plain_guest: bool, log: &mut ChangeLog, now: Timestamp) {
-        if std::mem::replace(&mut self.is_plain_guest, is_plain_guest) != is_plain_guest {
+        if self.is_plain_guest != is_plain_guest {
+            self.is_plain_guest = is_plain_guest;
             self.expire(log, now);
         }
     }
 
-    /// Follows the people whose accounts were renewed, and drops the undelivered messages of removed guests.
+    /// Updates the ids of the people whose accounts were renewed, and drops the undelivered messages of removed guests.
     pub(super) fn review_people(&mut self, chat: &Chat, log: &mut ChangeLog) {
         for Slot { entry, .. } in &mut self.slots {
             entry.from_id = chat.current_id(entry.from_id);
@@ -175,35 +198,42 @@ impl PersonalRecord {
         }
     }
 
+    /// Deletes all of this copy's rows from the disk.
     pub(super) fn delete(mut self, log: &mut ChangeLog) {
         self.remove_if(|_| true, log);
         log.rows.push(Record::delete(Record::MARKS, &self.person));
     }
 
-    /// Begins another version, and returns it.
+    /// Begins another version, and returns it. That makes every link send a delta, even if it is empty.
     pub(super) fn touch(&mut self, log: &mut ChangeLog) -> u64 {
         log.version += 1;
         self.version = log.version;
         self.version
     }
 
-    /// Returns true if another unread message fits, once all others have given way.
+    /// Returns true if another unread message fits, once all that are not unread have been dropped.
     pub(super) fn has_room_for(&self, new: &Entry) -> bool {
+        // A repeat takes no further room.
         if self.entries().any(|entry| entry.is_same(new)) {
             return true;
         }
-        let unread = || self.unread().chain([new]);
-        used_by(unread()) <= 1.0 && used_by(unread().filter(|entry| entry.author() == new.author())) <= SENDER_SHARE
+        let fits_record = used_by(self.unread().chain([new])) <= 1.0;
+        // One sender may fill only a share of the record, so that a flood keeps nobody else out.
+        let fits_share = used_by(self.unread_from(new.author()).chain([new])) <= SENDER_SHARE;
+        fits_record && fits_share
     }
 
-    /// Returns the part that unread messages take of the record's room, or of one sender's share.
+    /// Returns the part that unread messages take of the record's room, or of one sender's share if that is more.
     pub(super) fn usage(&self) -> f64 {
         let senders: BTreeSet<_> = self.unread().map(Entry::author).collect();
-        let share = |sender| used_by(self.unread().filter(|entry| entry.author() == sender)) / SENDER_SHARE;
-        senders.into_iter().map(share).fold(used_by(self.unread()), f64::max)
+        let mut usage = used_by(self.unread());
+        for sender in senders {
+            usage = usage.max(used_by(self.unread_from(sender)) / SENDER_SHARE);
+        }
+        usage
     }
 
-    /// Returns the first of the changes after a version, for another member.
+    /// Returns the changes after a version, for another member. If they are too large, it has only the earliest.
     pub(super) fn delta(&self, after: u64) -> Delta {
         let mut changed: Vec<_> = self.slots.iter().filter(|slot| after < slot.changed).collect();
         changed.sort_by_key(|slot| slot.changed);
@@ -211,28 +241,37 @@ impl PersonalRecord {
         let mut bytes = 0;
         for slot in changed {
             if bytes >= DELTA_BYTES {
+                // The next delta begins with this message.
                 delta.through = slot.changed - 1;
                 break;
             }
             bytes += slot.entry.size();
             delta.entries.push(slot.entry.clone());
         }
+        // The receiver appends them in this order, so its devices get the oldest message first.
         delta.entries.sort_by_key(|entry| (entry.kept_at, entry.id));
         delta
     }
 
-    /// Returns the changes after a version, for a device.
+    /// Returns the changes after a version, for a device. It is not shown tombstones.
     pub(super) fn changes(&self, after: u64) -> Changes {
         let mut changes = Changes { version: self.version, marks: self.marks_after(after), ..Changes::default() };
-        for slot in self.slots.iter().filter(|slot| after < slot.changed && !slot.entry.is_tombstone()) {
-            let list = if after < slot.added { &mut changes.added } else { &mut changes.updated };
-            list.push(slot.entry.clone());
+        for slot in &self.slots {
+            if slot.changed <= after || slot.entry.is_tombstone() {
+                continue;
+            }
+            if after < slot.added {
+                changes.added.push(slot.entry.clone());
+            } else {
+                changes.updated.push(slot.entry.clone());
+            }
         }
         changes
     }
 
+    /// Returns a message that the guest has received.
     pub(super) fn received(&self, id: MessageId) -> Option<&Entry> {
-        self.position(id, false).map(|at| &self.slots[at].entry)
+        self.index_of_received(id).map(|at| &self.slots[at].entry)
     }
 
     pub(super) fn unread(&self) -> impl Iterator<Item = &Entry> {
@@ -248,6 +287,7 @@ impl PersonalRecord {
         !self.slots.is_empty()
     }
 
+    /// Returns true if the record is worth a second copy at another member. A plain guest's marks alone are not.
     pub(super) fn needs_standby(&self) -> bool {
         if self.is_plain_guest { self.has_messages() } else { !self.is_empty() }
     }
@@ -268,6 +308,7 @@ impl PersonalRecord {
         self.slots.is_empty() && self.marks == Marks::default()
     }
 
+    /// Raises the state of the message at an index. A state never falls.
     fn advance_at(&mut self, at: usize, state: EntryState, log: &mut ChangeLog) {
         if self.slots[at].entry.state < state {
             self.slots[at].entry.state = state;
@@ -276,7 +317,7 @@ impl PersonalRecord {
         }
     }
 
-    /// Turns a message into a tombstone.
+    /// Turns the message at an index into a tombstone.
     fn erase_at(&mut self, at: usize, log: &mut ChangeLog) {
         let erased = std::mem::take(&mut self.slots[at].entry.text).len();
         if erased > 0 {
@@ -287,8 +328,8 @@ impl PersonalRecord {
         }
     }
 
-    fn remove_if(&mut self, goes: impl Fn(&Entry) -> bool, log: &mut ChangeLog) {
-        for Slot { entry, .. } in self.slots.extract_if(.., |slot| goes(&slot.entry)) {
+    fn remove_if(&mut self, must_go: impl Fn(&Entry) -> bool, log: &mut ChangeLog) {
+        for Slot { entry, .. } in self.slots.extract_if(.., |slot| must_go(&slot.entry)) {
             self.bytes -= entry.size();
             log.bytes -= entry.size();
             log.rows.push(Record::delete(Record::PRIVATE, &(self.person, entry.id, entry.is_own)));
@@ -300,12 +341,21 @@ impl PersonalRecord {
     }
 
     fn is_unread(&self, entry: &Entry) -> bool {
+        // If no device of the guest reports reading, delivery must count, or their record would fill up for good.
         let enough = if self.marks.reports_reading { EntryState::Read } else { EntryState::Delivered };
         !entry.is_own && entry.state < enough
     }
 
-    fn position(&self, id: MessageId, is_own: bool) -> Option<usize> {
-        self.slots.iter().rposition(|slot| slot.entry.id == id && slot.entry.is_own == is_own)
+    fn unread_from(&self, sender: Person) -> impl Iterator<Item = &Entry> {
+        self.unread().filter(move |entry| entry.author() == sender)
+    }
+
+    fn index_of_sent(&self, id: MessageId) -> Option<usize> {
+        self.slots.iter().rposition(|slot| slot.entry.id == id && slot.entry.is_own)
+    }
+
+    fn index_of_received(&self, id: MessageId) -> Option<usize> {
+        self.slots.iter().rposition(|slot| slot.entry.id == id && !slot.entry.is_own)
     }
 
     fn entries(&self) -> impl Iterator<Item = &Entry> {
@@ -313,40 +363,11 @@ impl PersonalRecord {
     }
 
     fn marks_after(&self, version: u64) -> Option<Marks> {
-        (version < self.marks_version).then(|| self.marks.clone())
+        if version < self.marks_version { Some(self.marks.clone()) } else { None }
     }
 }
 
-impl Slot {
-    /// Returns true a week after a message was read. Its sender is never told that, so their copy counts from its
-    /// sending, unless it is undelivered.
-    fn has_expired(&mut self, marks: &Marks, now: Timestamp) -> bool {
-        let Entry { id, kept_at, is_own, state, .. } = self.entry;
-        let since = match state {
-            // Version 0.1.3 leaves no mark.
-            EntryState::Read => {
-                *self.read_at.get_or_insert_with(|| marks.read_time(id).unwrap_or(kept_at).max(kept_at))
-            }
-            EntryState::Unknown | EntryState::Delivered if is_own => kept_at,
-            _ => return false,
-        };
-        age(since, now) >= LIFETIME
-    }
-}
-
-/// Returns true if nothing of an entry is worth keeping, not even a tombstone.
-fn is_too_old(entry: &Entry, is_plain_guest: bool, now: Timestamp) -> bool {
-    let limit = match entry.state {
-        _ if is_plain_guest => LIFETIME,
-        EntryState::Read => UNREAD_LIFETIME + LIFETIME,
-        // Its sender has a week to see that it has expired.
-        _ if entry.is_own => UNREAD_LIFETIME + LIFETIME,
-        _ => UNREAD_LIFETIME,
-    };
-    age(entry.kept_at, now) >= limit
-}
-
-/// Returns the part of a record's room that some messages take.
+/// Returns the part of a record's room that some messages take. A full record has 1.0.
 fn used_by<'a>(entries: impl Iterator<Item = &'a Entry>) -> f64 {
     MAX_RECORD.used_by(entries.map(Entry::size))
 }

@@ -1,4 +1,14 @@
-//! This member's part for one guest: their devices here, its copy of their record, and its links to other copies.
+//! This member's part in serving one guest: their devices here, its copy of their record, and its links to
+//! other copies.
+//!
+//! A guest's *record* has their private messages and read marks. One member, their *home*, receives those messages.
+//! Every other member with a copy exchanges all changes with the home, and each also keeps one [standby] supplied, so
+//! that the record outlives a disk.
+//!
+//! For example, Ana's laptop is connected to her home A, and her phone connects to B. B starts an empty copy and links
+//! to A, which sends it the record and says that it has a device. So A stays her home, and her phone is served from B's
+//! copy. When she closes the laptop, A says that it has no device, and B makes itself the home. A can then delete its
+//! copy, as soon as B has stored all of it, unless B has chosen A as the standby.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -7,7 +17,7 @@ use chat::{Guest, KeptState};
 use history::MessageId;
 use overlay::PeerId;
 
-use super::link::{Ack, Link, Message, Standing};
+use super::link::{Ack, Link, Message, ReplicaStatus};
 use super::record::{ChangeLog, Delta, PersonalRecord};
 use super::standby;
 use crate::envelope::{self, TAG_DEVICES};
@@ -15,61 +25,116 @@ use crate::output::Output;
 use crate::people::context::Context;
 use crate::personal::{Device, EntryState};
 
-/// The longest that a new device waits for the word of a reachable home. It works without that.
+/// The longest that a device which has just connected waits to hear from a reachable home. It works without that.
 const PLACE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The least time between two attempts to become the home, while members disagree about who is reachable.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The number of links from which those to unreachable peers are dropped. Most such peers subscribe again by themselves.
+/// The number of links from which those to unreachable peers are dropped. Most such peers subscribe again by
+/// themselves.
 const MAX_IDLE_LINKS: usize = 16;
 
 #[derive(Clone, Debug)]
 pub(super) struct Replica {
     pub(super) record: PersonalRecord,
+    /// The guest's devices that are connected to this member.
     pub(super) devices: Vec<Device>,
-    /// The messages on the disk that wait for a device's receipt: by their ids on the wire, the sender and the id here.
-    pub(super) receipts: BTreeMap<MessageId, (PeerId, MessageId)>,
-    /// The requests for [`Output::Placed`], and when they were made.
-    pub(super) placements: Vec<(u64, Instant)>,
-    copy: u64,
-    links: BTreeMap<PeerId, Link>,
     pub(super) standby: Option<PeerId>,
     /// The former standby, which keeps its copy until the present one has stored all of it.
-    outgoing: Option<PeerId>,
-    /// The guest, whether they had a device here, and both standbys, when the links were last told.
-    announced: Option<(Guest, bool, [Option<PeerId>; 2])>,
-    /// The version of which the driver has heard.
-    reported: u64,
+    outgoing_standby: Option<PeerId>,
+    /// The stored messages whose senders wait to hear that a device has them, by the ids under which they were sent.
+    receipts: BTreeMap<MessageId, PendingReceipt>,
+    placements: Vec<Placement>,
+    /// Tells this copy from earlier ones at this member, whose versions mean nothing here.
+    incarnation: u64,
+    links: BTreeMap<PeerId, Link>,
+    /// What the peers' view of this copy was last based on.
+    announced: Option<Announced>,
+    /// The version of the record of which the driver has heard.
+    reported_version: u64,
+    /// When this member last tried to become the home.
     claimed_at: Option<Instant>,
 }
 
+#[derive(Clone, Debug)]
+struct PendingReceipt {
+    sender: PeerId,
+    /// The message's id in the record. If it repeats an earlier one, that is not the id under which it was sent.
+    id: MessageId,
+    is_answered: bool,
+}
+
+/// The driver's question whether the guest of a device that has just connected should move here.
+#[derive(Clone, Debug)]
+struct Placement {
+    /// The number for the [`Output::Placed`] that answers it.
+    request: u64,
+    asked_at: Instant,
+}
+
+/// Everything from which a [`ReplicaStatus`] is derived. When it changes, the peers must hear of that.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Announced {
+    guest: Guest,
+    has_device: bool,
+    standby: Option<PeerId>,
+    outgoing_standby: Option<PeerId>,
+}
+
+/// What this member knows about the guest's devices at their home.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum HomeState {
+    /// The home is reachable, but has not said yet.
+    Unknown,
+    HasDevice,
+    /// The home has no device, or this member has no link to it. That includes being the home itself.
+    Vacant,
+}
+
 impl Replica {
-    pub(super) fn new(record: PersonalRecord, copy: u64) -> Self {
+    pub(super) fn new(record: PersonalRecord, incarnation: u64) -> Self {
         Self {
             record,
             devices: Vec::new(),
+            standby: None,
+            outgoing_standby: None,
             receipts: BTreeMap::new(),
             placements: Vec::new(),
-            copy,
+            incarnation,
             links: BTreeMap::new(),
-            standby: None,
-            outgoing: None,
             announced: None,
-            reported: 0,
+            reported_version: 0,
             claimed_at: None,
         }
     }
 
-    /// Sends a peer at least an empty delta, whose answer shows whether it still has its copy.
+    /// Has a sender told once a device has the message that they sent as `wire_id`, and that the record has as `id`.
+    pub(super) fn await_delivery(&mut self, sender: PeerId, wire_id: MessageId, id: MessageId) {
+        self.receipts.insert(wire_id, PendingReceipt { sender, id, is_answered: false });
+    }
+
+    /// Has the driver told whether the guest should move here, as soon as that is known.
+    pub(super) fn request_placement(&mut self, request: u64, now: Instant) {
+        self.placements.push(Placement { request, asked_at: now });
+    }
+
+    /// Tells the driver that the guest does not move here, whatever it has asked.
+    pub(super) fn refuse_placements(&mut self, cx: &mut Context<'_>) {
+        for placement in self.placements.drain(..) {
+            cx.outbox.push_back(Output::Placed(placement.request, false));
+        }
+    }
+
+    /// Sends a peer that has returned at least an empty delta, whose answer shows whether it still has its copy.
     pub(super) fn handle_contact(&mut self, peer: PeerId, log: &mut ChangeLog) {
         if let Some(link) = self.links.get_mut(&peer) {
-            link.hurry();
+            link.reset_backoff();
             self.record.touch(log);
         }
     }
 
-    /// Returns the answer to send once the changes are stored.
+    /// Takes a message from another copy. Returns the answer to send once the changes are stored, if it needs one.
     pub(super) fn handle_message(
         &mut self,
         from: PeerId,
@@ -79,120 +144,181 @@ impl Replica {
         cx: &Context<'_>,
     ) -> Option<Ack> {
         match message {
-            Message::Update(standing, Delta { after, through, entries, marks }) => {
-                self.links.entry(from).or_default().handle_update(standing, through);
-                self.record.merge_marks(marks.unwrap_or_default(), log);
-                for entry in
-                    entries.into_iter().filter(|entry| entry.is_tombstone() || group::text::check(&entry.text).is_ok())
-                {
-                    // An undelivered message obeys the limit, because its sender still has it and tries again.
-                    if entry.is_own || entry.state != EntryState::Waiting || self.record.has_room_for(&entry) {
-                        self.record.insert(entry, log, cx.now.wall);
-                    }
-                }
-                return Some(Ack {
-                    by: self.standing(from, guest, cx),
-                    copy: standing.copy,
-                    after,
-                    through,
-                    is_on_disk: false,
-                });
+            Message::Update(status, delta) => {
+                let Delta { after, through, .. } = delta;
+                self.links.entry(from).or_default().handle_update(status, through);
+                self.merge(delta, log, cx);
+                let by = self.status_for(from, guest, cx);
+                // The caller sets `is_on_disk` when the outcome of the write is known.
+                Some(Ack { by, incarnation: status.incarnation, after, through, is_on_disk: false })
             }
-            // Only a home that knows itself as such can take the record over, or two members could each leave it to the other.
-            Message::Ack(ack) if from == guest.home && ack.by.home_at != Some(guest.version) => {}
-            Message::Ack(ack) if ack.copy == self.copy => self.links.get_mut(&from)?.handle_ack(ack),
-            Message::Unsubscribe if from != guest.home => _ = self.links.remove(&from),
-            Message::Ack(_) | Message::Unsubscribe => {}
+            Message::Ack(ack) => {
+                self.handle_ack(from, ack, guest);
+                None
+            }
+            Message::Unsubscribe => {
+                // The home must get the record even if it does not know yet that it is the home.
+                if from != guest.home {
+                    self.links.remove(&from);
+                }
+                None
+            }
         }
-        None
     }
 
-    /// Does all that is due. Returns true if it waits for some time to pass.
+    /// Does all that is due. Returns true if it must be polled again after some time.
     pub(super) fn poll(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
         let is_replicating = self.replicate(guest, log, cx);
-        if !self.devices.is_empty() && self.reported < self.record.version() {
-            self.reported = self.record.version();
+        if !self.devices.is_empty() && self.reported_version < self.record.version() {
+            self.reported_version = self.record.version();
             cx.outbox.push_back(Output::RecordChanged(guest.person));
         }
-        self.receipts.retain(|wire_id, (sender, id)| {
-            let is_delivered = self.record.received(*id).map(|entry| entry.state >= EntryState::Delivered);
-            let waits = is_delivered == Some(false) && guest.home == cx.me();
-            if !waits {
-                cx.group.handle_handed(*sender, *wire_id, is_delivered == Some(true));
-            }
-            waits
-        });
-        self.settle_home(guest, cx) || is_replicating
+        self.send_receipts(guest, cx);
+        let is_home_undecided = self.settle_home(guest, cx);
+        is_replicating || is_home_undecided
     }
 
-    /// Keeps the other copies up to date. Returns true if it waits for some time to pass.
+    /// Keeps the other copies up to date. Returns true if it must be called again after some time.
     pub(super) fn replicate(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let lacks_standby = self.choose_standby(guest, cx);
-        self.send_changes(guest, log, cx) || lacks_standby
+        let awaits_standby = self.choose_standby(guest, cx);
+        let is_sending = self.send_changes(guest, log, cx);
+        awaits_standby || is_sending
     }
 
-    /// Sends the standby all that it may lack, without waiting for its disk between deltas.
+    /// Sends the standby all that it may lack, without waiting for an acknowledgement between deltas.
     pub(super) fn flush(&self, guest: &Guest, cx: &mut Context<'_>) {
-        let Some((&peer, link)) = self.standby.and_then(|peer| self.links.get_key_value(&peer)) else { return };
-        for delta in link.remainder(&self.record) {
-            let update = Message::Update(self.standing(peer, guest, cx), delta);
+        let Some(peer) = self.standby else { return };
+        let Some(link) = self.links.get(&peer) else { return };
+        for delta in link.unacknowledged(&self.record) {
+            let update = Message::Update(self.status_for(peer, guest, cx), delta);
             envelope::send(vec![peer], TAG_DEVICES, &(guest.person, update), cx.outbox);
         }
     }
 
-    /// Returns true if nothing here needs this copy, and all of it is as safe at the home.
+    /// Returns true if this copy can be deleted: nothing here needs it, and all of it is as safe at the home.
     pub(super) fn is_spare(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
-        let would_forget = self.record.has_messages() && cx.group.predates_lasting_records(guest.home);
-        let is_reliable = cx.peers.contains(&guest.home) && !would_forget;
-        let is_safe = |home: &Link| is_reliable && home.has_all_of(&self.record) && !(has_disk && home.is_volatile());
-        let is_void = self.record.is_empty() && self.links.is_empty();
-        self.devices.is_empty()
-            && self.placements.is_empty()
-            && (is_void || self.links.get(&guest.home).is_some_and(is_safe))
-            && !self.links.iter().any(|(peer, link)| link.wants_standby() && cx.peers.contains(peer))
-            // The guest's other devices must hear what becomes of a message that waits here.
-            && cx.chat.kept(guest.person).iter().all(|kept| kept.state != KeptState::Waiting)
+        let is_in_use = !self.devices.is_empty() || !self.placements.is_empty();
+        let is_standby = self.links.iter().any(|(peer, link)| link.wants_standby() && cx.peers.contains(peer));
+        if is_in_use || is_standby {
+            return false;
+        }
+        let has_nothing_to_lose = self.record.is_empty() && self.links.is_empty();
+        if !has_nothing_to_lose && !self.is_safe_at_home(guest, has_disk, cx) {
+            return false;
+        }
+        // The guest's other devices must hear what becomes of a message of theirs that waits in this member's mailbox.
+        cx.chat.kept(guest.person).iter().all(|kept| kept.state != KeptState::Waiting)
     }
 
-    /// Returns true while a standby is needed and may yet be found.
+    fn is_safe_at_home(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
+        let Some(home) = self.links.get(&guest.home) else { return false };
+        let is_reachable = cx.peers.contains(&guest.home);
+        // Version 0.1.3 deletes every message after a week.
+        let would_forget = self.record.has_messages() && cx.group.predates_lasting_records(guest.home);
+        let is_less_durable = has_disk && home.is_volatile();
+        is_reachable && home.has_all_of(&self.record) && !would_forget && !is_less_durable
+    }
+
+    fn merge(&mut self, delta: Delta, log: &mut ChangeLog, cx: &Context<'_>) {
+        self.record.merge_marks(delta.marks.unwrap_or_default(), log);
+        for entry in delta.entries {
+            // A tombstone is a message whose text has been erased.
+            let is_valid = entry.is_tombstone() || group::text::check(&entry.text).is_ok();
+            if !is_valid {
+                continue;
+            }
+            // Only an undelivered message to the guest may be refused, because its sender still has it and tries again.
+            let obeys_limit = !entry.is_own && entry.state == EntryState::Waiting;
+            if !obeys_limit || self.record.has_room_for(&entry) {
+                self.record.insert(entry, log, cx.now.wall);
+            }
+        }
+    }
+
+    fn handle_ack(&mut self, from: PeerId, ack: Ack, guest: &Guest) {
+        // The home's acknowledgement lets this member delete its copy. So it counts only if the home knows itself as
+        // such, or two members could each leave the record to the other.
+        if from == guest.home && ack.by.home_at != Some(guest.version) {
+            return;
+        }
+        if ack.incarnation == self.incarnation
+            && let Some(link) = self.links.get_mut(&from)
+        {
+            link.handle_ack(ack);
+        }
+    }
+
+    /// Tells the senders of messages that a device has them, or that this member cannot deliver them.
+    fn send_receipts(&mut self, guest: &Guest, cx: &mut Context<'_>) {
+        for (wire_id, receipt) in &mut self.receipts {
+            let is_delivered = match self.record.received(receipt.id) {
+                Some(entry) if entry.state >= EntryState::Delivered => true,
+                // A device may yet take it.
+                Some(_) if guest.home == cx.me() => continue,
+                // The guest has moved away, or the message has left the record.
+                _ => false,
+            };
+            cx.group.handle_handed(receipt.sender, *wire_id, is_delivered);
+            receipt.is_answered = true;
+        }
+        self.receipts.retain(|_, receipt| !receipt.is_answered);
+    }
+
+    /// Keeps or replaces the standby. Returns true while one is needed and may yet be found.
     fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
         if !self.record.needs_standby() {
             self.standby = None;
-            self.outgoing = None;
+            self.outgoing_standby = None;
             return false;
         }
         let previous = self.standby;
         self.standby = standby::choose(previous, guest.home, |peer| self.links.contains_key(peer), cx);
+
         let link = self.standby.and_then(|peer| self.links.get(&peer));
+        let has_stored_all = link.is_some_and(|link| link.has_all_of(&self.record) && !link.is_volatile());
         // What a peer has acknowledged before it was chosen, it may have deleted since.
-        let is_stored =
-            self.standby == previous && link.is_some_and(|link| link.has_all_of(&self.record) && !link.is_volatile());
-        let must_stay = |peer: &PeerId| !is_stored && Some(*peer) != self.standby && standby::is_eligible(*peer, cx);
-        self.outgoing = self.outgoing.into_iter().chain(previous).find(must_stay);
-        // A new host announces its page before its disk has the history.
+        if has_stored_all && self.standby == previous {
+            self.outgoing_standby = None;
+        } else {
+            // After two changes in a row, the earlier of the former standbys is the one that had the whole record.
+            let mut former = self.outgoing_standby.into_iter().chain(previous);
+            self.outgoing_standby = former.find(|&peer| Some(peer) != self.standby && standby::is_eligible(peer, cx));
+        }
+        // A member that has just joined announces its web page before its disk has the history, so it qualifies later.
         self.standby.is_none() && cx.chat.pages().keys().any(|peer| cx.peers.contains(peer))
     }
 
-    /// Returns true while a reachable peer lacks anything.
+    /// Sends a delta to the home, the standby and each subscriber. Returns true while a reachable one lacks anything.
     fn send_changes(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let state = Some((guest.clone(), !self.devices.is_empty(), [self.standby, self.outgoing]));
-        if self.announced != state {
-            self.announced = state;
+        let current = Announced {
+            guest: guest.clone(),
+            has_device: !self.devices.is_empty(),
+            standby: self.standby,
+            outgoing_standby: self.outgoing_standby,
+        };
+        // The status travels with deltas, so a change of it needs another version of the record.
+        if self.announced.as_ref() != Some(&current) {
+            self.announced = Some(current);
             self.record.touch(log);
-            self.links.values_mut().for_each(Link::hurry);
+            for link in self.links.values_mut() {
+                link.reset_backoff();
+            }
         }
         if self.links.len() > MAX_IDLE_LINKS {
             self.links.retain(|peer, _| cx.peers.contains(peer));
         }
+
         let peers: BTreeSet<_> = self.links.keys().copied().chain([guest.home]).chain(self.standby).collect();
         let mut is_sending = false;
-        for peer in peers.intersection(cx.peers) {
-            let standing = self.standing(*peer, guest, cx);
-            let link = self.links.entry(*peer).or_default();
+        for &peer in peers.intersection(cx.peers) {
+            let status = self.status_for(peer, guest, cx);
+            let link = self.links.entry(peer).or_default();
             if let Some(delta) = link.poll(&self.record, cx.now.instant) {
-                envelope::send(vec![*peer], TAG_DEVICES, &(guest.person, Message::Update(standing, delta)), cx.outbox);
+                envelope::send(vec![peer], TAG_DEVICES, &(guest.person, Message::Update(status, delta)), cx.outbox);
             }
-            is_sending |= !link.has_all_of(&self.record);
+            if !link.has_all_of(&self.record) {
+                is_sending = true;
+            }
         }
         is_sending
     }
@@ -200,26 +326,49 @@ impl Replica {
     /// Takes the guest from a home that serves none of their devices. Returns true while that is undecided.
     fn settle_home(&mut self, guest: &Guest, cx: &mut Context<'_>) -> bool {
         let now = cx.now.instant;
-        let is_here = guest.home == cx.me();
-        // An older member cannot share. Only a new device takes the guest from it, or the two would take turns for ever.
-        let is_older = cx.group.predates_accounts(guest.home);
-        let has_device = match self.links.get(&guest.home).filter(|_| cx.peers.contains(&guest.home)) {
-            Some(home) => home.has_device(guest.version),
-            None => Some(false),
-        };
-        let is_vacant = !is_here && !is_older && has_device == Some(false) && self.devices.contains(&Device::Sharing);
-        if is_vacant && cx.group.is_member() && self.claimed_at.is_none_or(|at| at + CLAIM_INTERVAL <= now) {
+        let home = self.home_state(guest, cx);
+        // A member before 0.1.3 cannot share a guest. Only a device that has just connected takes the guest from it, by
+        // a placement, or the two members would take turns for ever.
+        let is_home_older = cx.group.predates_accounts(guest.home);
+        let wants_guest = guest.home != cx.me()
+            && !is_home_older
+            && home == HomeState::Vacant
+            && self.devices.contains(&Device::Sharing);
+        let may_claim = self.claimed_at.is_none_or(|at| at + CLAIM_INTERVAL <= now);
+        if wants_guest && may_claim && cx.group.is_member() {
             self.claimed_at = Some(now);
             cx.chat.host(guest.person, guest.name.clone(), now);
         }
-        let decided = self.placements.extract_if(.., |(_, at)| has_device.is_some() || *at + PLACE_TIMEOUT <= now);
-        cx.outbox.extend(decided.map(|(request, _)| Output::Placed(request, has_device == Some(false))));
-        is_vacant || !self.placements.is_empty() || is_older && !self.devices.is_empty()
+
+        // A home that does not answer in time keeps the guest.
+        let is_decided = |it: &mut Placement| home != HomeState::Unknown || it.asked_at + PLACE_TIMEOUT <= now;
+        for placement in self.placements.extract_if(.., is_decided) {
+            cx.outbox.push_back(Output::Placed(placement.request, home == HomeState::Vacant));
+        }
+
+        let watches_older_home = is_home_older && !self.devices.is_empty();
+        wants_guest || !self.placements.is_empty() || watches_older_home
     }
 
-    fn standing(&self, to: PeerId, guest: &Guest, cx: &Context<'_>) -> Standing {
-        let home_at = (guest.home == cx.me()).then_some(guest.version);
-        let wants_standby = self.standby == Some(to) || self.outgoing == Some(to);
-        Standing { copy: self.copy, home_at, has_device: !self.devices.is_empty(), wants_standby }
+    fn home_state(&self, guest: &Guest, cx: &Context<'_>) -> HomeState {
+        if !cx.peers.contains(&guest.home) {
+            return HomeState::Vacant;
+        }
+        let Some(link) = self.links.get(&guest.home) else { return HomeState::Vacant };
+        match link.has_device(guest.version) {
+            None => HomeState::Unknown,
+            Some(true) => HomeState::HasDevice,
+            Some(false) => HomeState::Vacant,
+        }
+    }
+
+    /// Returns what this member tells a peer about its copy.
+    fn status_for(&self, peer: PeerId, guest: &Guest, cx: &Context<'_>) -> ReplicaStatus {
+        ReplicaStatus {
+            incarnation: self.incarnation,
+            home_at: if guest.home == cx.me() { Some(guest.version) } else { None },
+            has_device: !self.devices.is_empty(),
+            wants_standby: self.standby == Some(peer) || self.outgoing_standby == Some(peer),
+        }
     }
 }

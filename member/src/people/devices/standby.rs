@@ -1,7 +1,11 @@
-//! The choice of a record's *standby*: the member that keeps a second copy of it.
+//! Chooses a record's *standby*: the member that keeps a second copy of a guest's private messages and read marks.
 //!
-//! Every holder chooses one, and prefers the home. So the home and its standby choose each other, and whichever of them
-//! survives the other finds a replacement. A holder that is not a fixed voter next prefers one that is.
+//! A record should outlive one disk, yet private text should reach few members. So every member that holds a copy
+//! chooses one other, and prefers the guest's *home*, which is the member that serves them. For example, Ana's home A
+//! chooses B, and B then chooses A. If A is lost for good, B chooses C, and there are two copies again.
+//!
+//! Only a member that serves a web page and has a working disk can be chosen. Guests can move to such a member, so it
+//! may see their records anyway.
 
 use chat::Chat;
 use group::Group;
@@ -10,18 +14,34 @@ use overlay::PeerId;
 use crate::people::context::Context;
 use crate::seats::Seats;
 
-/// Keeps or replaces a standby. Version 0.1.3 would delete a message after a week, so it is the last choice.
+/// How good a standby a peer would be. The fields are compared in order, and true is better.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Preference {
+    /// False for version 0.1.3, which would delete a message after a week.
+    keeps_messages: bool,
+    is_home: bool,
+    /// True if the peer is one of the fixed voters, and this member is not.
+    adds_voter: bool,
+    /// A needless change would send the whole record to yet another member.
+    is_current: bool,
+    has_copy: bool,
+}
+
+/// Keeps or replaces the `current` standby. Returns `None` if no reachable peer can be one.
 pub(super) fn choose(
-    present: Option<PeerId>,
+    current: Option<PeerId>,
     home: PeerId,
     has_copy: impl Fn(&PeerId) -> bool,
     cx: &Context<'_>,
 ) -> Option<PeerId> {
-    let seats = Seats::of(cx.group);
-    let others = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
-    others.max_by_key(|peer| {
-        let adds_voter = !seats.include_me() && seats.include(*peer);
-        (!cx.group.predates_lasting_records(*peer), *peer == home, adds_voter, Some(*peer) == present, has_copy(peer))
+    let voters = Seats::of(cx.group);
+    let reachable = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
+    reachable.max_by_key(|&peer| Preference {
+        keeps_messages: !cx.group.predates_lasting_records(peer),
+        is_home: peer == home,
+        adds_voter: !voters.include_me() && voters.include(peer),
+        is_current: Some(peer) == current,
+        has_copy: has_copy(&peer),
     })
 }
 
@@ -30,20 +50,23 @@ pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
     cx.peers.contains(&peer) && candidates(cx.chat, cx.group).any(|candidate| candidate == peer)
 }
 
-/// Returns the candidates that keep messages for their whole lifetime. This member may be among them.
+/// Returns the *keepers*: the members that can hold records, and keep messages for their whole lifetime. This
+/// member may be among them.
 pub(crate) fn keepers(chat: &Chat, group: &Group) -> Vec<PeerId> {
-    candidates(chat, group).filter(|peer| *peer == group.me().id || !group.predates_lasting_records(*peer)).collect()
+    let keeps_messages = |peer: &PeerId| *peer == group.me().id || !group.predates_lasting_records(*peer);
+    candidates(chat, group).filter(keeps_messages).collect()
 }
 
-/// Returns the members with working disks to which guests can move, and which may therefore see their records anyway.
-/// A page on loopback is its owner's own, unless the whole group is on loopback.
+/// Returns the members to which guests can move, and whose disks work.
 fn candidates<'a>(chat: &'a Chat, group: &'a Group) -> impl Iterator<Item = PeerId> + 'a {
-    let pages = chat.pages();
-    let are_all_local = pages.values().all(|url| is_local(url)) && group.roster().all(|it| it.address.is_local());
-    let shared = pages.iter().filter(move |(_, url)| are_all_local || !is_local(url));
-    shared.map(|(peer, _)| *peer).filter(|peer| group.has_working_disk(*peer))
+    let urls = chat.pages();
+    // A web page on loopback serves only the person who runs that member, unless the whole group is on one machine.
+    let is_one_machine =
+        urls.values().all(|url| is_loopback(url)) && group.roster().all(|member| member.address.is_local());
+    let open_to_guests = urls.iter().filter(move |(_, url)| is_one_machine || !is_loopback(url));
+    open_to_guests.map(|(peer, _)| *peer).filter(|peer| group.has_working_disk(*peer))
 }
 
-fn is_local(url: &str) -> bool {
+fn is_loopback(url: &str) -> bool {
     ["://localhost:", "://localhost/", "://127.", "://[::1]"].iter().any(|host| url.contains(host))
 }

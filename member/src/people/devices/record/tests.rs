@@ -1,3 +1,4 @@
+use chat::retention::LIFETIME;
 use group::Private;
 use history::Session;
 use overlay::PeerId;
