@@ -93,6 +93,8 @@ pub use crate::record::Record;
 #[doc(hidden)]
 pub use crate::repeats::{Fingerprint, FirstSending, Progress};
 pub use crate::rooms::{Room, RoomChange, RoomError, RoomList};
+#[doc(hidden)]
+pub use crate::syntax::Callees;
 pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};
 pub use crate::uploads::FileLimits;

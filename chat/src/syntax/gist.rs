@@ -1,4 +1,4 @@
-//! What an alert with labels means to a person.
+//! Picks out the parts of an alert that a person needs first: its severity, name, place and summary.
 //!
 //! The header of an alert has all its labels, because they are its identity. With Kubernetes those are ten or more, and
 //! hide what is wrong. So lists, pages and cards show a [`Gist`] instead:
@@ -10,7 +10,9 @@
 //! critical VolumeFull (instance=db1): The database stops writing in ten minutes. · claim=orders
 //! ```
 //!
-//! Here `claim` is shown only because a [neighbour](Neighbours) differs in it. Nothing in this file affects an identity.
+//! The first two lines are the alert, and the last is its gist. `claim` is shown there only because another alert in the
+//! same list has the same name and place, and differs in that label: see [`Neighbours`]. A gist is only for display, and
+//! has no effect on which alert a resolution ends.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,19 +23,24 @@ use super::layout;
 use super::mark::Line;
 use super::shorten::shorten;
 
-/// The most labels that a gist keeps, the longest name or label, and the longest summary. Lengths are in characters.
+/// The most labels that a gist keeps, apart from the severity and the place.
 const MAX_LABELS: usize = 32;
+
+/// The longest name or label, in characters.
 const MAX_LABEL_CHARS: usize = 120;
+
+/// The longest summary, in characters.
 const MAX_SUMMARY_CHARS: usize = 400;
 
 /// The labels that say where an alert is, the most telling first.
-const PLACES: [&str; 5] = ["pod", "instance", "host", "hostname", "node"];
+const PLACE_LABELS: [&str; 5] = ["pod", "instance", "host", "hostname", "node"];
 
-/// Parts of the names of pods that only report on other things. Their `pod` label says nothing about the trouble.
-const REPORTERS: [&str; 2] = ["exporter", "kube-state-metrics"];
+/// Parts of the names of pods that only export the metrics of other things. Their `pod` label says nothing about the trouble.
+const EXPORTERS: [&str; 2] = ["exporter", "kube-state-metrics"];
 
-/// The labels with which Kubernetes names a broken thing that is no pod. Its `instance` is then only the reporter's.
-const OBJECTS: [&str; 6] =
+/// The labels with which Kubernetes names a broken object other than a pod. `instance` then only names the exporter, so
+/// these are always shown.
+const OBJECT_LABELS: [&str; 6] =
     ["deployment=", "statefulset=", "daemonset=", "job_name=", "persistentvolumeclaim=", "horizontalpodautoscaler="];
 
 /// The parts of an alert that a person needs first.
@@ -71,25 +78,34 @@ pub enum Urgency {
 #[derive(Debug, Default)]
 pub struct Neighbours<'a> {
     /// For each name and place, the labels that all its alerts have.
-    shared: BTreeMap<(&'a str, Option<&'a str>), Vec<&'a String>>,
+    shared_labels: BTreeMap<NameAndPlace<'a>, Vec<&'a String>>,
+}
+
+/// What a person sees of an alert before any other labels.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct NameAndPlace<'a> {
+    name: &'a str,
+    place: Option<&'a str>,
 }
 
 impl Gist {
-    /// Reads an alert's lines, if the first is a header.
+    /// Reads an alert's lines. Returns `None` unless the first is a header, such as `**[FIRING] NAME** (LABELS)`.
     pub(super) fn read(lines: &[Line<'_>]) -> Option<Self> {
         let (header, below) = lines.split_first()?;
         if !layout::is_header(header.raw) {
             return None;
         }
-        let (_mark, rest) = header.raw.split_once(']')?;
-        let (name, rest) = rest.split_once("**")?;
-        let (mut labels, beside) = split_labels(rest);
+        let (_mark, after_mark) = header.raw.split_once(']')?;
+        let (name, after_name) = after_mark.split_once("**")?;
+        let (mut labels, after_labels) = split_labels(after_name);
+
+        // These come out before the limit applies, so that they are found among any number of labels.
         let severity = take_label(&mut labels, "severity");
         let (place_label, place) = take_place(&mut labels).unzip();
         labels.truncate(MAX_LABELS);
-        // A shortened post has the summary on the line of the header.
-        let first_prose = || below.iter().find(|line| is_prose(line)).map_or("", |line| line.text.as_str());
-        let summary = if beside.is_empty() { first_prose() } else { beside };
+
+        // A post that was shortened to fit into a message has the summary on the line of the header.
+        let summary = if after_labels.is_empty() { first_prose(below) } else { after_labels };
         Some(Self {
             severity,
             name: shorten(name.trim(), MAX_LABEL_CHARS),
@@ -102,7 +118,8 @@ impl Gist {
 
     /// Returns what its severity means.
     pub fn urgency(&self) -> Urgency {
-        match self.severity.as_deref().unwrap_or_default().to_ascii_lowercase().as_str() {
+        let Some(severity) = &self.severity else { return Urgency::Unknown };
+        match severity.to_ascii_lowercase().as_str() {
             "critical" | "crit" | "emergency" | "fatal" | "disaster" | "page" | "high" | "error" => Urgency::High,
             "warning" | "warn" | "medium" | "minor" => Urgency::Medium,
             "info" | "information" | "notice" | "low" | "none" => Urgency::Low,
@@ -112,18 +129,24 @@ impl Gist {
 
     /// Returns `NAME (LABELS)`, like the header, but with only the labels of this gist.
     pub fn short_headline(&self) -> String {
-        let mut labels = Vec::from_iter(self.severity.as_ref().map(|severity| format!("severity={severity}")));
+        let mut labels = Vec::new();
+        if let Some(severity) = &self.severity {
+            labels.push(format!("severity={severity}"));
+        }
         labels.extend(self.labelled_place());
         labels.extend_from_slice(&self.labels);
         if labels.is_empty() { self.name.clone() } else { format!("{} ({})", self.name, labels.join(", ")) }
     }
 
+    /// Returns the place as a label, such as `instance=db1`.
     fn labelled_place(&self) -> Option<String> {
-        Some(format!("{}={}", self.place_label.as_ref()?, self.place.as_ref()?))
+        let label = self.place_label.as_ref()?;
+        let place = self.place.as_ref()?;
+        Some(format!("{label}={place}"))
     }
 
-    fn neighbourhood(&self) -> (&str, Option<&str>) {
-        (&self.name, self.place.as_deref())
+    fn name_and_place(&self) -> NameAndPlace<'_> {
+        NameAndPlace { name: &self.name, place: self.place.as_deref() }
     }
 }
 
@@ -149,65 +172,101 @@ impl fmt::Display for Gist {
 impl<'a> Neighbours<'a> {
     /// Compares these alerts with each other.
     pub fn new(gists: impl IntoIterator<Item = &'a Gist>) -> Self {
-        let mut shared = BTreeMap::new();
+        let mut shared_labels = BTreeMap::new();
         for gist in gists {
-            let labels = shared.entry(gist.neighbourhood()).or_insert_with(|| Vec::from_iter(&gist.labels));
-            labels.retain(|label| gist.labels.contains(label));
+            // The first alert with a name and place brings all its labels, and each later one removes those that it lacks.
+            let shared = shared_labels.entry(gist.name_and_place()).or_insert_with(|| Vec::from_iter(&gist.labels));
+            shared.retain(|label| gist.labels.contains(label));
         }
-        Self { shared }
+        Self { shared_labels }
     }
 
     /// Returns one of the alerts with only the labels that tell it from its neighbours, or that name what is broken.
     pub fn tell_apart(&self, gist: &Gist) -> Gist {
-        let mut told = gist.clone();
-        if let Some(shared) = self.shared.get(&gist.neighbourhood()) {
-            let names_object = |label: &str| OBJECTS.iter().any(|name| label.starts_with(name));
-            told.labels.retain(|label| names_object(label) || !shared.contains(&label));
+        let mut reduced = gist.clone();
+        if let Some(shared) = self.shared_labels.get(&gist.name_and_place()) {
+            reduced.labels.retain(|label| names_broken_object(label) || !shared.contains(&label));
         }
-        told
+        reduced
     }
 }
 
-/// Splits what follows the name in a header into the labels and the rest.
+fn names_broken_object(label: &str) -> bool {
+    OBJECT_LABELS.iter().any(|prefix| label.starts_with(prefix))
+}
+
+/// Splits what follows the name in a header into the labels and the rest: ` (a=1, b=2) text` has two labels and `text`.
 fn split_labels(text: &str) -> (Vec<String>, &str) {
-    let enclosed = if text.starts_with(" (") { layout::through_parentheses(text) } else { None };
-    let Some(enclosed) = enclosed.filter(|enclosed| enclosed.contains('=')) else { return (Vec::new(), text.trim()) };
+    let Some(enclosed) = enclosed_labels(text) else { return (Vec::new(), text.trim()) };
+    let list = &enclosed[" (".len()..enclosed.len() - ")".len()];
+    let rest = text[enclosed.len()..].trim();
+
     let mut labels: Vec<String> = Vec::new();
-    for part in enclosed[" (".len()..enclosed.len() - ")".len()].split(", ") {
-        // A value may have a comma of its own.
-        let begins_label = part.split_once('=').is_some_and(|(name, _)| !name.contains(' '));
+    for part in list.split(", ") {
+        let begins_label = part.split_once('=').is_some_and(|(name, _value)| !name.contains(' '));
         match labels.last_mut() {
+            // The comma was part of the last label's value.
             Some(last) if !begins_label => last.extend([", ", part]),
             _ => labels.push(part.into()),
         }
     }
     let labels = labels.iter().map(|label| shorten(label, MAX_LABEL_CHARS)).collect();
-    (labels, text[enclosed.len()..].trim())
+    (labels, rest)
 }
 
-/// Takes out the label that says best where the alert is, and returns its name and value.
+/// Returns the ` (…)` with which a text begins, if it has labels.
+fn enclosed_labels(text: &str) -> Option<&str> {
+    if !text.starts_with(" (") {
+        return None;
+    }
+    let enclosed = layout::through_parentheses(text)?;
+    // Without an `=`, it is only a remark in parentheses.
+    if enclosed.contains('=') { Some(enclosed) } else { None }
+}
+
+/// Removes the label that says best where the alert is, and returns its name and value.
 fn take_place(labels: &mut Vec<String>) -> Option<(String, String)> {
-    let is_reporter = |label: &String| label.starts_with("pod=") && REPORTERS.iter().any(|it| label.contains(it));
-    let mut names = PLACES;
-    if labels.iter().any(is_reporter) {
-        // `pod` goes from the first place to the last.
+    let mut names = PLACE_LABELS;
+    if labels.iter().any(|label| is_exporter_pod(label)) {
+        // The trouble is not in that pod, so `pod` goes from the first choice to the last.
         names.rotate_left(1);
     }
-    names.into_iter().find_map(|name| Some((name.to_owned(), take_label(labels, name)?)))
+    for name in names {
+        if let Some(value) = take_label(labels, name) {
+            return Some((name.to_owned(), value));
+        }
+    }
+    None
 }
 
-/// Takes out a label, and returns its value.
+fn is_exporter_pod(label: &str) -> bool {
+    label.starts_with("pod=") && EXPORTERS.iter().any(|exporter| label.contains(exporter))
+}
+
+/// Removes the label with a name, and returns its value.
 fn take_label(labels: &mut Vec<String>, name: &str) -> Option<String> {
     let prefix = format!("{name}=");
-    let at = labels.iter().position(|label| label.starts_with(&prefix))?;
-    Some(labels.remove(at).split_off(prefix.len()))
+    let index = labels.iter().position(|label| label.starts_with(&prefix))?;
+    let mut label = labels.remove(index);
+    Some(label.split_off(prefix.len()))
 }
 
-/// Returns false for code, for a line that only calls people or gives a time, and for one such as `Source: https://…`.
-fn is_prose(line: &Line<'_>) -> bool {
-    let is_link = line.text.split_whitespace().take(2).any(|word| word.starts_with("http") && word.contains("://"))
-        && line.text.split(" · ").all(|part| part.split_whitespace().count() <= 2);
-    !line.is_code && !line.only_calls() && !is_link
+/// Returns the first line that tells a person what is wrong, or an empty text.
+fn first_prose<'a>(lines: &'a [Line<'_>]) -> &'a str {
+    for line in lines {
+        // The line with the start of the outage is one mark without any text, so `has_only_mentions` covers it too.
+        if !line.is_code && !line.has_only_mentions() && !is_list_of_links(&line.text) {
+            return &line.text;
+        }
+    }
+    ""
+}
+
+/// Returns true for a line such as `Source: https://… · Panel: https://…`, but not for a sentence with a link in it.
+fn is_list_of_links(text: &str) -> bool {
+    let is_url = |word: &str| word.starts_with("http") && word.contains("://");
+    let begins_with_link = text.split_whitespace().take(2).any(is_url);
+    begins_with_link && text.split(" · ").all(|part| part.split_whitespace().count() <= 2)
 }
 
 #[cfg(test)]

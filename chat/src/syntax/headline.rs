@@ -1,12 +1,25 @@
-//! The one line to which an alert folds.
+//! Sums up a webhook's message in one line, which the chat shows in place of the whole text.
+//!
+//! An alert can fill a screen, so front ends fold it. A [`Headline`] has what they need for that: the state, one line of
+//! text, and hashes by which they match a resolution with the message that it ends. This message:
+//!
+//! ```text
+//! **1 firing, 1 resolved**
+//! **[FIRING] DiskFull** (instance=db1)
+//! db1 has 2% left
+//! **[RESOLVED] DiskFull** (instance=db2)
+//! ```
+//!
+//! has the state *firing*, and the text `1 firing, 1 resolved: DiskFull (instance=db1)`. Its headline also lists both
+//! alerts, for the card that the web page draws. The parsing itself is done by [`Outline`].
 
 use group::Name;
 use serde::Serialize;
 
 use super::gist::{Gist, Neighbours, Urgency};
 use super::layout;
-use super::mark::AlertState;
-use super::outline::{Found, Outline, words_of};
+use super::mark::{AlertState, Line};
+use super::outline::{Outline, ParsedAlert, words_of};
 use super::shorten::shorten;
 use crate::alerts::series_of;
 use crate::annotation::Annotation;
@@ -15,7 +28,7 @@ use crate::id::AlertId;
 /// The longest headline, in characters.
 pub(super) const MAX_CHARS: usize = 160;
 
-/// The most alerts of one message that are shown with their meaning.
+/// The most alerts of one message that its card shows.
 const MAX_SHOWN: usize = 20;
 
 /// The summary of a hook's message.
@@ -33,15 +46,15 @@ pub struct Headline {
     /// the whole series.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
-    /// The alerts that it says are firing.
+    /// The alerts that the message says are firing.
     #[doc(hidden)]
     #[serde(skip)]
     pub firing: Vec<AlertId>,
-    /// Its alerts that have a header, the firing and the most urgent ones first.
+    /// The alerts for the message's card, the firing and the most urgent ones first. It is empty if any lacks a header.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub alerts: Vec<ShownAlert>,
-    /// The line above those, such as `2 firing, 1 resolved`.
+    /// The line above the alerts on the card, such as `2 firing, 1 resolved`.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heading: Option<String>,
@@ -59,19 +72,27 @@ pub struct ShownAlert {
 }
 
 impl Headline {
+    /// Sums up a message of the hook with this name. `body` is its text without the label of its room.
     pub(crate) fn of(body: &str, hook: &Name, annotation: &Annotation) -> Self {
-        let given = annotation.key.as_ref().and_then(|(_, key)| series_of(key));
-        let outline = Outline::parse(body, hook, given);
-        let text = text_of(&outline);
+        let named_series = annotation.key.as_ref().and_then(|(_author, key)| series_of(key));
+        let outline = Outline::parse(body, hook, named_series);
         let state = outline.main_alert().map(|alert| alert.state);
-        let subject = outline.main_alert().map(|alert| &outline.lines[alert.line]);
-        let named = subject.into_iter().flat_map(|line| [&line.monitor, &line.text]).find(|name| !name.is_empty());
-        let series = digest(&[hook.as_str().as_bytes(), given.unwrap_or(named.unwrap_or(&text).as_bytes())].concat());
-        let may_be_script = subject.is_some_and(|line| line.mark == "firing" || !line.is_firing());
-        let words = if given.is_none() && may_be_script { words_of(&outline.lines) } else { String::new() };
-        let instance = (!words.is_empty()).then(|| digest(words.trim_end().as_bytes()));
-        let text = focused_text(&outline, &annotation.untaken).unwrap_or(text);
-        let firing = firing(&outline).map(|alert| alert.identities[0].id).collect();
+        let main_line = outline.main_alert().map(|alert| &outline.lines[alert.line_index]);
+        let overall_text = text_of(&outline);
+
+        // If the sender has named no series, messages belong together if their alerts have the same name.
+        let matter = match named_series {
+            Some(series) => series,
+            None => main_line.and_then(alert_name).unwrap_or(&overall_text).as_bytes(),
+        };
+        let series = digest(&[hook.as_str().as_bytes(), matter].concat());
+        let instance = match main_line {
+            Some(line) if named_series.is_none() && may_be_from_script(line) => instance_of(&outline),
+            _ => None,
+        };
+
+        let text = text_of_untaken(&outline, &annotation.untaken).unwrap_or(overall_text);
+        let firing = firing_alerts(&outline).map(|alert| alert.identities[0].id).collect();
         let alerts = shown_alerts(&outline);
         let heading = if alerts.is_empty() { None } else { heading_of(&outline) };
         Self { state, text, series, instance, firing, alerts, heading }
@@ -79,74 +100,141 @@ impl Headline {
 
     /// Returns true if two messages are about the same alert, so that the later one says whether it still fires.
     pub fn is_same_alert(&self, other: &Self) -> bool {
-        let instances = self.instance.as_ref().zip(other.instance.as_ref());
-        self.series == other.series && instances.is_none_or(|(own, others)| own == others)
+        if self.series != other.series {
+            return false;
+        }
+        match (&self.instance, &other.instance) {
+            (Some(own), Some(others)) => own == others,
+            // A message without an instance is about the whole series.
+            _ => true,
+        }
     }
 }
 
-/// Returns the headline of a message as a whole.
+/// Returns the name in the first line of an alert, unless that line has only the state.
+fn alert_name<'a>(line: &'a Line<'_>) -> Option<&'a str> {
+    if !line.monitor.is_empty() {
+        Some(&line.monitor)
+    } else if !line.text.is_empty() {
+        Some(&line.text)
+    } else {
+        None
+    }
+}
+
+/// Returns false if the first line of an alert has a firing mark that only monitoring tools write, such as `[FIRING:2]`.
+fn may_be_from_script(line: &Line<'_>) -> bool {
+    !line.is_firing() || line.mark == "firing"
+}
+
+/// Returns a hash of the words in a script's message that stay the same while its alert lasts, such as a host's name.
+fn instance_of(outline: &Outline<'_>) -> Option<String> {
+    let words = words_of(&outline.lines);
+    if words.is_empty() {
+        return None;
+    }
+    Some(digest(words.trim_end().as_bytes()))
+}
+
+/// Returns the headline of a message as a whole. That is its first line, unless this would mislead or say too little.
 pub(super) fn text_of(outline: &Outline<'_>) -> String {
     let (first, others) = outline.lines.split_first().expect("an outline has a line");
-    let subject = match outline.main_alert() {
-        Some(alert) if first.state.is_none() => Some(&outline.lines[alert.line]),
-        Some(alert) if first.state != Some(alert.state) => return shorten(&alert.subject, MAX_CHARS),
-        // A step has worked, and a later one has not.
-        None if first.state.is_some() => match others.iter().find(|line| line.has_unknown_mark) {
-            Some(failure) => return shorten(&failure.text, MAX_CHARS),
-            None => None,
-        },
+    let main_alert = outline.main_alert();
+
+    if let Some(first_state) = first.state {
+        match main_alert {
+            // The first line is a resolution, but a later alert fires.
+            Some(alert) if alert.state != first_state => return shorten(&alert.subject, MAX_CHARS),
+            Some(_) => {}
+            // The parser did not believe the first line: a step has worked, and a later one has not.
+            None => {
+                if let Some(failure) = others.iter().find(|line| line.has_unknown_mark) {
+                    return shorten(&failure.text, MAX_CHARS);
+                }
+            }
+        }
+    }
+
+    let second = match main_alert {
+        // The first line only counts the alerts or names their sender.
+        Some(alert) if first.state.is_none() => Some(&outline.lines[alert.line_index]),
+        // The first line only calls somebody, or has nothing but its state.
+        _ if first.has_only_mentions() => others.first(),
         _ => None,
     };
-    // The first line may only count the alerts, name their sender or call somebody.
-    match subject.or(others.first().filter(|_| first.only_calls())) {
+    match second {
         Some(second) if first.text.is_empty() => shorten(&second.text, MAX_CHARS),
         Some(second) => shorten(&format!("{}: {}", first.text, second.text), MAX_CHARS),
         None => shorten(&first.text, MAX_CHARS),
     }
 }
 
-/// Returns a headline that names the untaken ones among several alerts.
-fn focused_text(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String> {
-    let named = untaken.iter().filter_map(|id| firing(outline).find(|alert| alert.identities[0].id == *id));
-    let subjects: Vec<_> = named.map(|alert| alert.subject.as_str()).collect();
+/// Returns a headline that names the alerts which nobody has taken, or `None` if none of them fires in this message.
+///
+/// A group is posted again whenever an alert joins it. Its first alert may have been taken long ago, and would then hide
+/// the one that needs somebody.
+fn text_of_untaken(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String> {
+    let mut subjects = Vec::new();
+    for id in untaken {
+        if let Some(alert) = firing_alerts(outline).find(|alert| alert.identities[0].id == *id) {
+            subjects.push(alert.subject.as_str());
+        }
+    }
+    if subjects.is_empty() {
+        return None;
+    }
+
+    let mut text = String::new();
     let first = &outline.lines[0];
     let is_heading = first.state.is_none() || layout::firing_count(first.raw).is_some();
-    let heading = if is_heading { shorten(&first.text, MAX_CHARS / 3) + ": " } else { String::new() };
-    (!subjects.is_empty()).then(|| shorten(&(heading + &subjects.join("; ")), MAX_CHARS))
+    if is_heading {
+        // Most of the room is for the alerts.
+        text = shorten(&first.text, MAX_CHARS / 3) + ": ";
+    }
+    text += &subjects.join("; ");
+    Some(shorten(&text, MAX_CHARS))
 }
 
-/// Returns the alerts of a message with their meaning. If any has no header, the message is shown by its headline instead.
+/// Returns the alerts for a message's card.
 fn shown_alerts(outline: &Outline<'_>) -> Vec<ShownAlert> {
     let mut alerts = Vec::new();
-    for (found, section) in outline.sections() {
+    for (alert, section) in outline.sections() {
+        // An alert without a header cannot go on a card. Rather than hide it, the message gets no card at all.
         let Some(gist) = Gist::read(section) else { return Vec::new() };
-        alerts.push((found, gist));
+        alerts.push((alert, gist));
     }
-    alerts.sort_by_cached_key(|(found, gist)| (found.state == AlertState::Resolved, gist.urgency()));
+    // The firing alerts come first, and within each state the most urgent.
+    alerts.sort_by_cached_key(|(alert, gist)| (alert.state == AlertState::Resolved, gist.urgency()));
+
     let neighbours = Neighbours::new(alerts.iter().map(|(_, gist)| gist));
-    let show = |(found, gist): &(&Found, Gist)| ShownAlert {
-        id: found.identities[0].id.to_string(),
-        state: found.state,
-        urgency: gist.urgency(),
-        gist: neighbours.tell_apart(gist),
-    };
-    alerts.iter().take(MAX_SHOWN).map(show).collect()
+    let mut shown = Vec::new();
+    for (alert, gist) in alerts.iter().take(MAX_SHOWN) {
+        shown.push(ShownAlert {
+            id: alert.identities[0].id.to_string(),
+            state: alert.state,
+            urgency: gist.urgency(),
+            gist: neighbours.tell_apart(gist),
+        });
+    }
+    shown
 }
 
 /// Returns the title above the first alert, with the count of the group if that stands on a line of its own.
 fn heading_of(outline: &Outline<'_>) -> Option<String> {
-    let above = &outline.lines[..outline.alerts.first()?.line];
-    let shown = above.iter().filter(|line| !line.only_calls());
-    let mut parts = Vec::from_iter(shown.clone().next());
-    parts.extend(shown.skip(1).find(|line| layout::firing_count(line.raw).is_some()));
-    let texts: Vec<_> = parts.iter().map(|line| shorten(&line.text, MAX_CHARS / 2)).collect();
-    (!texts.is_empty()).then(|| texts.join(": "))
+    let first_alert = outline.alerts.first()?;
+    let mut above = outline.lines[..first_alert.line_index].iter().filter(|line| !line.has_only_mentions());
+    let title = shorten(&above.next()?.text, MAX_CHARS / 2);
+    match above.find(|line| layout::firing_count(line.raw).is_some()) {
+        Some(count) => Some(format!("{title}: {}", shorten(&count.text, MAX_CHARS / 2))),
+        None => Some(title),
+    }
 }
 
-fn firing<'a>(outline: &'a Outline<'_>) -> impl Iterator<Item = &'a Found> {
+fn firing_alerts<'a>(outline: &'a Outline<'_>) -> impl Iterator<Item = &'a ParsedAlert> {
     outline.alerts.iter().filter(|alert| alert.state == AlertState::Firing)
 }
 
+/// Returns a hash as 16 hexadecimal digits.
 fn digest(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex()[..16].into()
 }

@@ -1,13 +1,27 @@
-//! What the text of a message says about the message itself.
+//! Reads what the text of a message says about the message itself: its room, whether it is a reaction, and its alerts.
+//!
+//! Older members and gateway clients know only plain messages. So these features are conventions in the text, which such
+//! readers can still read and type, and which nothing can separate from their message:
 //!
 //! ```text
-//! [#db] disk full      a message in the room `db`
-//! [#db] [+] ack        a reaction, if it is a reply
+//! [#db] disk full            a message in the room `db`
+//! [#db] [+] ack              a reaction, if it is a reply
+//! [#db] [FIRING] DiskFull    an alert, if a webhook has posted it
 //! ```
 //!
-//! This is plain text so that older members and gateway clients can read and type it, and so that nothing can separate it
-//! from its message. Front ends get the result as [`Parts`], and never parse it themselves.
+//! Front ends get the result as [`Parts`], and never parse a text themselves.
+//!
+//! Most of this folder is the parser of alerts. It works in three steps:
+//!
+//! 1. `mark` splits the text into lines, and finds state marks such as `[FIRING]`.
+//! 2. `outline` decides which lines begin an alert, and gives each alert an `identity`. It uses `layout` for the format
+//!    that Folkmoot itself writes, and `instance` for the output of scripts.
+//! 3. `headline` sums up the whole message for the chat, and `report` describes each alert for the list of open alerts
+//!    and for paging. Both use `gist` to pick out the labels that matter to a person.
+//!
+//! Every member parses stored messages for itself, so the result for a given text must never change. `golden` tests that.
 
+mod callees;
 mod gist;
 #[cfg(test)]
 mod golden;
@@ -23,6 +37,7 @@ mod shorten;
 
 use group::Message;
 
+pub use self::callees::Callees;
 pub use self::gist::{Gist, Neighbours, Urgency};
 pub use self::headline::{Headline, ShownAlert};
 pub use self::identity::Identity;
@@ -54,13 +69,13 @@ impl<'a> Parts<'a> {
     /// Takes apart a message whose room is known.
     pub fn new(message: &'a Message, annotation: &Annotation, room: Option<RoomName>) -> Self {
         let text = message.text.as_str();
+        // A text may begin with `[#db]` although no such room exists. That is then part of what its author wrote.
         let body = if room.is_some() { label::strip(text) } else { text };
-        Self {
-            room,
-            label: &text[..text.len() - body.len()],
-            body,
-            reaction: Reaction::of(text, annotation),
-            alert: (Person::of(message.from_id) == Person::HOOK).then(|| Headline::of(body, &message.from, annotation)),
-        }
+        let label = &text[..text.len() - body.len()];
+
+        // A person who types `[FIRING]` raises no alert.
+        let is_from_hook = Person::of(message.from_id) == Person::HOOK;
+        let alert = if is_from_hook { Some(Headline::of(body, &message.from, annotation)) } else { None };
+        Self { room, label, body, reaction: Reaction::of(text, annotation), alert }
     }
 }

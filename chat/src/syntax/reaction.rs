@@ -1,4 +1,16 @@
-//! Reactions: replies that consist of `[+]` or `[-]` and one emoji or the word `ack`.
+//! Reads and writes reactions, such as a thumbs-up on a message or the `ack` with which somebody takes an alert.
+//!
+//! Older members know nothing of reactions, so one travels as an ordinary reply. Its text is `[+]` to add the reaction or
+//! `[-]` to withdraw it, followed by exactly one emoji or the word `ack`:
+//!
+//! ```text
+//! [+] 👍          adds a thumbs-up to the message that it replies to
+//! [#db] [-] ack   withdraws an acknowledgement, in the room `db`
+//! [+] 👍 thanks   is an ordinary reply
+//! ```
+//!
+//! Keyboards encode the same emoji in different ways: `❤` may or may not be followed by an invisible variation selector.
+//! So each emoji is normalised to one form, in which equal reactions have equal bytes.
 
 use group::text;
 use thiserror::Error;
@@ -11,10 +23,10 @@ use crate::label;
 /// The longest emoji in bytes. Unicode's longest sequence has 35.
 const MAX_EMOJI_BYTES: usize = 64;
 
-/// Asks for the colourful form of the character before it. Keyboards disagree on when to send it.
+/// The variation selector that asks for the colourful form of the character before it.
 const SELECTOR: char = '\u{fe0f}';
 
-/// Turns the digit before it into an emoji.
+/// Turns the digit, `#` or `*` before it into an emoji.
 const KEYCAP: char = '\u{20e3}';
 
 /// A reaction to a message. Each person's last one with each emoji counts.
@@ -47,56 +59,84 @@ impl Reaction {
             "-1" => "👎",
             other => other,
         };
-        Ok(Self { with: normalise(meant).ok_or_else(|| ReactionError(with.into()))?, is_on })
+        match normalise(meant) {
+            Some(with) => Ok(Self { with, is_on }),
+            None => Err(ReactionError(with.into())),
+        }
     }
 
-    /// Returns the reaction that a message is, if any. Its room need not be known, or a late fact would make it call.
+    /// Returns the reaction that a message is, if any.
     pub fn of(text: &str, annotation: &Annotation) -> Option<Self> {
+        // Only a reply has something to react to.
         annotation.reply_to?;
-        let (is_on, with) = match label::strip(text).split_at_checked(4)? {
-            ("[+] ", with) => (true, with),
-            ("[-] ", with) => (false, with),
-            _ => return None,
-        };
-        Some(Self { with: normalise(with)?, is_on })
+        // The label is removed even if this member has not heard of the room yet. Otherwise the reaction would count as a
+        // reply until then, and call the author of its target.
+        let body = label::strip(text);
+        if let Some(with) = body.strip_prefix("[+] ") {
+            return Some(Self { with: normalise(with)?, is_on: true });
+        }
+        if let Some(with) = body.strip_prefix("[-] ") {
+            return Some(Self { with: normalise(with)?, is_on: false });
+        }
+        None
     }
 
     /// Returns the text of its message, without a label.
     pub fn text(&self) -> String {
-        format!("[{}] {}", if self.is_on { '+' } else { '-' }, self.with)
+        let sign = if self.is_on { '+' } else { '-' };
+        format!("[{sign}] {}", self.with)
     }
 }
 
+/// Returns the one form of `ack` or of an emoji, or `None` for any other text.
 fn normalise(with: &str) -> Option<String> {
     if with.eq_ignore_ascii_case(Reaction::ACK) {
         return Some(Reaction::ACK.into());
     }
-    // Checked again because the selectors make it longer.
-    is_emoji(with).then(|| qualify(with)).filter(|qualified| is_emoji(qualified))
+    if !is_emoji(with) {
+        return None;
+    }
+    // The added selectors may make it too long, and readers would then not take it for a reaction.
+    let qualified = qualify(with);
+    if is_emoji(&qualified) { Some(qualified) } else { None }
 }
 
+/// Returns true if a text is exactly one emoji, which may consist of several characters.
 fn is_emoji(text: &str) -> bool {
-    text.len() <= MAX_EMOJI_BYTES
-        && text.graphemes(true).count() == 1
-        && text.starts_with(|c: char| c.is_emoji_char() && (!c.is_ascii() || text.ends_with(KEYCAP)))
-        && text.chars().all(|c| c.is_emoji_char_or_emoji_component())
+    if text.len() > MAX_EMOJI_BYTES || text.graphemes(true).count() != 1 {
+        return false;
+    }
+    let Some(first) = text.chars().next() else { return false };
+    // Unicode counts the digits, `#` and `*` as emoji characters, but they look like one only as a keycap.
+    if first.is_ascii() && !text.ends_with(KEYCAP) {
+        return false;
+    }
+    first.is_emoji_char() && text.chars().all(|c| c.is_emoji_char_or_emoji_component())
 }
 
-/// Puts a selector after exactly those characters that need one.
+/// Returns the fully qualified form of an emoji, which has a selector after exactly those characters that need one.
 fn qualify(emoji: &str) -> String {
-    use EmojiStatus::{EmojiModifierBase, EmojiOther, EmojiOtherAndEmojiComponent};
-    let is_skin_tone = |c: &char| c.emoji_status() == EmojiStatus::EmojiPresentationAndModifierAndEmojiComponent;
     let mut qualified = String::new();
     let mut chars = emoji.chars().filter(|c| *c != SELECTOR).peekable();
     while let Some(c) = chars.next() {
         qualified.push(c);
-        let is_text_by_default =
-            matches!(c.emoji_status(), EmojiModifierBase | EmojiOther | EmojiOtherAndEmojiComponent);
-        if is_text_by_default && !chars.peek().is_some_and(is_skin_tone) {
+        // A skin tone makes the character before it colourful too, and takes the place of the selector.
+        let has_skin_tone = chars.peek().is_some_and(|next| is_skin_tone(*next));
+        if is_text_by_default(c) && !has_skin_tone {
             qualified.push(SELECTOR);
         }
     }
     qualified
+}
+
+/// Returns true for an emoji character that is drawn like a letter unless a selector follows it.
+fn is_text_by_default(c: char) -> bool {
+    use EmojiStatus::{EmojiModifierBase, EmojiOther, EmojiOtherAndEmojiComponent};
+    matches!(c.emoji_status(), EmojiModifierBase | EmojiOther | EmojiOtherAndEmojiComponent)
+}
+
+fn is_skin_tone(c: char) -> bool {
+    c.emoji_status() == EmojiStatus::EmojiPresentationAndModifierAndEmojiComponent
 }
 
 #[cfg(test)]
