@@ -1,4 +1,15 @@
-//! Whom a name means, among the people whom this member has met and the authors in its history.
+//! Works out whom a name means, above all as the recipient of a private message.
+//!
+//! That is easy while somebody of that name is here. For a person who is away there are two sources: the people whom this
+//! member has *met*, that is, seen connected, and the *authors* of the messages in its history. The history is the weaker
+//! one, because it records no renames.
+//!
+//! Suppose that Ana's member has just joined, and she writes to `dee`, who is away. If one person in the history has
+//! written as `dee`, the message waits for that person. If two people have, and either could return, the name is refused
+//! as ambiguous, and Ana gets both ids to choose from. A private text must not reach the wrong person.
+//!
+//! The rules depend on how a person is recognised on their return, which their [`Role`] says: members with a data
+//! directory and guests by their id, and the others only by their name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +21,23 @@ use crate::ambiguity::{AmbiguousName, Candidate};
 use crate::id::{Person, is_client_id};
 use crate::people::{Known, Role};
 
+/// How likely a name is to mean one of the people who have had it. The fields are compared in order, and greater is likelier.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Likelihood {
+    is_not_removed: bool,
+    has_data_directory: bool,
+    seen: Timestamp,
+}
+
 impl Chat {
     /// Notes the author of a message in the history, confirmed or not. `is_by_user` is asked only about a new author.
     /// Returns true if [`away`](Self::away) may have changed.
     #[doc(hidden)]
     pub fn note_author(&mut self, message: &Message, is_by_user: impl FnOnce() -> Option<bool>) -> bool {
-        self.is_absent_person(message.from_id) && self.authors.note(message, is_by_user)
+        if !self.is_absent_person(message.from_id) {
+            return false;
+        }
+        self.authors.note(message, is_by_user)
     }
 
     /// Notes that an author, who must have been noted first, has given a message a key.
@@ -38,9 +60,13 @@ impl Chat {
         // A newcomer or a restored member knows the former members only by their messages.
         let mut unmet = self.absent_authors();
         unmet.retain(|author| self.people.all().all(|met| met.id != author.id));
-        let all = self.people.all().chain(&unmet);
-        let named = all.filter(|known| known.role == Role::Member && known.name.key() == key);
-        let mut members: Vec<_> = named.map(|known| (known.id, known.seen)).collect();
+
+        let mut members = Vec::new();
+        for known in self.people.all().chain(&unmet) {
+            if known.role == Role::Member && known.name.key() == key {
+                members.push((known.id, known.seen));
+            }
+        }
         members.sort_by_key(|(_, seen)| *seen);
         members
     }
@@ -50,12 +76,25 @@ impl Chat {
     #[doc(hidden)]
     pub fn namesakes(&self, name: &str) -> Vec<PeerId> {
         let key = Name::key_of(name);
-        let diskless = self.people.present().filter(|known| known.role == Role::Diskless && known.name.key() == key);
-        let members = self.members_called(name).into_iter().map(|(id, _)| id).chain(diskless.map(|known| known.id));
-        let members = members.filter(|member| *member != self.me && !self.people.is_removed(*member));
+        let mut namesakes = Vec::new();
+        for (member, _seen) in self.members_called(name) {
+            namesakes.push(member);
+        }
+        // A member without a data directory has another id at each start, so it counts only while it is here.
+        for known in self.people.present() {
+            if known.role == Role::Diskless && known.name.key() == key {
+                namesakes.push(known.id);
+            }
+        }
+        namesakes.retain(|member| *member != self.me && !self.people.is_removed(*member));
+
         let guests = self.guests();
-        let named = guests.iter().filter(|guest| guests.own_name(guest.person).is_some_and(|own| own.key() == key));
-        members.chain(named.map(|guest| guest.person.user_id(guest.home, 0))).collect()
+        for guest in guests.iter() {
+            if guests.own_name(guest.person).is_some_and(|own| own.key() == key) {
+                namesakes.push(guest.person.user_id(guest.home, 0));
+            }
+        }
+        namesakes
     }
 
     /// Returns the id of whoever would get a private message for a name or an id.
@@ -68,6 +107,7 @@ impl Chat {
     /// a name may only have borrowed it.
     #[doc(hidden)]
     pub fn check_unambiguous(&self, given: &str) -> Result<(), AmbiguousName> {
+        // An id means one person, and so does the name of an account.
         if Name::id_in(given).is_some() || self.guests().reserved(given).is_some() {
             return Ok(());
         }
@@ -76,66 +116,108 @@ impl Chat {
         if !self.is_disputed(likeliest, others) {
             return Ok(());
         }
-        // No command would accept the id of an unrecognisable user.
-        let usable = holders.iter().rev().filter(|known| known.is_member() || self.is_recognisable(known));
+
         let mut listed = BTreeSet::new();
-        let candidates: Vec<_> = usable
-            .filter(|known| listed.insert((known.key(), known.is_member().then_some(known.id))))
-            .map(|known| Candidate { id: known.id, known_as: self.known_as(known).cloned(), seen: known.seen })
-            .collect();
-        if candidates.is_empty() { Ok(()) } else { Err(AmbiguousName { name: likeliest.name.clone(), candidates }) }
+        let mut candidates = Vec::new();
+        for holder in holders.iter().rev() {
+            // No command would accept the id of an unrecognisable user.
+            if !holder.is_member() && !self.is_recognisable(holder) {
+                continue;
+            }
+            // Each person is listed once. Members of the same name are different people if their ids differ.
+            let is_first_entry = listed.insert((holder.key(), member_id(holder)));
+            if is_first_entry {
+                candidates.push(Candidate {
+                    id: holder.id,
+                    known_as: self.known_as(holder).cloned(),
+                    seen: holder.seen,
+                });
+            }
+        }
+        if candidates.is_empty() {
+            return Ok(());
+        }
+        Err(AmbiguousName { name: likeliest.name.clone(), candidates })
     }
 
     /// Returns whom a name or an id most likely means, apart from accounts.
     pub(super) fn find_person(&self, given: &str) -> Option<Known> {
         let Some(id) = Name::id_in(given) else { return self.holders(given).pop() };
-        let author = || self.authors.iter().find(|author| author.id == id).map(|author| self.with_role(author));
-        self.people.find(given).cloned().or_else(author)
+        if let Some(met) = self.people.find(given) {
+            return Some(met.clone());
+        }
+        let author = self.authors.iter().find(|author| author.id == id)?;
+        Some(self.with_role(author))
     }
 
     /// Returns who gets a private message for a name or an id. An author whom this member has not met counts only if
     /// it could recognise them on their return.
     pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
-        self.check_unambiguous(given).ok()?;
-        self.resolve(given).filter(|known| self.is_recognisable(known)).or_else(|| self.people.find(given).cloned())
+        if self.check_unambiguous(given).is_err() {
+            return None;
+        }
+        if let Some(known) = self.resolve(given)
+            && self.is_recognisable(&known)
+        {
+            return Some(known);
+        }
+        self.people.find(given).cloned()
     }
 
     /// Returns the people whom a name may mean, the likeliest last. If nobody has it now, that is a member with a data
     /// directory, unless it is removed, or else whoever was heard of last.
     fn holders(&self, name: &str) -> Vec<Known> {
         let met = self.people.find(name);
-        if let Some(present) = met.and_then(|known| self.people.get(known.id)) {
+        // Somebody who is here under the name leaves no doubt.
+        if let Some(met) = met
+            && let Some(present) = self.people.get(met.id)
+        {
             return vec![present.clone()];
         }
         let key = Name::key_of(name);
         let mut holders = self.absent_authors();
         holders.retain(|author| author.name.key() == key);
-        // As on the roster, a nick is no claim to the name of a member who is away.
+        // A member keeps its name while it is away, as on the roster. Somebody who is known under another name has only
+        // borrowed it.
         if met.is_some_and(|known| known.role == Role::Member) {
             holders.retain(|author| !self.has_other_name(author));
         }
         holders.extend(met.cloned());
-        holders.sort_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen));
+        holders.sort_by_key(|known| Likelihood {
+            is_not_removed: !self.people.is_removed(known.id),
+            has_data_directory: known.role == Role::Member,
+            seen: known.seen,
+        });
         holders
     }
 
     /// Returns true if the likeliest holder of a name rests on the history alone, and something speaks against it.
     fn is_disputed(&self, likeliest: &Known, others: &[Known]) -> bool {
-        if let Some(met) = self.people.find(likeliest.name.as_str()) {
-            let mut namesakes = self.people.away_as(likeliest.name.as_str()).chain([met]);
+        let name = likeliest.name.as_str();
+        if let Some(met) = self.people.find(name) {
+            let mut namesakes = self.people.away_as(name).chain([met]);
             let was_met = namesakes.any(|met| met.key() == likeliest.key() && self.is_same_person(met, likeliest));
+            // This member has seen them under the name itself. Or they are from before a restore, and cannot get the
+            // message, so that it goes to the person whom this member has met.
             if was_met || self.is_former_member(likeliest) {
                 return false;
             }
         }
-        let is_rival = |other: &Known| !self.is_gone(other) && !self.is_same_person(other, likeliest);
-        self.has_other_name(likeliest) || others.iter().any(is_rival)
+        // They may only have borrowed the name.
+        if self.has_other_name(likeliest) {
+            return true;
+        }
+        // Somebody else has had the name too, and may come back.
+        others.iter().any(|other| !self.is_gone(other) && !self.is_same_person(other, likeliest))
     }
 
     /// Returns the name under which this member last met somebody, or else the one in the list of guests.
     fn known_as(&self, known: &Known) -> Option<&Name> {
-        let met = self.people.find(&known.id.to_string()).map(|met| &met.name);
-        met.or_else(|| self.guests().own_name(self.guests().current(Person::of(known.id))))
+        if let Some(met) = self.people.find(&known.id.to_string()) {
+            return Some(&met.name);
+        }
+        let guests = self.guests();
+        guests.own_name(guests.current(Person::of(known.id)))
     }
 
     fn was_met(&self, known: &Known) -> bool {
@@ -146,14 +228,22 @@ impl Chat {
         self.known_as(author).is_some_and(|name| name.key() != author.name.key())
     }
 
-    /// Users are matched by name, unless the history shows that a guest has followed a client.
+    /// Returns true if two entries are the same person. Users are matched by name, unless the history shows that a guest
+    /// on the web page has taken the name of a gateway's client.
     fn is_same_person(&self, earlier: &Known, later: &Known) -> bool {
+        if !earlier.is(later) {
+            return false;
+        }
         let was_client = earlier.role == Role::User && is_client_id(earlier.id);
         // The id alone is no proof, as 0.1.3 does not mark its clients. The page sends keys, and gateways never do.
         let is_from_page = !is_client_id(later.id) && self.authors.uses_keys(later.id);
-        earlier.is(later) && (!was_client || !is_from_page || self.is_recognisable(later))
+        if was_client && is_from_page {
+            return self.is_recognisable(later);
+        }
+        true
     }
 
+    /// Returns true if this member could tell that somebody who connects is this person, back again.
     fn is_recognisable(&self, known: &Known) -> bool {
         match known.role {
             Role::Member => !self.is_former_member(known),
@@ -171,8 +261,10 @@ impl Chat {
         }
     }
 
-    /// A message does not say whether a user is a guest, whose mail no namesake may get. Only the member that the user
-    /// wrote through is sure to pass on the record of that, and only until a new guest URL wipes it out.
+    /// Returns true if a user in the history may have been a guest, whose messages must not go to a namesake.
+    ///
+    /// A message does not say whether its author is a guest. Only the member that the user wrote through, their home, is
+    /// sure to pass on the record of that, and only until a new guest URL wipes it out.
     fn may_have_been_guest(&self, user: &Known) -> bool {
         let (number, _) = user.id.uuid().as_u64_pair();
         let is_home_here = self.people.present().any(|home| group::user_id(home.id, number) == user.id);
@@ -187,24 +279,34 @@ impl Chat {
 
     /// Returns the authors whom this member has not met since their latest message.
     pub(super) fn absent_authors(&self) -> Vec<Known> {
-        // A guest has another id on each visit.
-        let identity = |known: &Known| (Person::of(known.id), known.is_member().then_some(known.id));
+        // A guest has another id on each visit, so only members are told apart by their whole id.
+        let identity = |known: &Known| (Person::of(known.id), member_id(known));
         let mut authors: Vec<_> = self.authors.iter().map(|author| self.with_role(author)).collect();
         authors.sort_by_key(|author| author.seen);
-        let mut latest: BTreeMap<_, _> = authors.into_iter().map(|author| (identity(&author), author)).collect();
+        let mut latest = BTreeMap::new();
+        for author in authors {
+            latest.insert(identity(&author), author);
+        }
+
         for met in self.people.all() {
-            let is_outdated = |author: &Known| author.seen <= met.seen || self.people.get(met.id).is_some();
-            if latest.get(&identity(met)).is_some_and(is_outdated) {
+            let Some(author) = latest.get(&identity(met)) else { continue };
+            let is_here = self.people.get(met.id).is_some();
+            if is_here || author.seen <= met.seen {
                 latest.remove(&identity(met));
             }
         }
         latest.into_values().collect()
     }
 
-    /// Returns an author as a guest if the facts say so.
+    /// Returns an author with the role of a guest, if they are known to be one or to have had an account.
     fn with_role(&self, author: &Known) -> Known {
         let mut known = author.clone();
         known.review_role(|id| self.is_guest(Person::of(id)) || self.guests().has_had_account(Person::of(id)));
         known
     }
+}
+
+/// Returns the id of a member, or `None` for a guest or another user.
+fn member_id(known: &Known) -> Option<PeerId> {
+    if known.is_member() { Some(known.id) } else { None }
 }

@@ -1,4 +1,17 @@
-//! The private messages that this member has taken from their authors.
+//! Sends private messages, and keeps them for as long as their recipient is away.
+//!
+//! Suppose that Ana writes to Ben, whose laptop is closed. Her member is then responsible for the message:
+//!
+//! 1. [`Chat::keep`] works out whom `ben` means, and stores the message in the *mailbox*, the queue of outgoing messages.
+//! 2. When Ben is back, [`Chat::poll_deliveries`] hands the message to the caller, which sends it. This crate does no I/O.
+//! 3. [`Chat::handle_delivered`] takes the outcome. After a failure the message stays, and is tried again. After a
+//!    success, or when it has waited too long, it is deleted. Ana hears of each outcome through a [`Notice::Kept`].
+//!
+//! Meanwhile a copy may be *deposited* with another member, which can deliver it while Ana's member is off too.
+//!
+//! Ana's client may also send the same message twice, for example because the answer to its first request was lost. If it
+//! gives the message a key, the *fingerprint* of author, recipient, key and text identifies the repeat in a deduplication
+//! table, so that Ben gets it only once.
 
 use std::time::Duration;
 
@@ -8,9 +21,10 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::action::Notice;
+use crate::guests::Guests;
 use crate::id::{MessageKey, Person};
 use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
-use crate::people::{Known, Role};
+use crate::people::{Known, People, Role};
 use crate::record::Record;
 use crate::repeats::{Fingerprint, FirstSending, Progress};
 use crate::retention::{LIFETIME, UNREAD_LIFETIME};
@@ -24,31 +38,22 @@ impl Chat {
     /// See [`KeepError`].
     pub fn keep(&mut self, id: MessageId, from: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
         group::text::check(&text)?;
-        let author = self.people.get(from).filter(|_| !self.facts.is_removed(Person::of(from)));
-        let from = (from, author.ok_or(group::Ended)?.name.clone());
-        if self.is_ambiguous(to) {
-            return Err(KeepError::Ambiguous(to.into()));
-        }
-        let Some(to) = self.find_recipient(to) else {
-            self.check_unambiguous(to).map_err(KeepError::Several)?;
-            let lapsed = self.guests().lapsed_accounts().find(|account| account.name.key() == Name::key_of(to));
-            return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
-        };
-        if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
-            let lapsed = self.guests().lapsed(self.guests().current(Person::of(to.id)));
-            return Err(lapsed.map_or(KeepError::Revoked(to.name), |account| KeepError::Lapsed(account.name)));
-        }
+        let author_name = self.author_name(from)?;
+        let recipient = self.checked_recipient(to)?;
+        let is_recipient_here = self.people.here(&recipient).is_some();
         let letter = Letter {
             id,
-            from,
-            to,
+            from: (from, author_name),
+            to: recipient,
             text,
             sent_at: now.wall,
             sent_as: Some(id),
             attempt: Attempt::Due,
             is_deposited: false,
         };
-        self.mailbox.check_room(&letter, self.me, self.people.here(&letter.to).is_some())?;
+        self.mailbox.check_room(&letter, self.me, is_recipient_here)?;
+
+        // Even a message to somebody who is here goes through the mailbox, so that it cannot overtake an older one.
         let kept = letter.kept(KeptState::Waiting);
         self.actions.store([letter.record()]);
         self.mailbox.add(letter, now.instant);
@@ -58,47 +63,52 @@ impl Chat {
 
     /// Returns the waiting messages to send now. `next_id` gives out ids of this run's private messages.
     pub fn poll_deliveries(&mut self, next_id: impl FnMut() -> MessageId, now: Timestamp) -> Vec<Private> {
-        if !std::mem::take(&mut self.has_mail) {
+        // This is called after every input, so the mailbox is searched only if a message may have become due.
+        if !self.has_mail {
             return Vec::new();
         }
+        self.has_mail = false;
+
         let guests = self.facts.guests();
-        let lifetime = |to: &Known| match to.role {
-            Role::Guest if guests.is_gone(Person::of(to.id)) && self.people.here(to).is_none() => Duration::ZERO,
-            _ if to.is_member() || guests.has_had_account(Person::of(to.id)) => UNREAD_LIFETIME,
-            _ => LIFETIME,
-        };
-        let expired = self.mailbox.expire(lifetime, now);
+        let expired = self.mailbox.expire(|recipient| longest_wait(recipient, guests, &self.people), now);
         self.report(expired);
         self.mailbox.poll(&self.people, next_id)
     }
 
     /// Takes the outcome of a private message, which may be one from [`poll_deliveries`](Self::poll_deliveries).
     pub fn handle_delivered(&mut self, id: MessageId, delivered: bool) {
-        self.actions.store(self.repeats.handle_attempt(id, delivered));
-        let kept = self.mailbox.handle_outcome(id, delivered);
-        self.report(kept);
+        // A message may also be sent without waiting in the mailbox. Then at most the deduplication table knows it.
+        let changed_row = self.repeats.handle_attempt(id, delivered);
+        self.actions.store(changed_row);
+        let outcome = self.mailbox.handle_outcome(id, delivered);
+        self.report(outcome);
     }
 
-    /// Notes whether another member holds a waiting message for its recipient.
+    /// Notes whether another member holds a copy of a waiting message for its recipient.
     #[doc(hidden)]
     pub fn handle_deposited(&mut self, id: MessageId, is_deposited: bool) {
+        // There is nothing to report if the message has stopped waiting, or was known to be deposited.
+        let Some(letter) = self.mailbox.set_deposited(id, is_deposited) else { return };
         // If the recipient is here, the author waits for the outcome of the delivery instead.
-        let letter = self.mailbox.set_deposited(id, is_deposited).filter(|it| self.people.here(&it.to).is_none());
-        let kept = letter.map(|letter| letter.kept(KeptState::Waiting));
-        self.report(kept);
+        if self.people.here(&letter.to).is_some() {
+            return;
+        }
+        let kept = letter.kept(KeptState::Waiting);
+        self.report([kept]);
     }
 
-    /// Notes that such a member has delivered it.
+    /// Notes that a member with which a waiting message was deposited has delivered it.
     #[doc(hidden)]
     pub fn handle_delivered_elsewhere(&mut self, id: MessageId) {
-        let kept = self.mailbox.end_as_delivered(id);
-        self.report(kept);
+        let delivered = self.mailbox.end_as_delivered(id);
+        self.report(delivered);
     }
 
-    /// Notes a message with a key, or another attempt to deliver it.
+    /// Enters a message with a key into the deduplication table, or updates its entry for another attempt to deliver it.
     #[doc(hidden)]
     pub fn remember_sending(&mut self, fingerprint: Fingerprint, first: FirstSending) {
-        self.actions.store(self.repeats.remember(fingerprint, first));
+        let changed_rows = self.repeats.remember(fingerprint, first);
+        self.actions.store(changed_rows);
     }
 
     /// Returns the messages of all authors that wait here, the oldest first.
@@ -107,53 +117,128 @@ impl Chat {
         self.mailbox.letters().map(|letter| letter.kept(KeptState::Waiting))
     }
 
-    /// Returns one of them with its text.
+    /// Returns a message that waits here, with its text.
     #[doc(hidden)]
     pub fn waiting_message(&self, id: MessageId) -> Option<Private> {
-        self.mailbox.letters().find(|letter| letter.id == id).map(Letter::private)
+        let letter = self.mailbox.letters().find(|letter| letter.id == id)?;
+        Some(letter.private())
     }
 
     /// Returns what a message has in common with its repeats, unless its recipient is unknown.
     #[doc(hidden)]
     pub fn fingerprint(&self, from: PeerId, to: &str, key: MessageKey, text: &str) -> Option<Fingerprint> {
-        let original = |id| self.guests().identities(Person::of(id)).pop();
-        let to = self.find_recipient(to)?;
-        let recipient = if to.role == Role::Guest { format!("guest {}", original(to.id)?) } else { to.key() };
-        Some(Fingerprint::new(original(from)?, &recipient, key, text))
+        // Renewing an account gives its person another identity. The first one is used, so that a repeat is recognised
+        // even if the author's or the recipient's account was renewed in between.
+        let recipient = self.find_recipient(to)?;
+        let recipient_key = if recipient.role == Role::Guest {
+            format!("guest {}", self.first_identity(recipient.id)?)
+        } else {
+            recipient.key()
+        };
+        let author = self.first_identity(from)?;
+        Some(Fingerprint::new(author, &recipient_key, key, text))
     }
 
-    /// Returns the recent message with a fingerprint.
+    /// Looks up a fingerprint in the deduplication table. If it is there, a message with that fingerprint is a repeat.
     #[doc(hidden)]
     pub fn first_sending(&self, fingerprint: Fingerprint, now: Timestamp) -> Option<FirstSending> {
         self.repeats.recall(fingerprint, now)
     }
 
-    /// Describes such a message as [`keep`](Self::keep) would, if it waits or is delivered.
+    /// Returns the answer to a repeat: the state of the first message, in the form that [`keep`](Self::keep) returns.
+    /// It is `None` unless that message waits or is delivered.
     #[doc(hidden)]
     pub fn as_kept(&self, first: FirstSending, from: PeerId, to: &str) -> Option<Kept> {
         if first.progress != Progress::Delivered {
             return self.all_waiting().find(|kept| kept.id == first.id);
         }
-        let to = self.find_recipient(to)?;
+        // A delivered message has left the mailbox, so the repeat must supply its author and recipient.
+        let recipient = self.find_recipient(to)?;
         Some(Kept {
             id: first.id,
             author: Person::of(from),
-            to: to.name,
-            to_id: to.id,
+            to: recipient.name,
+            to_id: recipient.id,
             sent_at: first.sent_at,
             state: KeptState::Delivered,
             is_deposited: false,
         })
     }
 
+    /// Tells the authors what has become of their messages, and deletes the stored rows of those that have stopped waiting.
     pub(super) fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
         for kept in outcomes {
             if kept.state != KeptState::Waiting {
                 self.actions.store([Record::delete(Record::KEPT, &kept.id)]);
+                // An author's messages to one recipient go out one at a time, so the next one may be due.
                 self.has_mail = true;
             }
-            self.actions.store(self.repeats.handle_kept(kept.id, kept.state));
+            let changed_row = self.repeats.handle_kept(kept.id, kept.state);
+            self.actions.store(changed_row);
             self.actions.notify(Notice::Kept(kept));
         }
     }
+
+    /// Returns the name of a message's author, unless they have left or were removed.
+    fn author_name(&self, author: PeerId) -> Result<Name, group::Ended> {
+        let Some(known) = self.people.get(author) else { return Err(group::Ended) };
+        if self.facts.is_removed(Person::of(author)) {
+            return Err(group::Ended);
+        }
+        Ok(known.name.clone())
+    }
+
+    /// Returns whom a name or an id means, or the reason why no message can wait for them.
+    fn checked_recipient(&self, to: &str) -> Result<Known, KeepError> {
+        // If both an account and a member have the name, a guess could give a private text to the wrong person.
+        if self.is_ambiguous(to) {
+            return Err(KeepError::Ambiguous(to.into()));
+        }
+        let Some(recipient) = self.find_recipient(to) else { return Err(self.why_not_found(to)) };
+
+        // Only a guest needs a valid link to come back, and one who is still connected can get the message without it.
+        if recipient.role != Role::Guest || self.people.here(&recipient).is_some() {
+            return Ok(recipient);
+        }
+        let guests = self.guests();
+        let person = Person::of(recipient.id);
+        let has_valid_link = guests.get(person).is_some();
+        if has_valid_link {
+            return Ok(recipient);
+        }
+        match guests.lapsed(guests.current(person)) {
+            // The link has ended, but the account remains, and a member can renew it.
+            Some(account) => Err(KeepError::Lapsed(account.name)),
+            None => Err(KeepError::Revoked(recipient.name)),
+        }
+    }
+
+    /// Returns the most helpful error for a name or an id that matches no single recipient.
+    fn why_not_found(&self, to: &str) -> KeepError {
+        if let Err(candidates) = self.check_unambiguous(to) {
+            return KeepError::Several(candidates);
+        }
+        let key = Name::key_of(to);
+        match self.guests().lapsed_accounts().find(|account| account.name.key() == key) {
+            Some(account) => KeepError::Lapsed(account.name.clone()),
+            None => KeepError::Unknown(to.into()),
+        }
+    }
+
+    /// Returns the identity that a person had before any renewal of their account.
+    fn first_identity(&self, id: PeerId) -> Option<Person> {
+        let mut latest_first = self.guests().identities(Person::of(id));
+        latest_first.pop()
+    }
+}
+
+/// Returns how long a message may wait for a recipient.
+fn longest_wait(recipient: &Known, guests: &Guests, people: &People) -> Duration {
+    let person = Person::of(recipient.id);
+    let can_never_return = recipient.role == Role::Guest && guests.is_gone(person);
+    if can_never_return && people.here(recipient).is_none() {
+        return Duration::ZERO;
+    }
+    // Members and people with an account are expected back, even after a long holiday. A passing visitor is not.
+    if recipient.is_member() || guests.has_had_account(person) { UNREAD_LIFETIME } else { LIFETIME }
 }

@@ -1,4 +1,11 @@
-//! The private messages that a member keeps for its owner.
+//! Keeps the private messages to this member itself until somebody has read them.
+//!
+//! Once a member has confirmed a private message, its sender deletes it. If the member then stopped before anybody had
+//! looked, the message would be lost. So it is stored in an *inbox*, from which the next run can show it again.
+//!
+//! Who must read it depends on the front end. For a program, it is enough that [`Chat::mark_seen`] says that the message
+//! was passed on. But a terminal may print Ana's message while Ben is at lunch. So it uses
+//! [`Chat::receive_for_person`], and the message stays until [`Chat::mark_read`] says that Ben has seen it.
 
 use group::{Now, Private};
 use history::MessageId;
@@ -30,7 +37,8 @@ impl Chat {
     /// Forgets a private message that this member's owner has read.
     #[doc(hidden)]
     pub fn mark_read(&mut self, id: MessageId) {
-        self.actions.store(self.inbox.remove(id));
+        let deletion = self.inbox.remove(id);
+        self.actions.store(deletion);
     }
 
     /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.
@@ -38,12 +46,12 @@ impl Chat {
         self.inbox.all()
     }
 
-    /// Returns true if a private message is among those.
+    /// Returns true if this member [keeps](Self::receive) a private message for its reader.
     pub fn is_unseen(&self, id: MessageId) -> bool {
         self.inbox.has(id)
     }
 
-    /// Returns those that arrived before this run.
+    /// Returns the unseen private messages that arrived before this member last started.
     #[doc(hidden)]
     pub fn unseen_of_earlier_runs(&self) -> Vec<Private> {
         self.inbox.of_earlier_runs()
@@ -68,6 +76,7 @@ impl Chat {
     }
 
     fn add_unseen(&mut self, private: Private, sender: PeerId, awaits: Awaits, now: Now) -> bool {
+        // The users of a member, such as guests, have their own quota, so that they cannot crowd out members' messages.
         let is_from_user = private.from_id != sender;
         let Some(record) = self.inbox.add(private, is_from_user, awaits, now) else { return false };
         self.actions.store([record]);
