@@ -1,4 +1,11 @@
-//! The latest messages, to which replies, reactions, edits and retractions refer (pure).
+//! A cache of the latest messages, from which the console quotes when something refers to one of them (pure).
+//!
+//! A reply, a reaction or a retraction carries only the id of its message, but its line must name the author and the text.
+//!
+//! Edits make this harder. When Ana corrects `db1` to `db2`, three things arrive, in any order: the *correction*, which is
+//! a message with an id of its own; the notice that it replaces the first version; and the retraction of that first
+//! version. The reader should see one edit and no retraction, and a reply to either id should quote `db2`. So the cache
+//! keeps each [`Version`] separately, and links them by the id of the first.
 
 use std::collections::VecDeque;
 
@@ -14,6 +21,7 @@ const MAX_REMEMBERED: usize = 1000;
 /// Stands for a text that an edit has removed, until the correction arrives.
 const BEING_EDITED: &str = "(edited)";
 
+/// The latest versions of all authors, in the order of their arrival.
 #[derive(Debug, Default)]
 pub(super) struct Recent(VecDeque<Version>);
 
@@ -23,10 +31,13 @@ struct Version {
     id: MessageId,
     /// The id of the first version, which all versions share.
     original: MessageId,
+    /// The earlier versions, the first one first.
     replaces: Vec<MessageId>,
     author: PeerId,
     quote: Quote,
+    /// True if it addresses the reader, or replies to them.
     calls: bool,
+    /// True if a later version is known to exist.
     is_replaced: bool,
 }
 
@@ -48,13 +59,14 @@ impl Recent {
         has_called
     }
 
-    /// Notes an edit. Returns a line if the correction came first, and so was shown without its mark.
+    /// Notes that the message `id` replaces others. Returns a line if it was already printed as an ordinary message.
     pub(super) fn handle_edit(&mut self, id: MessageId, replaces: &[MessageId]) -> Option<Shown> {
         self.mark_replaced(replaces);
-        let unmarked = self.0.iter_mut().find(|known| known.id == id && known.replaces.is_empty())?;
-        unmarked.original = *replaces.first()?;
-        unmarked.replaces = replaces.to_vec();
-        let Quote { author, text } = &unmarked.quote;
+        // Otherwise the correction is still to come, or has come with its links to the earlier versions.
+        let correction = self.0.iter_mut().find(|known| known.id == id && known.replaces.is_empty())?;
+        correction.original = *replaces.first()?;
+        correction.replaces = replaces.to_vec();
+        let Quote { author, text } = &correction.quote;
         Some(Shown::News(format!("**{author} edited a message to: {}**", escape(text))))
     }
 
@@ -63,10 +75,12 @@ impl Recent {
         let is_corrected = self.0.iter().any(|known| known.replaces.contains(&id));
         let version = self.0.iter_mut().find(|known| known.id == id)?;
         if version.is_replaced || is_corrected {
+            // The entry stays, so that replies can still name its author.
             version.is_replaced = true;
             version.quote.text = BEING_EDITED.into();
             return None;
         }
+        // The message is retracted as a whole, so no version of it may be quoted again.
         let author = version.quote.author.clone();
         let original = version.original;
         self.0.retain(|known| known.original != original);
@@ -78,19 +92,24 @@ impl Recent {
         self.latest(id).map(|version| version.quote.clone())
     }
 
+    /// Returns who wrote a message, given the id of any version.
     pub(super) fn author(&self, id: MessageId) -> Option<PeerId> {
         self.latest(id).map(|version| version.author)
     }
 
     fn latest(&self, id: MessageId) -> Option<&Version> {
         let versions = self.0.iter().filter(|known| known.id == id || known.replaces.contains(&id));
+        // Each version lists all earlier ones, so the latest has the longest list.
         versions.max_by_key(|version| version.replaces.len())
     }
 
+    /// Notes that these versions of one message, the first one first, have a later one.
     fn mark_replaced(&mut self, ids: &[MessageId]) {
-        for known in self.0.iter_mut().filter(|known| ids.contains(&known.id)) {
-            known.is_replaced = true;
-            known.original = ids[0];
+        for known in &mut self.0 {
+            if ids.contains(&known.id) {
+                known.is_replaced = true;
+                known.original = ids[0];
+            }
         }
     }
 }

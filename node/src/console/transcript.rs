@@ -1,5 +1,19 @@
-//! The live messages, with their rooms, quotes, reactions, edits and retractions. A pipe gets each text as it was sent.
+//! Turns each public message into the lines that the console prints, and decides whether they ring the reader's bell.
+//!
+//! A terminal cannot change a line that it has printed. So replies, reactions, edits and retractions get lines of their
+//! own, which quote the message that they are about. If Ben answers Ana and Cy then reacts, these lines are added:
+//!
+//! ```text
+//! **ben replies to ana: I am restarting db1**      above Ben's own text
+//! **cy reacted 👍 to ana: I am restarting db1**
+//! ```
+//!
+//! The quotes come from a cache of [recent](Recent) messages. If a reaction is about an older one, that is looked up in
+//! the history, and the line is printed when the answer comes.
+//!
+//! All this is only for terminals. Scripts read a pipe, so that gets each text as it was sent.
 
+use chat::Callees;
 use folkmoot::mention::Callee;
 use folkmoot::text::escape;
 use folkmoot::{Annotation, Message, MessageId, Node, Reaction, Update};
@@ -22,10 +36,18 @@ pub(super) struct Transcript {
     node: Node,
     is_on_terminal: bool,
     recent: Recent,
+    /// The lines of reactions that wait for the history to return their message.
     lookups: FuturesOrdered<LocalBoxFuture<'static, Option<Shown>>>,
-    /// Reactions from before joining whose message is not on the screen. If it was edited, it may still come.
-    orphans: Vec<(MessageId, Row)>,
+    orphans: Vec<Orphan>,
+    /// The latest alert of which only the headline was printed.
     last_folded: Option<MessageId>,
+}
+
+/// A reaction from before this member joined, whose message has not been printed. If that message was edited, its
+/// correction comes later in the history, and the reaction is printed below it.
+struct Orphan {
+    target: MessageId,
+    reaction: Row,
 }
 
 impl Transcript {
@@ -42,15 +64,25 @@ impl Transcript {
 
     /// Returns the line about a change to an earlier message, if the update is one.
     pub(super) fn handle_change(&mut self, update: &Update) -> Option<Shown> {
-        Some(Shown::News(match update {
-            Update::Retracted(id) => format!("**{} retracted a message**", self.recent.forget(*id)?),
-            Update::TakenDown(id, by) => format!("**{by} took down a message from {}**", self.recent.forget(*id)?),
-            Update::Edited(id, replaces) if self.is_on_terminal => return self.recent.handle_edit(*id, replaces),
-            _ => return None,
-        }))
+        match update {
+            // A retraction gets no line if the message is not among the recent ones, or if it is only part of an edit.
+            Update::Retracted(id) => {
+                let author = self.recent.forget(*id)?;
+                Some(Shown::News(format!("**{author} retracted a message**")))
+            }
+            Update::TakenDown(id, by) => {
+                let author = self.recent.forget(*id)?;
+                Some(Shown::News(format!("**{by} took down a message from {author}**")))
+            }
+            Update::Edited(id, replaces) if self.is_on_terminal => self.recent.handle_edit(*id, replaces),
+            _ => None,
+        }
     }
 
-    /// Returns the lines for a message. `said` is its plain line, which the reader's own messages lack.
+    /// Returns the lines for a message.
+    ///
+    /// `said` is its plain line, which says whether the text addresses the reader. It is `None` for a message that the
+    /// reader has just written.
     pub(super) fn handle_message(
         &mut self,
         message: &Message,
@@ -59,22 +91,42 @@ impl Transcript {
         callee: &Callee,
     ) -> Vec<Shown> {
         if !self.is_on_terminal {
-            return self.pipe(message, annotation, said).into_iter().collect();
+            return Vec::from_iter(self.handle_piped(message, annotation, said));
         }
-        let row = Row::new(message, annotation, self.node.rooms().known().read(message, annotation));
-        if let Some(target) = annotation.reply_to.filter(|_| Reaction::of(&message.text, annotation).is_some()) {
-            return self.react(row, target, message.earlier).into_iter().collect();
+        let row = self.row_of(message, annotation);
+        if let Some(target) = annotation.reply_to
+            && Reaction::of(&message.text, annotation).is_some()
+        {
+            return Vec::from_iter(self.handle_reaction(row, target, message.earlier));
         }
-        let mut lines = Vec::from_iter(annotation.reply_to.map(|target| self.quote(target, message)));
-        let is_answer = annotation.reply_to.and_then(|target| self.recent.author(target)) == Some(self.node.id());
-        let has_called = self.recent.add(message, annotation, row.quote(), is_answer || callee.is_addressed(message));
-        let calls = said.as_ref().is_some_and(|said| said.calls || is_answer) && !message.earlier && !has_called;
+
+        let mut lines = Vec::new();
+        if let Some(parent) = annotation.reply_to {
+            lines.push(self.reply_line(parent, message));
+        }
+
+        let replies_to_reader = self.replies_to_reader(message, annotation);
+        let is_for_reader = replies_to_reader || callee.is_addressed(message);
+        let earlier_version_has_called = self.recent.add(message, annotation, row.quote(), is_for_reader);
+        let calls = match said {
+            // An old message rings no bell, and neither does the correction of one that has rung it.
+            Some(said) => (said.calls || replies_to_reader) && !message.earlier && !earlier_version_has_called,
+            None => false,
+        };
         // The reader's own message gets a line too, which waits for its number or handle.
         lines.push(Shown::Said(Said { calls, ..row.said(message.sent_at) }));
-        let adopted = self.orphans.extract_if(.., |(target, _)| annotation.replaces.contains(target));
-        lines.extend(adopted.filter_map(|(_, reaction)| reaction_line(&reaction, Some(row.quote()), true)));
-        if row.has_details() && self.last_folded.replace(message.id).is_none() {
-            lines.push(Shown::News("**/show unfolds the latest alert, and /show #N any other**".into()));
+
+        // If this is a correction, reactions to its earlier versions may have waited for it.
+        for orphan in self.orphans.extract_if(.., |orphan| annotation.replaces.contains(&orphan.target)) {
+            lines.extend(reaction_line(&orphan.reaction, Some(row.quote()), true));
+        }
+
+        if row.has_details() {
+            // The hint is printed only below the first folded alert.
+            if self.last_folded.is_none() {
+                lines.push(Shown::News("**/show unfolds the latest alert, and /show #N any other**".into()));
+            }
+            self.last_folded = Some(message.id);
         }
         lines
     }
@@ -82,27 +134,31 @@ impl Transcript {
     /// Notes a message that gets no line, so that replies and reactions can still quote it.
     pub(super) fn remember(&mut self, message: &Message, annotation: &Annotation) {
         if Reaction::of(&message.text, annotation).is_none() {
-            let row = Row::new(message, annotation, self.node.rooms().known().read(message, annotation));
-            self.recent.add(message, annotation, row.quote(), false);
+            let quote = self.row_of(message, annotation).quote();
+            self.recent.add(message, annotation, quote, false);
         }
     }
 
     /// Waits for the line of a reaction whose message had to be looked up. Cancelling this loses nothing.
     pub(super) async fn next(&mut self) -> Vec<Shown> {
         match self.lookups.next().await {
-            Some(line) => line.into_iter().collect(),
+            Some(line) => Vec::from_iter(line),
             None => future::pending().await,
         }
     }
 
+    /// Returns the latest alert of which only the headline was printed. A bare `/show` unfolds it.
     pub(super) fn last_folded(&self) -> Option<MessageId> {
         self.last_folded
     }
 
-    fn pipe(&mut self, message: &Message, annotation: &Annotation, said: Option<Said>) -> Option<Shown> {
-        // A pipe quotes nothing, and shows an edit as a message and a retraction.
+    /// Returns the line of a message for a pipe.
+    fn handle_piped(&mut self, message: &Message, annotation: &Annotation, said: Option<Said>) -> Option<Shown> {
+        // A pipe quotes nothing, so only the author is remembered, for the line about a retraction. Without the
+        // annotation, an edit shows as a message and a retraction.
         let quote = Quote { author: message.from.to_string(), text: String::new() };
         self.recent.add(message, &Annotation::default(), quote, false);
+
         let mut said = said?;
         if let Some(file) = &annotation.file {
             said.body = Body::verbatim(notices::with_fetch(&message.text, file.id));
@@ -110,33 +166,64 @@ impl Transcript {
         Some(Shown::Said(said))
     }
 
-    fn react(&mut self, reaction: Row, target: MessageId, is_earlier: bool) -> Option<Shown> {
-        let quote = self.recent.quote(target);
-        if quote.is_none() && is_earlier {
-            self.orphans.push((target, reaction));
-            self.orphans.truncate(MAX_ORPHANS);
+    /// Returns the line of a reaction, unless that has to wait. `is_earlier` says that it is from before joining.
+    fn handle_reaction(&mut self, reaction: Row, target: MessageId, is_earlier: bool) -> Option<Shown> {
+        if let Some(quote) = self.recent.quote(target) {
+            return reaction_line(&reaction, Some(quote), is_earlier);
+        }
+        // An old reaction is not worth a line unless its message gets one.
+        if is_earlier {
+            if self.orphans.len() < MAX_ORPHANS {
+                self.orphans.push(Orphan { target, reaction });
+            }
             return None;
         }
-        if quote.is_some() || self.lookups.len() >= MAX_LOOKUPS {
-            return reaction_line(&reaction, quote, is_earlier);
+        if self.lookups.len() >= MAX_LOOKUPS {
+            return reaction_line(&reaction, None, is_earlier);
         }
+
         let node = self.node.clone();
-        let lookup = async move { node.archive().find(target).await.ok()?.map(|post| Row::from(&post).quote()) };
-        self.lookups.push_back(lookup.map(move |quote| reaction_line(&reaction, quote, is_earlier)).boxed_local());
+        let lookup = async move {
+            let quote = match node.archive().find(target).await {
+                Ok(Some(post)) => Some(Row::from(&post).quote()),
+                Ok(None) | Err(_) => None,
+            };
+            reaction_line(&reaction, quote, is_earlier)
+        };
+        self.lookups.push_back(lookup.boxed_local());
         None
     }
 
-    fn quote(&self, target: MessageId, reply: &Message) -> Shown {
+    /// Returns true if a message calls the reader by replying to a recent message of theirs.
+    ///
+    /// A reply to an older one is left to the search for [missed calls](super::missed), which can read the history.
+    fn replies_to_reader(&self, message: &Message, annotation: &Annotation) -> bool {
+        match Callees::of(message, annotation) {
+            Callees::MentionedAndAuthorOf(parent) => self.recent.author(parent) == Some(self.node.id()),
+            Callees::Mentioned | Callees::Nobody => false,
+        }
+    }
+
+    /// Returns the line above a reply, which says what it answers.
+    fn reply_line(&self, parent: MessageId, reply: &Message) -> Shown {
         let by = &reply.from;
-        Shown::News(match self.recent.quote(target) {
+        let line = match self.recent.quote(parent) {
             Some(Quote { author, text }) => format!("**{by} replies to {author}: {}**", escape(&text)),
             None => format!("**{by} replies to an earlier message**"),
-        })
+        };
+        Shown::News(line)
+    }
+
+    fn row_of(&self, message: &Message, annotation: &Annotation) -> Row {
+        let parts = self.node.rooms().known().read(message, annotation);
+        Row::new(message, annotation, parts)
     }
 }
 
+/// Returns the line of a reaction. `target` is the message that it is about, if that is known.
 fn reaction_line(reaction: &Row, target: Option<Quote>, is_earlier: bool) -> Option<Shown> {
+    let line = reaction.as_reaction(|| target)?;
+    let text = escape(&line).into();
     // News gets the present time, which would misdate an earlier acknowledgement.
-    let shown = if is_earlier { Shown::Answer } else { Shown::News };
-    reaction.as_reaction(|| target).map(|line| shown(escape(&line).into()))
+    if is_earlier { Some(Shown::Answer(text)) } else { Some(Shown::News(text)) }
 }

@@ -1,6 +1,11 @@
-//! The messages that were searched for calls while they were unconfirmed (pure).
+//! Remembers which unconfirmed messages have been searched for calls, so that no call is listed twice (pure).
 //!
-//! They have no index to go on from. But each author's run numbers its messages, so a few ranges describe a whole pool.
+//! For the confirmed history, one index says how far the search has come. But while a group has no quorum, its messages
+//! wait in the *pool* without an index, and there may be thousands of them. Each has an id that consists of a *session*,
+//! which is one run of its author's member, and a number that counts up within that session. So a few ranges describe a
+//! whole pool: Ana's messages 1, 2, 3 and 7 and Ben's 1 and 2 become `ana 1–3`, `ana 7–7` and `ben 1–2`.
+//!
+//! The ranges are stored as JSON in the data directory, so the names of their fields must stay.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -12,13 +17,14 @@ use serde::{Deserialize, Serialize};
 /// The most ranges remembered: as many as a pool has sessions.
 const MAX_SPANS: usize = 4096;
 
-/// The ranges, beginning with those that left the pool longest ago.
+/// The searched messages as ranges, beginning with those that left the pool longest ago.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Examined(Vec<Span>);
 
-/// The same ranges, arranged for many lookups.
+/// The ranges of [`Examined`] by session, for a search that looks up many messages.
 pub(super) struct ExaminedIds(BTreeMap<Session, Vec<RangeInclusive<u64>>>);
 
+/// Consecutive messages of one session. Both ends are included.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Span {
     session: Session,
@@ -27,18 +33,13 @@ struct Span {
 }
 
 impl Examined {
-    /// Adds all entries of a pool.
+    /// Adds all entries of a pool that has been searched.
     pub(super) fn add(&mut self, pool: &BTreeSet<MessageId>) {
-        let mut added = Vec::<Span>::new();
-        for &MessageId { session, number } in pool {
-            match added.last_mut() {
-                Some(span) if span.session == session && span.last + 1 == number => span.last = number,
-                _ => added.push(Span { session, first: number, last: number }),
-            }
-        }
-        self.0.retain(|span| !span.ids().all(|id| pool.contains(&id)));
-        self.0.extend(added);
-        self.0.drain(..self.0.len().saturating_sub(MAX_SPANS));
+        // A range that is still in the pool as a whole is about to be added again, perhaps as part of a longer one.
+        self.0.retain(|span| !span.is_within(pool));
+        self.0.extend(spans_of(pool));
+        let excess = self.0.len().saturating_sub(MAX_SPANS);
+        self.0.drain(..excess);
     }
 
     pub(super) fn ids(&self) -> ExaminedIds {
@@ -52,14 +53,27 @@ impl Examined {
 
 impl ExaminedIds {
     pub(super) fn contains(&self, id: MessageId) -> bool {
-        self.0.get(&id.session).is_some_and(|ranges| ranges.iter().any(|range| range.contains(&id.number)))
+        let Some(ranges) = self.0.get(&id.session) else { return false };
+        ranges.iter().any(|range| range.contains(&id.number))
     }
 }
 
 impl Span {
-    fn ids(self) -> impl Iterator<Item = MessageId> {
-        (self.first..=self.last).map(move |number| MessageId { session: self.session, number })
+    fn is_within(self, pool: &BTreeSet<MessageId>) -> bool {
+        (self.first..=self.last).all(|number| pool.contains(&MessageId { session: self.session, number }))
     }
+}
+
+/// Returns the fewest ranges that cover some ids. The set is sorted by session, and then by number.
+fn spans_of(ids: &BTreeSet<MessageId>) -> Vec<Span> {
+    let mut spans = Vec::<Span>::new();
+    for &MessageId { session, number } in ids {
+        match spans.last_mut() {
+            Some(span) if span.session == session && span.last + 1 == number => span.last = number,
+            _ => spans.push(Span { session, first: number, last: number }),
+        }
+    }
+    spans
 }
 
 #[cfg(test)]

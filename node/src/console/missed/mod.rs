@@ -1,9 +1,14 @@
-//! The calls that a terminal's user has missed: mentions, `@all` and replies.
+//! Finds the *calls* that a terminal's user has missed: mentions of them, `@all`, and replies to their messages.
 //!
-//! The console itself notices the calls that it prints as they arrive. A search finds the others, in the confirmed history
-//! and, without a quorum, in the pool. So it does not matter whether the terminal was closed, suspended, cut off or
-//! flooded. Both kinds then stay [unseen](super::unseen) until the reader has had them on the screen.
+//! The console notices a call when it prints it. But it does not print everything. Suppose that Ana writes `@ben` while
+//! Ben's laptop is closed, and that a thousand messages follow. His next start shows only the latest of them.
+//!
+//! So after each burst of messages, [`MissedCalls`] runs a [`Search`] in the background, over all that was written
+//! since the previous one. It does not matter whether the terminal was closed, suspended, cut off or flooded. A
+//! [`Record`] in the data directory says how far the searches have come, and which calls are known. The console adds
+//! the found calls to those that are [unseen](super::unseen), which it brings to the screen until the reader has seen them.
 
+mod call;
 mod examined;
 mod record;
 mod schedule;
@@ -13,14 +18,15 @@ use std::path::Path;
 use std::time::Instant;
 
 use folkmoot::mention::Callee;
-use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Timestamp, Update, text};
+use folkmoot::{Event, HistoryError, Index, MessageId, Node, Timestamp, Update, text};
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
 
-use self::record::{FILE, Record};
+pub(super) use self::call::{Call, Kind, MAX_LISTED};
+use self::record::{FILE, Position, Record};
 use self::schedule::{MAX_DELAY, QUIET, Schedule};
-pub(super) use self::search::{Call, Kind, MAX_LISTED, catch_up};
-use self::search::{Findings, Position, Search};
+pub(super) use self::search::catch_up;
+use self::search::{Findings, Search};
 use super::record_file::RecordFile;
 use crate::command::text::shown::Shown;
 use crate::display::clock;
@@ -29,32 +35,38 @@ use crate::display::clock;
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) calls: Vec<Call>,
-    /// The number of further calls.
+    /// The number of further calls, which were too many to list.
     pub(super) unlisted: usize,
     /// The line that says which part of the history could not be searched.
     pub(super) notice: Option<Shown>,
 }
 
+/// Plans and runs the searches of one terminal, one at a time.
 pub(super) struct MissedCalls {
     node: Node,
+    /// When this terminal started, by the wall clock.
     started_at: Timestamp,
-    /// The same moment on the monotonic clock.
+    /// When this terminal started, by the monotonic clock.
     opened_at: Instant,
     lacks_quorum: bool,
     record: Record,
     /// True if no earlier run has left a record.
     is_first_run: bool,
+    /// `None` without a data directory.
     file: Option<RecordFile<Record>>,
     /// The last confirmation that the console has seen. Later messages may still be on their way to it.
     confirmed: Option<Index>,
-    /// True if the history may end with messages that never reach the console.
+    /// True if the history may end with messages that never reach the console, so that the next search must read to its
+    /// end, and not only up to `confirmed`.
     has_gap: bool,
     schedule: Schedule,
     running: Option<LocalBoxFuture<'static, Result<Findings, HistoryError>>>,
+    /// True if the last search has failed.
     has_failed: bool,
 }
 
 impl MissedCalls {
+    /// Reads the record of earlier runs, and plans a search at once.
     pub(super) async fn open(node: Node, data_dir: Option<&Path>, now: Instant) -> Self {
         let file = data_dir.map(|folder| RecordFile::<Record>::new(folder.join(FILE)));
         let record = match &file {
@@ -77,18 +89,26 @@ impl MissedCalls {
         }
     }
 
-    /// Notes an update that the console shows.
+    /// Follows an update that the console shows, and plans a search if it may bring calls.
     pub(super) fn handle(&mut self, update: &Update, now: Instant) {
         match update {
-            Update::Event(Event::Message(message)) | Update::Annotated(message, _) => self.note(message),
+            Update::Event(Event::Message(message)) | Update::Annotated(message, _) => {
+                // The schedule waits for the confirmation of live messages only, not of those from before this start.
+                if !message.earlier {
+                    self.schedule.handle_message(message.id);
+                }
+            }
             Update::Event(Event::Confirmed { id, index }) => {
                 self.confirmed = Some(*index);
                 self.schedule.handle_confirmation(*id);
             }
             Update::Event(Event::Unconfirmed { was, .. }) => {
-                // Another history has other messages from there on.
-                let shared = Position { index: was.number() - 1, message: None };
-                self.record.searched = self.record.searched.map(|searched| searched.min(shared));
+                // Histories have merged, and other messages take the indexes from `was` on. That part must be searched
+                // again, and a running search is abandoned.
+                let last_shared = Position { index: was.number() - 1, message: None };
+                if let Some(searched) = self.record.searched {
+                    self.record.searched = Some(searched.min(last_shared));
+                }
                 self.running = None;
                 self.has_gap = true;
             }
@@ -96,7 +116,8 @@ impl MissedCalls {
             Update::Event(Event::Quorum { held, .. }) => self.lacks_quorum = !held,
             _ => return,
         }
-        // Later on, a missing quorum may only mean that the member has resumed, and is about to get the rest of a burst.
+        // A member that starts without a quorum gets no confirmations, so the search must not wait for one. Later on, a
+        // missing quorum may only mean that the member has woken up, and is about to get the rest of a burst.
         if self.lacks_quorum && self.is_starting(now) {
             self.schedule.expect_no_confirmation();
         }
@@ -105,7 +126,7 @@ impl MissedCalls {
 
     /// Notes a call that the console has printed, so that no search finds it.
     pub(super) fn note_shown(&mut self, call: MessageId) {
-        self.record.add([call].into_iter());
+        self.record.add_shown([call]);
     }
 
     /// Returns the calls that the reader had not seen when the last run ended.
@@ -127,24 +148,31 @@ impl MissedCalls {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.schedule.due().filter(|_| self.running.is_none())
+        // A search that is due waits for the running one.
+        if self.running.is_some() {
+            return None;
+        }
+        self.schedule.due()
     }
 
     /// Begins a search if one is due.
     pub(super) fn handle_timeout(&mut self, callee: &Callee, now: Instant) {
-        if self.poll_timeout().is_none_or(|due| now < due) {
+        let Some(due) = self.poll_timeout() else { return };
+        if now < due {
             return;
         }
         self.schedule = Schedule::default();
-        let has_gap = std::mem::take(&mut self.has_gap);
+        // Without a gap, the messages after `confirmed` are on their way to the console, which notices their calls itself.
+        let through = if self.has_gap { None } else { self.confirmed };
+        self.has_gap = false;
         let search = Search {
             node: self.node.clone(),
-            callee: callee.clone(),
+            reader: callee.clone(),
             started_at: self.started_at,
             is_starting: self.is_starting(now),
             is_first_run: self.is_first_run,
             after: self.record.searched,
-            through: self.confirmed.filter(|_| !has_gap),
+            through,
             shown: self.record.shown.iter().copied().collect(),
             examined: self.record.examined.ids(),
         };
@@ -156,15 +184,9 @@ impl MissedCalls {
         let Some(running) = &mut self.running else { return future::pending().await };
         let outcome = running.await;
         self.running = None;
-        let had_failed = std::mem::replace(&mut self.has_failed, outcome.is_err());
         match outcome {
-            Ok(findings) => self.report(findings),
-            Err(error) => {
-                self.schedule = Schedule::at(Instant::now() + MAX_DELAY);
-                self.has_gap = true;
-                let complaint = format!("cannot look for missed calls yet: {}", text::escape(&error.to_string()));
-                Found { notice: (!had_failed).then_some(Shown::Complaint(complaint)), ..Found::default() }
-            }
+            Ok(findings) => self.handle_findings(findings),
+            Err(error) => self.handle_failure(&error),
         }
     }
 
@@ -180,25 +202,37 @@ impl MissedCalls {
         now < self.opened_at + MAX_DELAY
     }
 
-    fn note(&mut self, message: &Message) {
-        if !message.earlier {
-            self.schedule.handle_message(message.id);
-        }
-    }
-
-    fn report(&mut self, Findings { mut calls, unlisted, unsearched_before, reached, pool }: Findings) -> Found {
-        self.record.examined.add(&pool);
-        // The console may have printed some of them while the search ran.
+    fn handle_findings(&mut self, findings: Findings) -> Found {
+        let Findings { mut calls, unlisted, unsearched_before, reached, pool } = findings;
+        self.has_failed = false;
+        // The console may have printed some of the calls while the search ran.
         calls.retain(|call| !self.record.shown.contains(&call.id));
-        self.record.add(calls.iter().map(|call| call.id));
-        let is_first = self.record.searched.replace(reached).is_none();
-        // A search that has found calls is saved together with them, once they count as unseen.
-        if calls.is_empty() && (is_first || unsearched_before.is_some()) {
+
+        let is_first_search = self.record.searched.is_none();
+        self.record.searched = Some(reached);
+        self.record.examined.add(&pool);
+        self.record.add_shown(calls.iter().map(|call| call.id));
+
+        // Found calls are saved later, by `remember_unseen`. If they were saved here as shown but not yet as unseen, a crash
+        // would lose them. A search without calls can simply be repeated, unless it is the first or brings a notice.
+        if calls.is_empty() && (is_first_search || unsearched_before.is_some()) {
             self.save();
         }
         let notice = unsearched_before
             .map(|index| Shown::News(format!("**messages before #{index} could not be checked for missed calls**")));
         Found { calls, unlisted, notice }
+    }
+
+    /// Plans another attempt. Of several failures in a row, the reader hears only of the first.
+    fn handle_failure(&mut self, error: &HistoryError) -> Found {
+        self.schedule = Schedule::at(Instant::now() + MAX_DELAY);
+        self.has_gap = true;
+        if self.has_failed {
+            return Found::default();
+        }
+        self.has_failed = true;
+        let complaint = format!("cannot look for missed calls yet: {}", text::escape(&error.to_string()));
+        Found { notice: Some(Shown::Complaint(complaint)), ..Found::default() }
     }
 
     fn save(&mut self) {

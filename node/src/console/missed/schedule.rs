@@ -1,4 +1,9 @@
-//! Decides when a burst of messages is over, so that the search for missed calls can begin (pure).
+//! Decides when to search the history for missed mentions and replies (pure).
+//!
+//! When a laptop wakes up, hundreds of messages may arrive within seconds. A search after each would be wasteful, so it is
+//! debounced: it begins once the last message is confirmed and nothing has arrived for [`QUIET`], but at most
+//! [`MAX_DELAY`] after the burst began. For example, if confirmed messages arrive at 0, 0.5 and 1.2 seconds, one search
+//! begins at 2.2 seconds. If they never stop, it begins at 10 seconds.
 
 use std::time::{Duration, Instant};
 
@@ -10,9 +15,12 @@ pub(super) const QUIET: Duration = Duration::from_secs(1);
 /// The longest wait for that silence, and the pause after a search that has failed.
 pub(super) const MAX_DELAY: Duration = Duration::from_secs(10);
 
+/// The time of the next search. The default is that none is planned.
 #[derive(Default)]
 pub(super) struct Schedule {
+    /// When the search begins, unless it is postponed.
     due: Option<Instant>,
+    /// The latest time to which it can be postponed.
     deadline: Option<Instant>,
     /// The last message, until it is confirmed. A member that resumes first reads what was left in its sockets, and may
     /// get the confirmations and the rest of the burst only seconds later.
@@ -20,6 +28,7 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
+    /// Plans a search for a time from which it cannot be postponed.
     pub(super) fn at(due: Instant) -> Self {
         Self { due: Some(due), deadline: Some(due), unconfirmed: None }
     }
@@ -33,7 +42,9 @@ impl Schedule {
     }
 
     pub(super) fn handle_confirmation(&mut self, id: MessageId) {
-        self.unconfirmed = self.unconfirmed.filter(|last| *last != id);
+        if self.unconfirmed == Some(id) {
+            self.unconfirmed = None;
+        }
     }
 
     /// Lets silence end the burst although its last message is unconfirmed.
@@ -41,10 +52,15 @@ impl Schedule {
         self.unconfirmed = None;
     }
 
-    /// Moves the search to the end of a burst that is still going on.
+    /// Plans a search, or moves the planned one to the end of a burst that is still going on.
     pub(super) fn postpone(&mut self, now: Instant) {
         let deadline = *self.deadline.get_or_insert(now + MAX_DELAY);
-        self.due = Some(if self.unconfirmed.is_some() { deadline } else { deadline.min(now + QUIET) });
+        let due = match self.unconfirmed {
+            // More is on its way, so silence does not mean that the burst is over.
+            Some(_) => deadline,
+            None => deadline.min(now + QUIET),
+        };
+        self.due = Some(due);
     }
 }
 
