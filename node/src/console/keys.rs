@@ -1,4 +1,11 @@
-//! Turns a key press into the receipt for the private messages and calls that are on the screen at that moment.
+//! Decides that the reader has seen a private message or a mention: they have pressed a key while it was on the screen.
+//!
+//! Printing a line proves nothing, because the reader may be at lunch. Suppose that Ana's private message is on Ben's
+//! screen when he comes back and begins to type. The line editor, which has its own thread, reports the key to [`Keys`].
+//! That asks the screen which *watched* lines, those that need the reader, are visible. It marks the private messages
+//! among them as read at once, and keeps the list until the console collects it with [`Keys::take_seen`].
+//!
+//! Terminals also send input of their own, such as the position of the cursor. That must not count as a key.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,9 +32,11 @@ pub(super) struct Keys {
 struct State {
     /// The watched lines that were on the screen at the last key. The next key need not report them again.
     at_last_key: Vec<Watched>,
-    /// Those that the console has not heard of yet. It asks after every line that it prints, so there are few.
+    /// The seen lines that the console has not collected yet. It does so after every line that it prints, so there are few.
     seen: BTreeSet<Watched>,
+    /// Tells the member that a private message is read.
     mark_read: Option<Box<dyn Fn(MessageId) + Send>>,
+    /// Until this time, input counts as the rest of a report from the terminal.
     report_ends: Option<Instant>,
 }
 
@@ -36,6 +45,7 @@ impl Keys {
         Self { output, screen, state: Arc::default() }
     }
 
+    /// Sets the function that is called for each private message that the person has seen.
     pub(super) fn on_read(&self, mark_read: Box<dyn Fn(MessageId) + Send>) {
         self.state().mark_read = Some(mark_read);
     }
@@ -50,6 +60,7 @@ impl Keys {
         self.state().report_ends = Some(now + REPORT_TIME);
     }
 
+    /// Notes input that looks like a key press.
     pub(super) fn handle_key(&self, now: Instant) {
         let is_report = self.state().report_ends.is_some_and(|end| now < end);
         if !is_report {
@@ -59,14 +70,15 @@ impl Keys {
 
     /// Notes that the owner is certainly at the keys.
     pub(super) fn handle_presence(&self) {
-        // Nobody knows what a terminal shows that is behind.
+        // While output still waits to be written, the terminal shows something else than the screen has recorded.
         if self.output.waiting() > 0 {
             return;
         }
         let visible = self.screen.visible(0);
         let mut state = self.state();
         for watched in &visible {
-            if let (Watched::Private(id), Some(mark_read)) = (watched, &state.mark_read)
+            if let Watched::Private(id) = watched
+                && let Some(mark_read) = &state.mark_read
                 && !state.at_last_key.contains(watched)
             {
                 mark_read(*id);

@@ -1,4 +1,11 @@
-//! Prints what the reader has [not seen](super::unseen), when the screen needs it and when they ask for it.
+//! Prints the private messages and mentions that have scrolled away before the reader saw them.
+//!
+//! Suppose that Ana writes privately to Ben, and forty public messages push her line off his screen. When the output comes
+//! to rest, the console repeats her message above the prompt, in a *digest*. `/unread` prints a digest on request.
+//!
+//! [`Unseen`](super::unseen::Unseen) knows what the reader has not seen and when a digest is needed, and [`digest`]
+//! formats it. This file connects the two with the terminal: it passes on what was on the screen at each key press,
+//! works out how much fits, and prints. A *call* is a public message that mentions the reader or replies to them.
 
 use std::time::Instant;
 
@@ -16,8 +23,11 @@ impl Attendant {
     pub(super) fn note_seen(&mut self) {
         for seen in self.terminal.keys.take_seen() {
             self.unseen.remove(seen);
-            if let Watched::Call(id) = seen {
-                self.earlier.entry(id).and_modify(|is_seen| *is_seen = true);
+            // A search may still find that a message from before this start is a call. It then need not be repeated.
+            if let Watched::Call(id) = seen
+                && let Some(is_seen) = self.earlier.get_mut(&id)
+            {
+                *is_seen = true;
             }
         }
         self.missed.remember_unseen(self.unseen.calls());
@@ -26,15 +36,17 @@ impl Attendant {
     /// Begins to prepare a digest, if the screen needs one. `is_printing` says that lines are still on their way to it.
     pub(super) fn review_screen(&mut self, is_printing: bool, now: Instant) {
         self.note_seen();
-        // A digest that comes before the start's count, or before the search for calls, would soon need a second one.
+        // At a start, the console still has to say how many old messages it has left out, and a search may find more calls.
+        // A digest that came before those would soon need a second one.
         let is_settled = !is_printing
             && self.digest.is_none()
             && !self.reading.is_counting()
             && !self.missed.is_about_to_report(now);
-        if let Some(need) = self.unseen.review(&self.terminal.screen.visible(0), is_settled, now) {
-            let entries = digest::look_up(self.unseen.subjects(need), self.node.clone());
-            self.digest = Some(entries.map(move |entries| (need, entries)).boxed_local());
-        }
+        let visible = self.terminal.screen.visible(0);
+        let Some(need) = self.unseen.review(&visible, is_settled, now) else { return };
+        // Looking up the calls may need the disk, so the digest is printed later, when this future is ready.
+        let lookup = digest::look_up(self.unseen.subjects(need), self.node.clone());
+        self.digest = Some(lookup.map(move |entries| (need, entries)).boxed_local());
     }
 
     /// Answers `/unread`.
@@ -48,49 +60,77 @@ impl Attendant {
     }
 
     /// Prints as many entries as fit the screen, and counts the rest.
-    pub(super) fn print_digest(&mut self, need: Need, Entries { all, gone }: Entries, printer: &Printer) {
-        gone.into_iter().for_each(|call| self.unseen.remove(call));
+    pub(super) fn print_digest(&mut self, need: Need, entries: Entries, printer: &Printer) {
+        let Entries { all, gone } = entries;
+        for retracted in gone {
+            self.unseen.remove(retracted);
+        }
         let screen = &self.terminal.screen;
-        let room = screen.rows_above_prompt().saturating_sub(FRAME_ROWS);
+        let free_rows = screen.rows_above_prompt().saturating_sub(FRAME_ROWS);
         let rows_of = |entry: &Entry| entry.lines.iter().map(|line| printer.rows_of(line)).sum::<usize>();
 
-        // An entry need not be repeated if it is on the screen, and will stay there above the others.
-        let added_rows = match need {
-            Need::Count => 1,
-            Need::Digest | Need::Page => FRAME_ROWS + room.min(all.iter().map(rows_of).sum()),
+        // An entry need not be repeated if it is on the screen, and will still be there after the rows that are added here.
+        let staying = match need {
+            Need::Count => screen.visible(1),
+            Need::Digest => {
+                let wanted_rows: usize = all.iter().map(rows_of).sum();
+                screen.visible(FRAME_ROWS + wanted_rows.min(free_rows))
+            }
+            // The reader has asked, so everything is repeated.
+            Need::Page => Vec::new(),
         };
-        let staying = if need == Need::Page { Vec::new() } else { screen.visible(added_rows) };
-        let hidden: Vec<_> = all.iter().filter(|entry| !staying.contains(&entry.watched)).collect();
-        let chosen =
-            if need == Need::Count { Vec::new() } else { digest::fit(&hidden, room, need == Need::Page, rows_of) };
+        let offered: Vec<_> = all.iter().filter(|entry| !staying.contains(&entry.watched)).collect();
+        let printed = match need {
+            Need::Count => Vec::new(),
+            Need::Digest => digest::fit(&offered, free_rows, false, rows_of),
+            Need::Page => digest::fit(&offered, free_rows, true, rows_of),
+        };
 
         let dropped_calls = self.unseen.take_dropped_calls();
         if dropped_calls > 0 {
             printer.show(&digest::dropped_line(dropped_calls));
         }
-        let mut last_heading = None;
-        for entry in &chosen {
-            let heading = digest::heading(entry.watched, &hidden);
-            if heading != last_heading {
-                heading.iter().for_each(|heading| printer.show(heading));
-                last_heading = heading;
-            }
-            printer.show_watched(&entry.lines, entry.watched);
+        print_under_headings(&printed, &offered, printer);
+        if let Some(hint) = self.note_digest(&offered, &printed) {
+            printer.show(&hint);
         }
-        self.note_digest(&hidden, &chosen).iter().for_each(|hint| printer.show(hint));
-        if chosen.len() < hidden.len() {
-            printer.show_watched(&[digest::count_line(&Vec::from_iter(&all))], Watched::Count);
+        if printed.len() < offered.len() {
+            let count_line = digest::count_line(&Vec::from_iter(&all));
+            printer.show_watched(&[count_line], Watched::Count);
         }
     }
 
-    /// Notes what a digest has offered. `/r` then answers the last private message that was new, so this may return a hint.
+    /// Notes what a digest has offered, and which part of that it has printed. It may return a hint about `/r`.
     fn note_digest(&mut self, offered: &[&Entry], printed: &[&Entry]) -> Option<Shown> {
-        let watched = |entries: &[&Entry]| entries.iter().map(|entry| entry.watched).collect::<Vec<_>>();
-        let mut hint = None;
-        for private in self.unseen.handle_digest(&watched(offered), &watched(printed)) {
+        let first_printed = self.unseen.handle_digest(&tags_of(offered), &tags_of(printed));
+        // For the reader, these private messages have only just arrived, so `/r` must answer the last of them.
+        let mut last_hint = None;
+        for private in first_printed {
             let event = Event::Private(private);
-            hint = self.privacy.handle(&event, self.terminal.began_answer(), Instant::now()).or(hint);
+            let hint = self.privacy.handle(&event, self.terminal.began_answer(), Instant::now());
+            if hint.is_some() {
+                last_hint = hint;
+            }
         }
-        hint
+        last_hint
     }
+}
+
+/// Prints entries, with a heading above the calls and one above the private messages. These count all `offered` entries.
+fn print_under_headings(printed: &[&Entry], offered: &[&Entry], printer: &Printer) {
+    let mut last_heading = None;
+    for entry in printed {
+        let heading = digest::heading(entry.watched, offered);
+        if heading != last_heading
+            && let Some(heading) = &heading
+        {
+            printer.show(heading);
+        }
+        last_heading = heading;
+        printer.show_watched(&entry.lines, entry.watched);
+    }
+}
+
+fn tags_of(entries: &[&Entry]) -> Vec<Watched> {
+    entries.iter().map(|entry| entry.watched).collect()
 }

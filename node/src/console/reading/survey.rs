@@ -1,36 +1,91 @@
-//! Reads the end of the history for a [`Tally`].
+//! Reads the latest messages of the history into a [`Tally`], so that the unread ones can be counted.
 //!
-//! Subtracting indexes would not do, because retracted messages and the group's own entries have them too.
+//! Suppose that Ben has read up to index 700, and that the history ends at 1000. He need not have 300 unread messages,
+//! because retracted messages, reactions, his own messages and the group's own entries have indexes too. So [`back_to`]
+//! reads the messages themselves, backwards and a batch at a time, until it has passed 700.
+//!
+//! A terminal that starts does so in the background, with [`at_start`], to tell its user what it has not printed.
 
-use folkmoot::{HistoryError, Index, Node, Query};
+use folkmoot::{HistoryError, Index, Node, Post, Query};
 
+use super::super::missed::catch_up;
+use super::marks::Mark;
 use super::tally::{Entry, Reader, Tally};
 use crate::command::paging::MAX_LINES;
 
-/// The messages read at once. The member does its other work between pages.
-const PAGE: usize = 256;
+/// The messages read at once. The member does its other work between batches.
+const BATCH: usize = 256;
+
+/// What a terminal finds in the history when it starts.
+pub(super) struct Survey {
+    /// The last confirmed index.
+    pub(super) length: u64,
+    pub(super) tally: Tally,
+    /// The unread messages that read ones follow. A start gets only the latest messages, whether or not the person has
+    /// read them, so it may have missed these.
+    pub(super) displaced: Vec<Post>,
+}
+
+/// Waits until this member has caught up, and reads the end of its history.
+///
+/// The person's last run, if there was one, ended at `left_at`. Displaced messages are fetched only if at most
+/// `max_unread` messages are unread.
+pub(super) async fn at_start(
+    node: Node,
+    reader: Reader,
+    left_at: Option<Mark>,
+    max_unread: usize,
+) -> Result<Survey, HistoryError> {
+    let length = catch_up(&node).await?;
+    let tally = back_to(0, &reader, &node).await?;
+    let mut displaced = Vec::new();
+    if let Some(mark) = left_at {
+        for id in tally.unread_before_read(&mark, max_unread) {
+            if let Some(post) = node.archive().find(id).await? {
+                displaced.push(post);
+            }
+        }
+    }
+    Ok(Survey { length, tally, displaced })
+}
 
 /// Reads back to the index `floor`, or as far as `/history` can show.
 pub(super) async fn back_to(floor: u64, reader: &Reader, node: &Node) -> Result<Tally, HistoryError> {
     let mut tally = Tally::default();
-    let mut query = Query::Last(PAGE);
+    let mut query = Query::Last(BATCH);
     while tally.entries.len() < MAX_LINES {
-        let page = node.archive().posts(query).await?;
-        tally.entries.extend(page.posts.iter().rev().map(|post| Entry::new(post, reader)));
-        let Some(oldest) = page.posts.first().filter(|_| page.more) else {
-            let wanted = Index::new(floor.saturating_add(1)).unwrap_or(Index::FIRST);
-            if let Err(HistoryError::Gone(first)) = node.entries(wanted, 0).await {
-                tally.unknown_through = first.saturating_sub(1);
-            }
+        let batch = node.archive().posts(query).await?;
+        for post in batch.posts.iter().rev() {
+            tally.entries.push(Entry::new(post, reader));
+        }
+        if !batch.more || batch.posts.is_empty() {
+            tally.unknown_through = last_trimmed_after(floor, node).await;
             return Ok(tally);
-        };
-        query = match oldest.line.index {
+        }
+        let oldest = &batch.posts[0].line;
+        query = match oldest.index {
             Some(index) if index.number() <= floor => break,
-            Some(index) => Query::Before(index, PAGE),
-            None => Query::Beyond(oldest.line.message.id, Query::Last(PAGE).into()),
+            Some(index) => Query::Before(index, BATCH),
+            // The whole batch is unconfirmed, so the next one is found by a message's id.
+            None => Query::Beyond(oldest.message.id, Query::Last(BATCH).into()),
         };
     }
-    let oldest = tally.entries.last().and_then(|entry| entry.index);
-    tally.unknown_through = oldest.map_or(u64::MAX, |index| index.number() - 1);
+
+    // There are older messages, which were not read.
+    let oldest_index = tally.entries.last().and_then(|entry| entry.index);
+    tally.unknown_through = match oldest_index {
+        Some(index) => index.number() - 1,
+        // Not even all unconfirmed messages were read, so the whole confirmed history is unknown.
+        None => u64::MAX,
+    };
     Ok(tally)
+}
+
+/// Returns the last index that was trimmed from the history, or 0 if nothing after `floor` was.
+async fn last_trimmed_after(floor: u64, node: &Node) -> u64 {
+    let oldest_wanted = Index::new(floor.saturating_add(1)).unwrap_or(Index::FIRST);
+    match node.entries(oldest_wanted, 0).await {
+        Err(HistoryError::Gone(first_kept)) => first_kept.saturating_sub(1),
+        _ => 0,
+    }
 }

@@ -1,4 +1,16 @@
-//! Counts the messages that are unread or left out, and words the result (pure).
+//! Counts the messages that are unread, or that a terminal has not printed, and words the result (pure).
+//!
+//! A [`Tally`] is a list of the latest messages, reduced to what counting needs. Its methods compare that list with a
+//! [`Mark`], which says how far the person has read. Their own messages and reactions never count as unread.
+//!
+//! Suppose that the history has 10 messages, that Ben had read 4 when he quit, and that his next start prints only those
+//! from 8 on. Then 1 to 7 are *left out*, and he is told about the unread ones among them:
+//!
+//! ```text
+//! 3 unread messages are not shown: /history 6 goes back that far
+//! ```
+//!
+//! If the list does not reach back to the mark, the count begins with "at least".
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,6 +29,7 @@ pub(super) struct Reader {
 /// What counting needs to know of a message.
 pub(super) struct Entry {
     id: MessageId,
+    /// `None` while it is unconfirmed.
     pub(super) index: Option<Index>,
     /// The first version. An edit does not make a message unread again.
     original: MessageId,
@@ -27,23 +40,26 @@ pub(super) struct Entry {
     is_own: bool,
 }
 
-/// The end of the history.
+/// The latest messages of the history.
 #[derive(Default)]
 pub(super) struct Tally {
     /// The latest comes first.
     pub(super) entries: Vec<Entry>,
-    /// There may be further messages up to this index.
+    /// There may be older messages up to this index, which are not in `entries`. It is 0 if none is known to be missing.
     pub(super) unknown_through: u64,
 }
 
+/// A number of messages.
 #[derive(Clone, Copy)]
 pub(super) struct Count {
     pub(super) found: usize,
+    /// False if there may be more.
     pub(super) is_exact: bool,
 }
 
 impl Reader {
     pub(super) fn wrote(&self, message: &Message) -> bool {
+        // Without a data directory, each run has another id, so the name counts too.
         message.from_id == self.id || message.from == self.name
     }
 }
@@ -51,11 +67,15 @@ impl Reader {
 impl Entry {
     pub(super) fn new(post: &Post, reader: &Reader) -> Self {
         let message = &post.line.message;
+        let original_index = match post.original {
+            Some(original) => original.index,
+            None => post.line.index,
+        };
         Self {
             id: message.id,
             index: post.line.index,
             original: post.annotation.replaces.first().copied().unwrap_or(message.id),
-            original_index: post.original.map_or(post.line.index, |original| original.index),
+            original_index,
             room: post.room.as_ref().map_or(RoomName::MAIN, RoomName::as_str).into(),
             sent_at: message.sent_at,
             is_reaction: post.parts().reaction.is_some(),
@@ -69,36 +89,55 @@ impl Entry {
 }
 
 impl Tally {
+    /// Counts the unread messages in a room.
     pub(super) fn unread_in(&self, room: &str, mark: &Mark) -> Count {
-        self.count(mark.index, self.entries.iter().filter(|entry| entry.room == room && entry.is_unread(mark)))
+        let unread = self.entries.iter().filter(|entry| entry.room == room && entry.is_unread(mark));
+        Count { found: unread.count(), is_exact: self.has_all_after(mark.index) }
     }
 
-    /// Returns the unread messages that a read one follows, the oldest first. It is empty if more than `most` are unread.
-    pub(super) fn unread_before_read(&self, mark: &Mark, most: usize) -> Vec<MessageId> {
-        if self.entries.iter().filter(|entry| entry.is_unread(mark)).count() > most {
+    /// Returns the unread messages that a read or own one follows, the oldest first. If more than `limit` messages are
+    /// unread in all, it returns none.
+    ///
+    /// A start gets only the latest messages of the history, so read ones may have taken the place of these.
+    pub(super) fn unread_before_read(&self, mark: &Mark, limit: usize) -> Vec<MessageId> {
+        let unread_count = self.entries.iter().filter(|entry| entry.is_unread(mark)).count();
+        if unread_count > limit {
             return Vec::new();
         }
-        let from_latest_read = self.entries.iter().skip_while(|entry| entry.is_reaction || entry.is_unread(mark));
-        let mut ids: Vec<_> = from_latest_read.filter(|entry| entry.is_unread(mark)).map(|entry| entry.id).collect();
+        let mut ids = Vec::new();
+        let mut has_passed_read = false;
+        for entry in &self.entries {
+            if entry.is_unread(mark) {
+                if has_passed_read {
+                    ids.push(entry.id);
+                }
+            } else if !entry.is_reaction {
+                has_passed_read = true;
+            }
+        }
         ids.reverse();
         ids
     }
 
-    /// Returns the messages that a terminal will not print, if it has `shown` and `omitted` these since its `start`.
+    /// Returns the messages that a terminal will not print. Since its `start`, it has printed those in `shown`, and has
+    /// received but skipped those in `omitted`.
     pub(super) fn left_out(
         &self,
         shown: &BTreeSet<MessageId>,
         omitted: &BTreeSet<MessageId>,
         start: Timestamp,
     ) -> BTreeSet<MessageId> {
-        // A later message that is not shown yet is on its way to the screen.
-        let oldest_shown = self.entries.iter().rposition(|entry| shown.contains(&entry.id));
-        let since_start = || self.entries.iter().take_while(|entry| entry.sent_at >= start).count();
-        let reached = oldest_shown.map_or_else(since_start, |position| position + 1);
+        // The terminal gets every message from the oldest shown one on, so a later one that is not shown yet is on its
+        // way. If it has shown none, it gets those that were written since its start.
+        let received = match self.entries.iter().rposition(|entry| shown.contains(&entry.id)) {
+            Some(oldest_shown) => oldest_shown + 1,
+            None => self.entries.iter().take_while(|entry| entry.sent_at >= start).count(),
+        };
         let mut left_out = BTreeSet::new();
         for (position, entry) in self.entries.iter().enumerate() {
             // Messages need not arrive in the history's order, so an omitted one may stand between shown ones.
-            if !entry.is_reaction && (position >= reached || omitted.contains(&entry.id)) {
+            let is_left_out = position >= received || omitted.contains(&entry.id);
+            if is_left_out && !entry.is_reaction {
                 left_out.insert(entry.id);
             }
         }
@@ -107,32 +146,56 @@ impl Tally {
 
     /// Returns the notice about messages that are left out. The person's last run, if there was one, ended at `left_at`.
     pub(super) fn summary(&self, left_out: &BTreeSet<MessageId>, left_at: Option<&Mark>) -> Option<String> {
-        let entries = self.entries.iter().filter(|entry| left_out.contains(&entry.id));
-        let Some(mark) = left_at else {
-            let earlier = self.count(0, entries);
-            return (earlier.found > 0)
-                .then(|| format!("{}: /history N shows the last N", earlier.not_shown("earlier")));
-        };
-        // Somebody who comes back needs no notice about what they have read.
-        let oldest = self.entries.iter().rposition(|entry| left_out.contains(&entry.id) && entry.is_unread(mark))?;
-        let unread = self.count(mark.index, entries.filter(|entry| entry.is_unread(mark)));
-        Some(format!("{}: /history {} goes back that far", unread.not_shown("unread"), oldest + 1))
+        match left_at {
+            // Somebody who comes back needs no notice about what they have read.
+            Some(mark) => self.summary_of_unread(left_out, mark),
+            None => self.summary_for_newcomer(left_out),
+        }
     }
 
-    fn count<'a>(&self, floor: u64, entries: impl Iterator<Item = &'a Entry>) -> Count {
-        Count { found: entries.count(), is_exact: self.unknown_through <= floor }
+    fn summary_of_unread(&self, left_out: &BTreeSet<MessageId>, mark: &Mark) -> Option<String> {
+        let mut found = 0;
+        // The number of latest messages that `/history` must show to include the oldest of them.
+        let mut depth = 0;
+        for (position, entry) in self.entries.iter().enumerate() {
+            if left_out.contains(&entry.id) && entry.is_unread(mark) {
+                found += 1;
+                depth = position + 1;
+            }
+        }
+        if found == 0 {
+            return None;
+        }
+        let count = Count { found, is_exact: self.has_all_after(mark.index) };
+        Some(format!("{}: /history {depth} goes back that far", count.not_shown("unread")))
+    }
+
+    fn summary_for_newcomer(&self, left_out: &BTreeSet<MessageId>) -> Option<String> {
+        let found = self.entries.iter().filter(|entry| left_out.contains(&entry.id)).count();
+        if found == 0 {
+            return None;
+        }
+        let count = Count { found, is_exact: self.has_all_after(0) };
+        Some(format!("{}: /history N shows the last N", count.not_shown("earlier")))
+    }
+
+    /// Returns true if no message after an index is missing from the list.
+    fn has_all_after(&self, index: u64) -> bool {
+        self.unknown_through <= index
     }
 }
 
 impl Count {
-    pub(super) fn not_shown(self, kind: &str) -> String {
-        format!("{self} {kind} {} not shown", if self.found == 1 { "message is" } else { "messages are" })
+    /// Returns a sentence such as `3 unread messages are not shown`.
+    pub(super) fn not_shown(self, adjective: &str) -> String {
+        let messages_are = if self.found == 1 { "message is" } else { "messages are" };
+        format!("{self} {adjective} {messages_are} not shown")
     }
 }
 
 impl fmt::Display for Count {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", if self.is_exact { "" } else { "at least " }, self.found)
+        if self.is_exact { write!(f, "{}", self.found) } else { write!(f, "at least {}", self.found) }
     }
 }
 

@@ -1,11 +1,16 @@
-//! Keeps what needs the reader on their screen: private messages, calls, and an instruction such as a new invitation.
+//! Keeps what needs the reader on their screen: private messages, *calls* (mentions of them and replies to them), and an
+//! instruction such as how to invite somebody.
 //!
 //! Suppose that Ben opens his laptop, and forty messages arrive at once. The private message among them has scrolled away
 //! before he looks. So each such line stays *unseen* until he presses a key while it is on the screen. Whenever the
-//! output comes to rest and an unseen line is not on the screen, the console prints a [digest] just above the prompt.
+//! output comes to rest, the console *reviews* the screen. If an unseen line is not on it, the console repeats that line
+//! in a [digest] just above the prompt.
 //!
 //! It does not matter why the line is gone, so this serves a start, a wake-up and a busy afternoon alike. Each line is
 //! offered in one digest. If it scrolls away again, a single line counts what is unread, and `/unread` shows it.
+//!
+//! [`Unseen`] only keeps the list and decides what the screen needs. It prints nothing. The screen knows each line that
+//! matters here by a tag, [`Watched`], and reports which tags are visible.
 
 pub(super) mod digest;
 
@@ -27,16 +32,25 @@ const MAX_WAIT: Duration = Duration::from_secs(5);
 const MAX_PRIVATES: usize = 2000;
 const MAX_PRIVATE_BYTES: usize = 4 << 20;
 
+/// The lines that the reader has not seen yet.
 #[derive(Default)]
 pub(super) struct Unseen {
     /// In the order of their arrival.
     items: Vec<Item>,
     /// The calls that have given way to later ones, and have not been counted yet.
     dropped_calls: usize,
-    /// When to review the screen, and the latest time to which that may be put off.
-    review: Option<(Instant, Instant)>,
-    /// True until the first digest, if an earlier run has left private messages.
+    /// The next review of the screen, if output may have pushed an item off it.
+    review: Option<Review>,
+    /// True until the first digest, if an earlier run has left private messages. Later ones wait behind those.
     holds_privates: bool,
+}
+
+/// The time of a review, which further output puts off.
+#[derive(Clone, Copy)]
+struct Review {
+    due: Instant,
+    /// The latest time to which it may be put off.
+    deadline: Instant,
 }
 
 struct Item {
@@ -61,9 +75,9 @@ pub(crate) enum Subject {
 enum State {
     /// No digest has shown or counted it.
     New,
-    /// A digest has. The console goes on counting it.
+    /// A digest has shown or counted it. Whenever it is off the screen, the console counts it as unread.
     Offered,
-    /// A call whose count the reader has seen. Only `/unread` shows it now.
+    /// A call whose count the reader has seen. Only `/unread` shows it.
     Dismissed,
 }
 
@@ -74,7 +88,7 @@ pub(super) enum Need {
     Count,
     /// The unread lines, as far as they fit.
     Digest,
-    /// The same for `/unread`, which must show at least one.
+    /// The answer to `/unread`: the unread lines as far as they fit, but at least one, even if they are on the screen.
     Page,
 }
 
@@ -90,29 +104,23 @@ impl Unseen {
 
     /// Takes a private message that arrives. Returns true if it must wait for the digest, so as not to overtake older ones.
     pub(super) fn handle_private(&mut self, private: &Private, now: Instant) -> bool {
-        let mut count = 1;
-        let mut bytes = private.text.len();
-        for item in &self.items {
-            if let Subject::Private { private, .. } = &item.subject {
-                count += 1;
-                bytes += private.text.len();
-            }
-        }
-        if count > MAX_PRIVATES || bytes > MAX_PRIVATE_BYTES {
+        if !self.has_room_for(private) {
             return false;
         }
-        self.add(Subject::Private { private: private.clone(), was_printed: !self.holds_privates }, now);
-        self.holds_privates
+        let must_wait = self.holds_privates;
+        self.add(Subject::Private { private: private.clone(), was_printed: !must_wait }, now);
+        must_wait
     }
 
-    /// Adds calls. Each kind has its own room, so that a storm of alerts does not displace a colleague's request.
+    /// Adds calls, and the number of `unlisted` ones that are only to be counted.
     pub(super) fn add_calls(&mut self, calls: impl IntoIterator<Item = Call>, unlisted: usize, now: Instant) {
         self.dropped_calls += unlisted;
         for call in calls {
             self.add(Subject::Call(call), now);
-            let is_same_kind = |item: &Item| matches!(item.subject, Subject::Call(other) if other.kind == call.kind);
-            if self.items.iter().filter(|item| is_same_kind(item)).count() > MAX_LISTED
-                && let Some(oldest) = self.items.iter().position(is_same_kind)
+            // Each kind has its own limit, so that a storm of alerts does not displace a colleague's request.
+            let count = self.items.iter().filter(|item| item.is_call_of(call.kind)).count();
+            if count > MAX_LISTED
+                && let Some(oldest) = self.items.iter().position(|item| item.is_call_of(call.kind))
             {
                 self.items.remove(oldest);
                 self.dropped_calls += 1;
@@ -120,14 +128,18 @@ impl Unseen {
         }
     }
 
+    /// Adds something that needs the reader, unless it is in the list already.
     pub(super) fn add(&mut self, subject: Subject, now: Instant) {
-        if self.items.iter().all(|item| item.subject.watched() != subject.watched()) {
-            self.items.push(Item { subject, state: State::New });
-            self.handle_output(now);
+        let watched = subject.watched();
+        if self.items.iter().any(|item| item.subject.watched() == watched) {
+            return;
         }
+        self.items.push(Item { subject, state: State::New });
+        self.handle_output(now);
     }
 
-    /// Lets the correction of a call stand for it, so that seeing either is enough.
+    /// Lets the correction of an edited call take its place, so that seeing the correction is enough. Returns true if one
+    /// of the `replaced` versions was an unseen call.
     pub(super) fn handle_edit(&mut self, correction: MessageId, replaced: &[MessageId]) -> bool {
         let mut was_unseen = false;
         for item in &mut self.items {
@@ -141,10 +153,11 @@ impl Unseen {
         was_unseen
     }
 
-    /// Forgets what the person has seen, or what no longer exists.
+    /// Forgets what the person has seen, or what has been retracted.
     pub(super) fn remove(&mut self, gone: Watched) {
         self.items.retain(|item| item.subject.watched() != gone);
-        // Calls stay in the history, so a reader who has been told their number need not hear it again.
+        // The reader has seen the line that counts what is unread. Calls stay in the history, so the reader need not hear
+        // their number again. Private messages are counted until they are read.
         if gone == Watched::Count {
             for item in &mut self.items {
                 if matches!(item.subject, Subject::Call(_)) && item.state == State::Offered {
@@ -156,32 +169,39 @@ impl Unseen {
 
     /// Notes that lines have been printed, which may have pushed others off the screen.
     pub(super) fn handle_output(&mut self, now: Instant) {
-        if !self.items.is_empty() {
-            let latest = self.review.map_or(now + MAX_WAIT, |(_, latest)| latest);
-            self.review = Some((latest.min(now + QUIET), latest));
+        if self.items.is_empty() {
+            return;
         }
+        let deadline = match self.review {
+            Some(review) => review.deadline,
+            None => now + MAX_WAIT,
+        };
+        self.review = Some(Review::after_pause(deadline, now));
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.review.map(|(due, _)| due)
+        self.review.map(|review| review.due)
     }
 
-    /// Reviews the screen if that is due. `is_settled` is false while more output is known to be on its way.
+    /// Reviews the screen if that is due, and returns what to print, if anything.
+    ///
+    /// `visible` lists what is on the screen. `is_settled` is false while more output is known to be on its way.
     pub(super) fn review(&mut self, visible: &[Watched], is_settled: bool, now: Instant) -> Option<Need> {
-        let (due, latest) = self.review?;
-        if now < due {
+        let review = self.review?;
+        if now < review.due {
             return None;
         }
-        if !is_settled && now < latest {
-            self.review = Some((latest.min(now + QUIET), latest));
+        // The coming output would push a digest off the screen again.
+        if !is_settled && now < review.deadline {
+            self.review = Some(Review::after_pause(review.deadline, now));
             return None;
         }
         self.review = None;
-        let is_hidden =
-            |state| self.items.iter().any(|item| item.state == state && !visible.contains(&item.subject.watched()));
-        if is_hidden(State::New) {
+
+        let is_count_visible = visible.contains(&Watched::Count);
+        if self.has_off_screen(State::New, visible) {
             Some(Need::Digest)
-        } else if is_hidden(State::Offered) && !visible.contains(&Watched::Count) {
+        } else if self.has_off_screen(State::Offered, visible) && !is_count_visible {
             Some(Need::Count)
         } else {
             None
@@ -190,11 +210,16 @@ impl Unseen {
 
     /// Returns what a digest is about. Only `/unread` brings back the calls whose count the reader has seen.
     pub(super) fn subjects(&self, need: Need) -> Vec<Subject> {
-        let wanted = self.items.iter().filter(|item| need == Need::Page || item.state != State::Dismissed);
-        wanted.map(|item| item.subject.clone()).collect()
+        let mut subjects = Vec::new();
+        for item in &self.items {
+            if item.state != State::Dismissed || need == Need::Page {
+                subjects.push(item.subject.clone());
+            }
+        }
+        subjects
     }
 
-    /// Returns the number of calls that are too many to list, once.
+    /// Returns the number of calls that were too many to list, and resets it, so that the reader is told once.
     pub(super) fn take_dropped_calls(&mut self) -> usize {
         std::mem::take(&mut self.dropped_calls)
     }
@@ -211,8 +236,9 @@ impl Unseen {
             }
             if let Subject::Private { private, was_printed } = &mut item.subject
                 && printed.contains(&watched)
-                && !std::mem::replace(was_printed, true)
+                && !*was_printed
             {
+                *was_printed = true;
                 first_printed.push(private.clone());
             }
         }
@@ -222,16 +248,49 @@ impl Unseen {
     /// Returns the calls that the next start should offer again.
     pub(super) fn calls(&self) -> Vec<Call> {
         let mut calls = Vec::new();
-        for item in self.items.iter().filter(|item| item.state != State::Dismissed) {
-            if let Subject::Call(call) = item.subject {
+        for item in &self.items {
+            if let Subject::Call(call) = item.subject
+                && item.state != State::Dismissed
+            {
                 calls.push(call);
             }
         }
         calls
     }
+
+    fn has_room_for(&self, arriving: &Private) -> bool {
+        let mut count = 1;
+        let mut bytes = arriving.text.len();
+        for item in &self.items {
+            if let Subject::Private { private, .. } = &item.subject {
+                count += 1;
+                bytes += private.text.len();
+            }
+        }
+        count <= MAX_PRIVATES && bytes <= MAX_PRIVATE_BYTES
+    }
+
+    /// Returns true if an item in this state is not among the visible ones.
+    fn has_off_screen(&self, state: State, visible: &[Watched]) -> bool {
+        self.items.iter().any(|item| item.state == state && !visible.contains(&item.subject.watched()))
+    }
+}
+
+impl Review {
+    /// Plans a review for the end of a pause that begins at `now`, or for the deadline if that is sooner.
+    fn after_pause(deadline: Instant, now: Instant) -> Self {
+        Self { due: deadline.min(now + QUIET), deadline }
+    }
+}
+
+impl Item {
+    fn is_call_of(&self, kind: Kind) -> bool {
+        matches!(self.subject, Subject::Call(call) if call.kind == kind)
+    }
 }
 
 impl Subject {
+    /// Returns the tag by which the screen knows its line.
     pub(super) fn watched(&self) -> Watched {
         match self {
             Self::Private { private, .. } => Watched::Private(private.id),
