@@ -96,6 +96,6 @@ impl Group {
     /// Returns the messages that await confirmation.
     #[deprecated(note = "ask for `HistoryQuery::Last`, which ends with them")]
     pub fn unconfirmed_lines(&self) -> Vec<Line> {
-        self.waiting_lines()
+        self.backlog().waiting_lines()
     }
 }

@@ -1,6 +1,7 @@
 //! The state machine of one member.
 
 mod admission;
+mod backlog;
 mod context;
 mod direct;
 mod engine;
@@ -11,13 +12,13 @@ mod health;
 mod inspect;
 mod integrity;
 mod layers;
-mod lost;
 mod members;
 mod membership;
 mod now;
 mod outbox;
 mod outgoing;
 mod output;
+mod peer_view;
 mod peers;
 mod requests;
 mod resize;
@@ -33,6 +34,7 @@ mod tests;
 mod timeline;
 mod upgrade;
 mod users;
+mod voter_view;
 mod voting;
 mod witness;
 
@@ -396,7 +398,7 @@ impl Group {
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
         // The leader checks this too. But a request is repeated, and the next leader may not know of earlier removals.
-        if self.would_bar_majority(&name) {
+        if self.voter_view().would_bar_majority(&name) {
             return self.engine.cx.outbox.push(Output::Removed(id, Err(LeaderError::NoLeader.into())));
         }
         self.ask(id, Request::Remove(name), now);
@@ -409,6 +411,18 @@ impl Group {
         let is_unambiguous = roster.is_some_and(|roster| roster.member_called(&name) == Ok(peer));
         let may_ask = is_unambiguous || roster.is_none_or(|roster| !self.predates_identities(roster.leader()));
         may_ask.then(|| self.remove(id, if is_unambiguous { name } else { Name::for_id(peer) }, now)).is_some()
+    }
+
+    /// Like [`remove_peer`](Self::remove_peer), but names a voter by its id, because a namesake may join at any moment.
+    #[doc(hidden)]
+    pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) -> bool {
+        let has_old_leader = self.leader().is_some_and(|leader| self.predates_identities(leader.id));
+        // For any other id, the leader may know no name to put on record.
+        if has_old_leader || !self.history().log().voters().contains(&peer) {
+            return self.remove_peer(request, peer, name, now);
+        }
+        self.remove(request, Name::for_id(peer), now);
+        true
     }
 
     /// Asks the leader to let a removed peer back in. The answer follows as [`Output::Allowed`] with the same number.

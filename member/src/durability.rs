@@ -176,7 +176,7 @@ impl Durability {
             return Witnesses::Answered(if has_failed { Storage::Failed } else { Storage::Memory });
         }
         // An older member cannot be asked, so its report of a working disk has to do.
-        if holders.iter().any(|peer| group.predates_inquiries(*peer)) {
+        if holders.iter().any(|peer| group.peer_view().predates_inquiries(*peer)) {
             return Witnesses::Answered(Storage::Disk);
         }
         for peer in &holders {

@@ -50,7 +50,7 @@ impl Embargo {
 
     /// Returns the next output whose wait is over.
     pub(crate) fn poll(&mut self, group: &Group) -> Option<Output> {
-        let (&peer, queue) = self.held.iter_mut().find(|(peer, _)| group.is_cleared(**peer))?;
+        let (&peer, queue) = self.held.iter_mut().find(|(peer, _)| group.peer_view().is_cleared(**peer))?;
         let output = queue.pop_front();
         if queue.is_empty() {
             self.held.remove(&peer);
@@ -62,7 +62,7 @@ impl Embargo {
     fn split(&mut self, peers: Vec<PeerId>, group: &Group, copy_for: impl Fn(Vec<PeerId>) -> Output) -> Option<Output> {
         let mut cleared = Vec::new();
         for peer in peers {
-            if group.is_cleared(peer) && !self.held.contains_key(&peer) {
+            if group.peer_view().is_cleared(peer) && !self.held.contains_key(&peer) {
                 cleared.push(peer);
             } else if group.reachable().any(|reached| reached == peer) {
                 let queue = self.held.entry(peer).or_default();

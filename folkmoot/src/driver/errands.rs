@@ -48,7 +48,7 @@ pub(super) fn run(output: Output, mut cx: Context<'_>, inputs: &mut Inputs) {
             inputs.add(cx.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));
         }
         Output::FindLacking(request, shared) => {
-            cx.member.handle_lacking(request, &files.lacking(shared), files.has_small_quota())
+            cx.member.file_copies().handle_lacking(request, &files.lacking(shared), files.has_small_quota())
         }
         Output::ExamineHost => inputs.add(Examination::begin_for_peer(&mut cx).map(Input::Examined)),
         _ => {}

@@ -30,8 +30,10 @@ pub(crate) struct Examination {
 
 impl Examination {
     pub(crate) fn begin(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
-        let missing =
-            cx.outputs.replies.ask(Caller::FilesCounted, |request| cx.member.count_missing_files(request, cx.now));
+        let missing = cx
+            .outputs
+            .replies
+            .ask(Caller::FilesCounted, |request| cx.member.file_copies().count_missing(request, cx.now));
         let storage = cx.outputs.storage.as_ref();
         let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));
@@ -88,7 +90,7 @@ impl Examination {
             log_base: self.log_base,
             trims_log: storage.is_some_and(Storage::trims_log),
             is_keeper: member.record_keepers().contains(&group.me().id),
-            pager: member.pager_options().cloned(),
+            pager: member.paging().options().cloned(),
         }
     }
 }

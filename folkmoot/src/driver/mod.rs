@@ -210,13 +210,14 @@ impl Driver {
             Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
             Input::Author(request, author) => member.handle_author(request, author, now),
             Input::Found(id, message) => member.handle_found(id, message.as_ref()),
-            Input::FileDescription(description) => member.handle_file_description(description),
-            Input::ExtraCopy(outcome) => member.handle_extra_copy(outcome),
+            Input::FileDescription(description) => member.file_copies().handle_description(description),
+            Input::ExtraCopy(outcome) => member.file_copies().handle_extra_copy(outcome),
             Input::Audited(audit) => _ = audit.finish(member),
             Input::Examined(examination) => {
-                member.handle_host_report(examination.report(monitor, member, outputs, now))
+                let report = examination.report(monitor, member, outputs, now);
+                member.reports().handle_host_report(report);
             }
-            Input::Notice(Notice::Discarded(file, size)) => member.handle_discarded(file, size, now),
+            Input::Notice(Notice::Discarded(file, size)) => member.file_copies().handle_discarded(file, size, now),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}
         }
@@ -321,7 +322,7 @@ impl Driver {
             Done::Kept(sender, id, is_stored) => member.handle_kept(sender, id, is_stored),
             Done::RecordsSynced(is_on_disk) => member.handle_records_synced(is_on_disk, now),
             Done::MessagesSynced(ticket) => member.handle_synced(ticket),
-            Done::Flushed(ticket, is_written) => member.handle_flushed(ticket, is_written),
+            Done::Flushed(ticket, is_written) => member.changes().handle_flushed(ticket, is_written),
             Done::Nothing => {}
         }
     }

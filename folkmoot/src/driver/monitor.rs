@@ -126,7 +126,7 @@ impl Monitor {
     /// Has a laptop watch the address of a peer that has gone, as it would after a restart. If the peer comes back with
     /// a new secret, only these dials reveal that.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, group: &Group, mesh: &Mesh) {
-        if let Some(address) = self.reachable.remove(&peer).filter(|_| group.is_among_laptops()) {
+        if let Some(address) = self.reachable.remove(&peer).filter(|_| group.voter_view().is_among_laptops()) {
             mesh.remember(peer, address);
         }
     }
@@ -209,7 +209,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     voters::blame_missing(&mut findings, group);
     if !group.missing_voters().is_empty() {
         blame_secrets(&mut findings, &monitor.other_secrets);
-    } else if group.is_among_laptops() {
+    } else if group.voter_view().is_among_laptops() {
         findings.extend(missed_secret(&monitor.other_secrets));
     }
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
@@ -256,7 +256,7 @@ pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capaci
     let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
     let unread = (Capacity::Unread, member.unread_usage());
     // With a quorum, a flood fills the pool only for a moment.
-    let percent = if member.group().has_quorum() { 0 } else { member.group().pool_usage() };
+    let percent = if member.group().has_quorum() { 0 } else { member.group().backlog().usage() };
     let unconfirmed = (Capacity::Unconfirmed, f64::from(percent) / 100.0);
     [
         vec![files, once_keys, unread, unconfirmed, (Capacity::Removals, member.group().register().usage())],

@@ -75,8 +75,8 @@ impl Outputs {
 
     /// Casts go to the group's partners from now on, and the connection log calls their links accepted.
     pub(super) fn follow_partners(&mut self, group: &Group) {
-        if !group.cast_receivers().eq(self.partners.iter().copied()) {
-            self.partners = group.cast_receivers().collect();
+        if !group.peer_view().cast_receivers().eq(self.partners.iter().copied()) {
+            self.partners = group.peer_view().cast_receivers().collect();
             self.mesh.record_members(&self.partners);
             self.casts.set_partners(self.partners.clone());
         }
@@ -222,7 +222,7 @@ impl Outputs {
         if let Some(index) = group.missed_through() {
             self.readers.report(Report::Missed(index));
         }
-        self.replies.handle_covered(|id| group.has_settled(id), |id| group.history().withholding().fate(id));
+        self.replies.handle_covered(|id| group.backlog().has_settled(id), |id| group.history().withholding().fate(id));
         self.send_bulk();
         self.readers.flush();
         self.replies.flush(member);

@@ -38,11 +38,11 @@ fn split(query: &Query, group: &Group, now: Timestamp) -> (Query, Option<Vec<Lin
     let id = match query {
         Query::Beyond(id, _) => *id,
         Query::Search(.., None) | Query::Matching(.., None) => {
-            return (query.clone(), Some(group.delayed_lines(now)).filter(|pool| !pool.is_empty()));
+            return (query.clone(), Some(group.backlog().delayed_lines(now)).filter(|pool| !pool.is_empty()));
         }
         _ => return (query.clone(), None),
     };
-    let mut pool = group.waiting_lines();
+    let mut pool = group.backlog().waiting_lines();
     match (query.base(), pool.iter().position(|line| line.message.id == id)) {
         (from @ Query::From(..), position) => (from.clone(), position.map(|position| pool.split_off(position + 1))),
         (_, Some(position)) => {

@@ -1,7 +1,5 @@
 //! Work that one member does once for the whole group.
 
-use std::time::Duration;
-
 use futures::channel::oneshot;
 use group::service::{Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
@@ -62,7 +60,7 @@ impl Node {
     ///
     /// See [`ClaimError`].
     pub async fn claim_named(&self, name: RunName) -> Result<Claim, ClaimError> {
-        self.claim_without_beginning(name).await.map(Claim::begun)
+        self.jobs().claim_without_beginning(name).await.map(Claim::begun)
     }
 
     /// Returns the keys on record with their runs. It waits up to 3 s for a quorum.
@@ -85,58 +83,7 @@ impl Node {
         Ok(list)
     }
 
-    /// Like [`claim_named`](Self::claim_named), but the turn is withdrawn if it is dropped before [`Turn::begin`].
-    #[doc(hidden)]
-    pub async fn claim_without_beginning(&self, name: RunName) -> Result<Claim, ClaimError> {
-        self.claim_waiting(name, Duration::ZERO).await
-    }
-
-    /// Does the same, and waits this long for a verdict, up to an hour.
-    #[doc(hidden)]
-    pub async fn claim_waiting(&self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
-        self.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
-    }
-
-    /// Records that a run could not start, and withdraws a `claim` whose [`Turn`] is gone. Returns true if the group
-    /// has confirmed that withdrawal in time.
-    #[doc(hidden)]
-    pub async fn miss_run(
-        &self,
-        name: RunName,
-        claim: Option<MessageId>,
-        reason: Option<String>,
-    ) -> Result<bool, ClaimError> {
-        let (reply, confirmed) = oneshot::channel::<()>();
-        let begin = move |cx: Context<'_>| {
-            let replies = &mut cx.outputs.replies;
-            let request = if claim.is_some() { replies.add(Caller::RunEnded(reply)) } else { replies.next_number() };
-            cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
-            Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
-        };
-        let limit = self.call(begin).await??;
-        Ok(runtime::timeout(limit, confirmed).await == Some(Ok(())))
-    }
-
-    /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
-    #[doc(hidden)]
-    pub async fn resume_run(&self, name: RunName, claim: MessageId) -> Result<Option<Turn>, Ended> {
-        let node = self.clone();
-        let resume = move |cx: Context<'_>| {
-            let request = cx.outputs.replies.next_number();
-            let is_resumed = cx.member.resume_run(request, &name, claim, cx.now);
-            is_resumed.then(|| Turn { node, claim: Some(request), id: Some(claim), progress: Progress::Begun })
-        };
-        self.call(resume).await
-    }
-
-    /// Returns how much longer than usual [`leave`](Self::leave) may take, because a slow disk has yet to store a
-    /// withdrawal or a missed run.
-    #[doc(hidden)]
-    pub fn exit_delay(&self) -> Duration {
-        self.shared.exit_delay()
-    }
-
-    async fn await_verdict(
+    pub(super) async fn await_verdict(
         &self,
         begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
     ) -> Result<Claim, ClaimError> {
@@ -190,6 +137,11 @@ impl Claim {
 }
 
 impl Turn {
+    /// Returns the turn for a run that began before this member was restarted.
+    pub(super) fn resumed(node: Node, request: u64, claim: MessageId) -> Self {
+        Self { node, claim: Some(request), id: Some(claim), progress: Progress::Begun }
+    }
+
     /// Returns the id of the claim that won, for [`Node::finish_run`].
     pub fn id(&self) -> MessageId {
         self.id.expect("a caller gets only turns that have won")

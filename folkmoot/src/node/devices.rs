@@ -17,52 +17,63 @@ pub struct Connected {
     notices: Notices,
 }
 
-impl Node {
-    /// Notes a guest's device.
-    #[doc(hidden)]
-    pub async fn connect_device(&self, person: Person, device: Device) -> Result<Connected, Ended> {
-        let notices = self.users.notices.clone();
-        self.call(move |cx| {
-            cx.member.connect_device(person, device);
-            Connected { person, device, notices }
-        })
-        .await
-    }
-
-    /// Returns true if a sharing device that connects here must take its guest.
-    #[doc(hidden)]
-    pub async fn place_guest(&self, person: Person) -> Result<bool, Ended> {
-        self.ask_member(Caller::Placed, move |member, request, now| member.place_guest(request, person, now)).await
-    }
-
-    /// Returns true if an older member has taken a guest, so that no device here gets their private messages.
-    #[doc(hidden)]
-    pub async fn is_at_older_member(&self, person: Person) -> bool {
-        let Some(guest) = self.lobby().guests().get(person) else { return false };
-        self.call(move |cx| cx.member.group().predates_accounts(guest.home)).await == Ok(true)
-    }
-
-    /// Returns the changes of a guest's record after each of some versions, all as of one moment.
-    #[doc(hidden)]
-    pub async fn record_changes<const N: usize>(&self, person: Person, after: [u64; N]) -> Result<[Changes; N], Ended> {
-        self.call(move |cx| after.map(|version| cx.member.record_changes(person, version).unwrap_or_default())).await
-    }
-
-    /// Passes on what a guest's device reports.
-    #[doc(hidden)]
-    pub fn report_for(&self, person: Person, report: Report) {
-        self.users.notices.send(Notice::Report(person, report));
-    }
-
-    /// Reports the end of a [run](crate::internal::PagerTask::Page).
-    #[doc(hidden)]
-    pub fn report_paged(&self, call: CallId, has_succeeded: bool) {
-        self.users.notices.send(Notice::Paged(call, has_succeeded));
-    }
-}
-
 impl Drop for Connected {
     fn drop(&mut self) {
         self.notices.send(Notice::Disconnected(self.person, self.device));
+    }
+}
+
+/// The guests' devices that are connected to one member.
+#[derive(Clone, Copy, Debug)]
+pub struct Devices<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns the commands about guests' devices.
+    #[doc(hidden)]
+    pub fn devices(&self) -> Devices<'_> {
+        Devices { node: self }
+    }
+}
+
+impl Devices<'_> {
+    /// Notes a guest's device.
+    pub async fn connect(self, person: Person, device: Device) -> Result<Connected, Ended> {
+        let notices = self.node.users.notices.clone();
+        self.node
+            .call(move |cx| {
+                cx.member.connect_device(person, device);
+                Connected { person, device, notices }
+            })
+            .await
+    }
+
+    /// Returns true if a sharing device that connects here must take its guest.
+    pub async fn place_guest(self, person: Person) -> Result<bool, Ended> {
+        self.node.ask_member(Caller::Placed, move |member, request, now| member.place_guest(request, person, now)).await
+    }
+
+    /// Returns true if an older member has taken a guest, so that no device here gets their private messages.
+    pub async fn is_at_older_member(self, person: Person) -> bool {
+        let Some(guest) = self.node.lobby().guests().get(person) else { return false };
+        self.node.call(move |cx| cx.member.group().predates_accounts(guest.home)).await == Ok(true)
+    }
+
+    /// Returns the changes of a guest's record after each of some versions, all as of one moment.
+    pub async fn record_changes<const N: usize>(self, person: Person, after: [u64; N]) -> Result<[Changes; N], Ended> {
+        self.node
+            .call(move |cx| after.map(|version| cx.member.record_changes(person, version).unwrap_or_default()))
+            .await
+    }
+
+    /// Passes on what a guest's device reports.
+    pub fn report_for(self, person: Person, report: Report) {
+        self.node.users.notices.send(Notice::Report(person, report));
+    }
+
+    /// Reports the end of a [run](crate::internal::PagerTask::Page).
+    pub fn report_paged(self, call: CallId, has_succeeded: bool) {
+        self.node.users.notices.send(Notice::Paged(call, has_succeeded));
     }
 }

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::{Ended, Name};
-use member::Member;
-use member::reports::HostAnswer;
+use member::reports::{HostAnswer, PassedOver};
 use transport::runtime;
 
 use super::Node;
@@ -13,7 +12,7 @@ use crate::driver::{Caller, Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
 use crate::status::{coverage, foreigners, laptops, setup};
-use crate::storage::Storage;
+use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -42,39 +41,10 @@ impl Node {
         .await
     }
 
-    /// Returns only the findings about other groups in reach, which wait for no disk.
-    #[doc(hidden)]
-    pub async fn diagnose_foreigners(&self) -> Result<Vec<Finding>, Ended> {
-        let name = self.group().to_owned();
-        self.call(move |cx| {
-            let mut findings = Vec::new();
-            foreigners::diagnose(cx.member.group(), &name, &mut findings, cx.now.instant);
-            findings
-        })
-        .await
-    }
-
-    /// Adds what the other members find on their own hosts.
-    #[doc(hidden)]
-    pub async fn diagnose_cluster(&self) -> Result<Diagnosis, Ended> {
-        let clocks = self.ask_member(Caller::ClocksCompared, Member::compare_clocks);
-        let (mut findings, (me, answers), offsets) = futures::try_join!(self.diagnose(), self.ask_hosts(), clocks)?;
-        findings.extend(setup::clocks(&offsets));
-        let possible_hosts = self.call(|cx| coverage::possible_hosts(cx.member)).await?;
-        findings.extend(coverage::diagnose(&answers, possible_hosts));
-        Ok(Diagnosis::new(&me, findings, &answers))
-    }
-
-    /// Returns the members that have older messages than this one, although it is meant to keep all.
-    #[doc(hidden)]
-    pub async fn holders_of_older_messages(&self) -> Result<Vec<Name>, Ended> {
-        let (me, answers) = self.ask_hosts().await?;
-        Ok(cluster::with_older_entries(&me, &answers))
-    }
-
     /// Returns this member's name, and every host's answer including its own.
     async fn ask_hosts(&self) -> Result<(Name, BTreeMap<Name, HostAnswer>), Ended> {
-        let others = self.ask_member(Caller::HostsAnswered, Member::ask_hosts);
+        let others =
+            self.ask_member(Caller::HostsAnswered, |member, request, now| member.reports().ask_hosts(request, now));
         let (mut answers, examination) = futures::try_join!(others, self.examine())?;
         self.call(move |cx| {
             let me = cx.member.group().name().clone();
@@ -104,5 +74,69 @@ impl Node {
         let Some(audit) = self.call(|cx| StateAudit::begin(cx.member, cx.outputs)).await? else { return Ok(None) };
         let audit = audit.await;
         self.call(move |cx| audit.finish(cx.member)).await
+    }
+}
+
+/// The examinations that only the commands `doctor` and `status` and the health checks need.
+#[derive(Clone, Copy, Debug)]
+pub struct Doctor<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns the further examinations of this member and its group.
+    #[doc(hidden)]
+    pub fn doctor(&self) -> Doctor<'_> {
+        Doctor { node: self }
+    }
+}
+
+impl Doctor<'_> {
+    /// Returns only the findings about other groups in reach, which wait for no disk.
+    pub async fn diagnose_foreigners(self) -> Result<Vec<Finding>, Ended> {
+        let name = self.node.group().to_owned();
+        self.node
+            .call(move |cx| {
+                let mut findings = Vec::new();
+                foreigners::diagnose(cx.member.group(), &name, &mut findings, cx.now.instant);
+                findings
+            })
+            .await
+    }
+
+    /// Adds what the other members find on their own hosts.
+    pub async fn diagnose_cluster(self) -> Result<Diagnosis, Ended> {
+        let clocks = self
+            .node
+            .ask_member(Caller::ClocksCompared, |member, request, now| member.reports().compare_clocks(request, now));
+        let (mut findings, (me, answers), offsets) =
+            futures::try_join!(self.node.diagnose(), self.node.ask_hosts(), clocks)?;
+        findings.extend(setup::clocks(&offsets));
+        let possible_hosts = self.node.call(|cx| coverage::possible_hosts(cx.member)).await?;
+        findings.extend(coverage::diagnose(&answers, possible_hosts));
+        Ok(Diagnosis::new(&me, findings, &answers))
+    }
+
+    /// Returns the members that have older messages than this one, although it is meant to keep all.
+    pub async fn holders_of_older_messages(self) -> Result<Vec<Name>, Ended> {
+        let (me, answers) = self.node.ask_hosts().await?;
+        Ok(cluster::with_older_entries(&me, &answers))
+    }
+
+    /// Starts a sync, so that a member with nothing to write finds out whether its disk hangs.
+    pub async fn probe_disk(self) -> Result<(), Ended> {
+        self.node.call(|cx| cx.outputs.storage.iter_mut().for_each(|storage| storage.push(Job::Probe))).await
+    }
+
+    /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.
+    pub async fn catch_up(self) -> Result<Option<u64>, Ended> {
+        self.node.ask_member(Caller::CaughtUp, |member, request, now| member.reports().catch_up(request, now)).await
+    }
+
+    /// Returns why the highest-ranked member in reach does not lead, if another does.
+    pub async fn passed_over(self) -> Result<Option<PassedOver>, Ended> {
+        self.node
+            .ask_member(Caller::LeadExplained, |member, request, now| member.reports().explain_lead(request, now))
+            .await
     }
 }

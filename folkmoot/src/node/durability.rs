@@ -2,7 +2,6 @@
 
 use chat::{DiskError, Receipt};
 use group::Ended;
-use member::Member;
 use member::reports::{Settlement, Storage};
 use thiserror::Error;
 
@@ -48,12 +47,15 @@ impl Node {
 
     /// Waits for changes to be stored, and a moment for them to spread.
     pub(super) async fn settle(&self, receipts: Vec<Receipt>) -> Result<Settlement, Ended> {
-        self.ask_member(Caller::Settled, |member, request, now| member.settle(request, receipts, now)).await
+        self.ask_member(Caller::Settled, |member, request, now| member.changes().settle(request, receipts, now)).await
     }
 
     /// Waits until this member's own disk has its records so far, or has failed.
     pub(super) async fn settle_locally(&self) -> Result<Storage, Ended> {
-        Ok(self.ask_member(Caller::Settled, Member::settle_locally).await?.storage)
+        Ok(self
+            .ask_member(Caller::Settled, |member, request, now| member.changes().settle_locally(request, now))
+            .await?
+            .storage)
     }
 
     /// Refuses to issue a token that no disk could store.

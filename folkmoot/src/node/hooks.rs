@@ -149,7 +149,7 @@ impl Hooks<'_> {
     /// Returns the name of this member's fallback for alerts, if its account was removed.
     #[doc(hidden)]
     pub async fn removed_fallback(self) -> Result<Option<Name>, Ended> {
-        self.0.call(|cx| cx.member.removed_fallback().cloned()).await
+        self.0.call(|cx| cx.member.paging().removed_fallback().cloned()).await
     }
 
     /// Checks that a token is a hook's.

@@ -5,8 +5,6 @@ use chat::{Capacity, Topic};
 use group::fitness::Bottleneck;
 use group::service::Unready;
 use group::{Defects, Ended, Name};
-use member::Member;
-use member::reports::{FileCount, PassedOver};
 use member::work::WorkStatus;
 use overlay::PeerId;
 use store::AuditReport;
@@ -16,7 +14,7 @@ use crate::driver::Caller;
 use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::status::reports::Details;
-use crate::storage::{Job, Storage};
+use crate::storage::Storage;
 
 impl Node {
     /// Returns the status of this peer.
@@ -100,42 +98,16 @@ impl Node {
         self.call(|cx| cx.member.group().have_all_disks_failed()).await
     }
 
-    /// Starts a sync, so that a member with nothing to write finds out whether its disk hangs.
-    #[doc(hidden)]
-    pub async fn probe_disk(&self) -> Result<(), Ended> {
-        self.call(|cx| cx.outputs.storage.iter_mut().for_each(|storage| storage.push(Job::Probe))).await
-    }
-
     /// Returns why a rollout must not go on to the next host yet, or `None` if this member is ready.
     ///
     /// # Errors
     ///
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
-        Ok(self.ask_member(Caller::Readiness, Member::check_readiness).await?.err())
-    }
-
-    /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
-    #[doc(hidden)]
-    pub async fn files_only_at(&self, holder: PeerId) -> Result<usize, Ended> {
-        let count: Option<FileCount> = self
-            .ask_member(Caller::FilesCounted, move |member, request, now| {
-                member.count_files_only_at(request, holder, now)
-            })
-            .await?;
-        Ok(count.map_or(0, |count| count.at_risk))
-    }
-
-    /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.
-    #[doc(hidden)]
-    pub async fn catch_up(&self) -> Result<Option<u64>, Ended> {
-        self.ask_member(Caller::CaughtUp, Member::catch_up).await
-    }
-
-    /// Returns why the highest-ranked member in reach does not lead, if another does.
-    #[doc(hidden)]
-    pub async fn passed_over(&self) -> Result<Option<PassedOver>, Ended> {
-        self.ask_member(Caller::LeadExplained, Member::explain_lead).await
+        Ok(self
+            .ask_member(Caller::Readiness, |member, request, now| member.file_copies().check_readiness(request, now))
+            .await?
+            .err())
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history

@@ -1,16 +1,14 @@
 //! The lead as services use it: the guard of the lease, stepping down, tags, and the level and size of the group.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
-use group::{Ended, Leader, Name};
+use group::{Ended, Leader};
 use overlay::PeerId;
 
 use super::Node;
 use crate::driver::Caller;
 use crate::services::leading::{Leading, Wait};
-use crate::time::clock::now;
 
 impl Node {
     /// Waits until this member holds the leader's lease, and returns a guard of it. Callers that wait during one lease
@@ -70,36 +68,6 @@ impl Node {
         self.call(|cx| cx.member.group().tags().clone()).await
     }
 
-    /// Bars this member from work for a reason that no check shows, or lifts that.
-    #[doc(hidden)]
-    pub async fn set_obstruction(&self, reason: Option<String>) -> Result<(), Ended> {
-        self.call(|cx| cx.member.set_obstruction(reason)).await
-    }
-
-    /// Lets a spare take this member's seat while its work is still stopping. [`leave`](Self::leave) must follow.
-    #[doc(hidden)]
-    pub async fn give_up_seat(&self) -> Result<(), Ended> {
-        self.call(|cx| cx.member.give_up_seat(cx.now)).await
-    }
-
-    /// Returns how much longer this leaving member may wait for a spare to take its seat, if it has found one.
-    #[doc(hidden)]
-    pub fn seat_delay(&self) -> Option<Duration> {
-        let deadline = self.shared.seat_deadline.get()?;
-        Some(deadline.saturating_duration_since(now().instant))
-    }
-
-    /// Ends the lease of a guard that is still valid, so that the next one has a greater token.
-    #[doc(hidden)]
-    pub async fn forfeit(&self, guard: Leading) -> Result<(), Ended> {
-        self.call(move |cx| {
-            if guard.is_valid() {
-                cx.member.group_mut().forfeit_lease(cx.now);
-            }
-        })
-        .await
-    }
-
     /// Raises a group with fixed voters to the highest [`Level`] that all its members understand, and returns that.
     /// There is no way back: versions that lack the level can neither join the group nor open its data directories.
     ///
@@ -132,17 +100,6 @@ impl Node {
         let count = count.try_into()?;
         self.ask_member(Caller::VotersChanged, move |member, request, now| member.set_voters(request, count, now))
             .await?
-    }
-
-    /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
-    #[doc(hidden)]
-    pub async fn needs_vote_of(&self, name: Name) -> Result<bool, Ended> {
-        self.call(move |cx| {
-            let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
-            let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
-            log.fixed_voters().is_some() && cx.member.group().has_quorum() && !log.has_majorities(stays)
-        })
-        .await
     }
 
     /// Returns how many more members with a data directory must join before a [takeover](Self::takeover) is possible.

@@ -67,7 +67,7 @@ impl Lobby<'_> {
     ///
     /// The member has left.
     pub async fn remove(self, name: &str) -> Result<Option<(PeerId, Vec<Name>)>, Ended> {
-        let Some(Removable::Guest(id)) = self.0.whom_to_remove(name).await? else { return Ok(None) };
+        let Some(Removable::Guest(id)) = self.0.removals().whom_to_remove(name).await? else { return Ok(None) };
         Ok(Some((id, self.remove_guest(Person::of(id)).await?.0)))
     }
 

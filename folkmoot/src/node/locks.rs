@@ -60,36 +60,10 @@ impl Node {
     /// Nobody holds it, the level is lower, or those of [`locks`](Self::locks).
     pub async fn revoke_lock(&self, name: &str) -> Result<RevokedLock, LockError> {
         LockOptions::default().terms(name, "")?;
-        match self.ask_keyspace(Request::Revoke(name.into())).await? {
+        match self.sessions().ask_keyspace(Request::Revoke(name.into())).await? {
             Response::Revoked { holder, wait } => Ok(RevokedLock { holder, wait }),
             other => unreachable!("a revocation is answered with {other:?}"),
         }
-    }
-
-    /// Returns the handle by which another process can outlast this one with a lock, and the lock's terms.
-    #[doc(hidden)]
-    pub async fn lock_handle(&self, lock: &Lock) -> Result<(SessionId, Terms), Ended> {
-        let request = lock.ticket.request;
-        self.call(move |cx| cx.member.lock_handle(request).map(|(id, terms)| (id, terms.clone()))).await?.ok_or(Ended)
-    }
-
-    /// Continues the hold of a handle. Its work is running, so dropping the future or the guard releases nothing.
-    #[doc(hidden)]
-    pub async fn resume_lock(&self, handle: SessionId) -> Result<Lock, LockError> {
-        let mut ticket = Ticket::new(self.users.notices.clone());
-        ticket.has_stopped = false;
-        self.await_grant(ticket, move |member, request, now| member.resume_lock(request, handle, now)).await
-    }
-
-    /// Releases the hold of a handle. Returns true once the group has confirmed that.
-    #[doc(hidden)]
-    pub async fn release_earlier_lock(&self, handle: SessionId) -> bool {
-        let request = Ticket::next_request();
-        let confirmed = self.ask(move |cx, reply| {
-            cx.outputs.layers.locks.handle_dropped(request, Some(reply));
-            cx.member.release_earlier_lock(request, handle, cx.now);
-        });
-        confirmed.await == Ok(true)
     }
 
     async fn await_grant(
@@ -115,15 +89,57 @@ impl Node {
     ///
     /// This member or its group has no locks, or no quorum answers within 3 s.
     pub async fn locks(&self) -> Result<Vec<HeldLock>, LockError> {
-        match self.ask_keyspace(Request::Read(Query::Locks)).await? {
+        match self.sessions().ask_keyspace(Request::Read(Query::Locks)).await? {
             Response::Found(found) => Ok(found.locks.into_iter().map(HeldLock::from).collect()),
             other => unreachable!("a read is answered with {other:?}"),
         }
     }
+}
 
+/// The sessions behind named locks, for holders in other processes and for the Consul API.
+#[derive(Clone, Copy, Debug)]
+pub struct Sessions<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns direct access to the sessions and keys of `--locks`.
     #[doc(hidden)]
-    pub async fn ask_keyspace(&self, request: Request) -> Result<Response, LockError> {
-        self.ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(Caller::Answered(reply)), request, cx.now))
+    pub fn sessions(&self) -> Sessions<'_> {
+        Sessions { node: self }
+    }
+}
+
+impl Sessions<'_> {
+    /// Returns the handle by which another process can outlast this one with a lock, and the lock's terms.
+    pub async fn lock_handle(self, lock: &Lock) -> Result<(SessionId, Terms), Ended> {
+        let request = lock.ticket.request;
+        self.node
+            .call(move |cx| cx.member.lock_handle(request).map(|(id, terms)| (id, terms.clone())))
+            .await?
+            .ok_or(Ended)
+    }
+
+    /// Continues the hold of a handle. Its work is running, so dropping the future or the guard releases nothing.
+    pub async fn resume_lock(self, handle: SessionId) -> Result<Lock, LockError> {
+        let mut ticket = Ticket::new(self.node.users.notices.clone());
+        ticket.has_stopped = false;
+        self.node.await_grant(ticket, move |member, request, now| member.resume_lock(request, handle, now)).await
+    }
+
+    /// Releases the hold of a handle. Returns true once the group has confirmed that.
+    pub async fn release_earlier_lock(self, handle: SessionId) -> bool {
+        let request = Ticket::next_request();
+        let confirmed = self.node.ask(move |cx, reply| {
+            cx.outputs.layers.locks.handle_dropped(request, Some(reply));
+            cx.member.release_earlier_lock(request, handle, cx.now);
+        });
+        confirmed.await == Ok(true)
+    }
+
+    pub async fn ask_keyspace(self, request: Request) -> Result<Response, LockError> {
+        self.node
+            .ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(Caller::Answered(reply)), request, cx.now))
             .await?
     }
 }

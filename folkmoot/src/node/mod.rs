@@ -9,10 +9,10 @@ mod doctor;
 mod durability;
 mod hooks;
 mod inspect;
+mod jobs;
 mod lead;
 mod lobby;
 mod locks;
-mod lost;
 pub(crate) mod people;
 mod progress;
 mod removal;
@@ -23,6 +23,7 @@ pub(crate) mod unnumbered;
 mod unseen;
 pub(crate) mod upload;
 pub(crate) mod visitor;
+mod voters;
 
 use std::any::Any;
 use std::net::SocketAddr;
@@ -213,7 +214,7 @@ impl Node {
     #[doc(hidden)]
     pub async fn record_secret(&self, replaced: Option<secure::SecretId>) -> Result<(), Ended> {
         let secret = self.mesh.secrets().first().id();
-        self.call(move |cx| cx.member.record_secret(secret.0, replaced.map(|id| id.0), cx.now)).await
+        self.call(move |cx| cx.member.chat_mut().record_secret(secret.0, replaced.map(|id| id.0), cx.now.instant)).await
     }
 
     /// Returns the members at the moment of admission, this one included, the oldest first.
@@ -322,7 +323,7 @@ impl Node {
     /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. With fixed voters,
     /// the last error also comes while [disks are lacking](Self::disks_lacking).
     pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
-        self.call(move |cx| cx.member.takeover(&lost, cx.now)).await?
+        self.call(move |cx| cx.member.lost_voters().takeover(&lost, cx.now)).await?
     }
 
     /// Sends a private message to one member. Resolves when the receiver's peer has acknowledged it. It also resolves

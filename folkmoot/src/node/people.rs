@@ -73,7 +73,8 @@ impl People<'_> {
         let token = Token(rand::random());
         let link = self.link().await?;
         let name = name.to_owned();
-        let renewed = self.0.call(move |cx| cx.member.renew_account(&name, token, link, is_moderator, cx.now));
+        let renewed =
+            self.0.call(move |cx| cx.member.chat_mut().renew_account(&name, token, link, is_moderator, cx.now.instant));
         let (account, receipts) = renewed.await??;
         Ok((account, token, self.store(receipts, DiskError::UnstoredToken).await?))
     }
@@ -88,7 +89,7 @@ impl People<'_> {
         let spare = Token(rand::random());
         let done = self.0.call(move |cx| {
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
-            cx.member.confirm_accounts(names.as_deref(), spare, cx.now)
+            cx.member.chat_mut().confirm_accounts(names.as_deref(), spare, cx.now.instant)
         });
         let chat::Confirmation { confirmed, secret, restored, has_changed, receipts } = done.await??;
         Ok(ConfirmedAccounts {

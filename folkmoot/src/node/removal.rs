@@ -2,6 +2,7 @@
 
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
 use member::Removable;
+use member::reports::FileCount;
 use overlay::PeerId;
 
 use super::Node;
@@ -33,11 +34,48 @@ impl Node {
             .await
             .map_err(LeaderError::from)?
     }
+}
+
+/// The steps of the command `remove`, which must tell apart people who share a name.
+#[derive(Clone, Copy, Debug)]
+pub struct Removals<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns the questions and commands that the program needs to remove somebody.
+    #[doc(hidden)]
+    pub fn removals(&self) -> Removals<'_> {
+        Removals { node: self }
+    }
+}
+
+impl Removals<'_> {
+    pub async fn whom_to_remove(self, given: &str) -> Result<Option<Removable>, Ended> {
+        let given = given.to_owned();
+        self.node.call(move |cx| cx.member.whom_to_remove(&given)).await
+    }
+
+    /// Returns the other members, the accounts and the guests with a name who can still get in.
+    pub async fn namesakes(self, name: &str) -> Result<Vec<PeerId>, Ended> {
+        let name = name.to_owned();
+        self.node.call(move |cx| cx.member.chat().namesakes(&name)).await
+    }
+
+    /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
+    pub async fn files_only_at(self, holder: PeerId) -> Result<usize, Ended> {
+        let count: Option<FileCount> = self
+            .node
+            .ask_member(Caller::FilesCounted, move |member, request, now| {
+                member.file_copies().count_only_at(request, holder, now)
+            })
+            .await?;
+        Ok(count.map_or(0, |count| count.at_risk))
+    }
 
     /// Returns `None` if the leader is too old to tell this member from another of that name.
-    #[doc(hidden)]
-    pub async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
-        let asked = self.ask(move |cx, reply| {
+    pub async fn remove_member(self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
+        let asked = self.node.ask(move |cx, reply| {
             let id = cx.outputs.replies.add(Caller::Removed(reply));
             if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
                 answer!(cx.outputs.replies.take(id), Removed, Err(group::RemoveRefusal::Unknown.into()));
@@ -47,18 +85,5 @@ impl Node {
             Err(RemoveError::Refused(group::RemoveRefusal::Unknown)) => Ok(None),
             removed => removed.map(Some),
         }
-    }
-
-    #[doc(hidden)]
-    pub async fn whom_to_remove(&self, given: &str) -> Result<Option<Removable>, Ended> {
-        let given = given.to_owned();
-        self.call(move |cx| cx.member.whom_to_remove(&given)).await
-    }
-
-    /// Returns the other members, the accounts and the guests with a name who can still get in.
-    #[doc(hidden)]
-    pub async fn namesakes(&self, name: &str) -> Result<Vec<PeerId>, Ended> {
-        let name = name.to_owned();
-        self.call(move |cx| cx.member.chat().namesakes(&name)).await
     }
 }

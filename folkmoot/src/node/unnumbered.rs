@@ -49,7 +49,7 @@ impl Archive<'_> {
         let snapshot = self.0.call(|cx| {
             let group = cx.member.group();
             let ids: BTreeSet<_> = group.history().pool().lines().map(|say| say.id).collect();
-            (ids, group.waiting_lines())
+            (ids, group.backlog().waiting_lines())
         });
         let (ids, mut lines) = snapshot.await?;
         lines.retain(|line| is_wanted(line.message.id));

@@ -7,36 +7,45 @@ use super::Node;
 use crate::events::Events;
 use crate::notice::Notice;
 
+/// The private messages to a member's owner.
+#[derive(Clone, Copy, Debug)]
+pub struct Inbox<'a> {
+    node: &'a Node,
+}
+
 impl Node {
-    /// Like [`subscribe`](Self::subscribe), and also returns the unseen messages from before.
+    /// Returns the private messages that wait for the owner of this member.
     #[doc(hidden)]
-    pub async fn subscribe_with_unseen(&self) -> Result<(Events, Vec<Private>), Ended> {
-        self.call(|cx| (cx.outputs.readers.subscribe(), cx.member.chat().unseen())).await
+    pub fn inbox(&self) -> Inbox<'_> {
+        Inbox { node: self }
+    }
+}
+
+impl Inbox<'_> {
+    /// Like [`subscribe`](Self::subscribe), and also returns the unseen messages from before.
+    pub async fn subscribe_with_unseen(self) -> Result<(Events, Vec<Private>), Ended> {
+        self.node.call(|cx| (cx.outputs.readers.subscribe(), cx.member.chat().unseen())).await
     }
 
     /// Notes that a stream of events has carried a message. The member forgets it, unless it awaits a person.
-    #[doc(hidden)]
-    pub fn mark_seen(&self, id: MessageId) {
-        self.users.notices.send(Notice::Seen(id));
+    pub fn mark_seen(self, id: MessageId) {
+        self.node.users.notices.send(Notice::Seen(id));
     }
 
     /// Returns the messages that earlier runs have kept, the oldest first.
-    #[doc(hidden)]
-    pub async fn unseen_of_earlier_runs(&self) -> Result<Vec<Private>, Ended> {
-        self.call(|cx| cx.member.chat().unseen_of_earlier_runs()).await
+    pub async fn unseen_of_earlier_runs(self) -> Result<Vec<Private>, Ended> {
+        self.node.call(|cx| cx.member.chat().unseen_of_earlier_runs()).await
     }
 
     /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the node,
     /// it does not keep the member running.
-    #[doc(hidden)]
-    pub fn read_marker(&self) -> Box<dyn Fn(MessageId) + Send> {
-        let notices = self.users.notices.clone();
+    pub fn read_marker(self) -> Box<dyn Fn(MessageId) + Send> {
+        let notices = self.node.users.notices.clone();
         Box::new(move |id| notices.send(Notice::Read(id)))
     }
 
     /// Notes that the owner has read a message and all before it.
-    #[doc(hidden)]
-    pub async fn mark_read_through(&self, id: MessageId) -> Result<(), Ended> {
-        self.call(move |cx| cx.member.handle_read_through(id)).await
+    pub async fn mark_read_through(self, id: MessageId) -> Result<(), Ended> {
+        self.node.call(move |cx| cx.member.handle_read_through(id)).await
     }
 }

@@ -21,7 +21,7 @@ const REJOIN: &str = "get an invitation from one of them and quit first; your hi
 
 /// Adds a finding for each other group in reach. `name` is that of this member's group.
 pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, now: Instant) {
-    findings.extend(group.foreign_groups(now).iter().map(|foreign| describe(foreign, group, name)));
+    findings.extend(group.voter_view().foreign_groups(now).iter().map(|foreign| describe(foreign, group, name)));
     if findings.iter().any(|found| found.kind == FindingKind::LeftBehind) {
         // The work has most likely moved to the restored group.
         findings.retain(|found| found.kind != FindingKind::WorkStalled);
@@ -37,7 +37,7 @@ fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     let may_be_successor = *relation == Relation::Restored || is_laptop && *relation == Relation::OtherRestore;
     let listed: Vec<_> = members.iter().map(ToString::to_string).collect();
     let mut problem = format!("members of {relation} are kept out ({})", listed.join(", "));
-    let kind = if may_be_successor && !group.reaches_a_voter() {
+    let kind = if may_be_successor && !group.voter_view().reaches_one() {
         problem += ", and none of this member's own voters answers";
         FindingKind::LeftBehind
     } else if *may_have_quorum && !is_laptop {

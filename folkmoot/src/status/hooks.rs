@@ -27,13 +27,13 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
 }
 
 pub(crate) fn diagnose_fallback(member: &Member) -> Option<Finding> {
-    if let Some(name) = member.removed_fallback() {
+    if let Some(name) = member.paging().removed_fallback() {
         let problem = format!("--notify-fallback names {name}, whose account was removed");
         let remedy = "restart it with another fallback, or run `folkmoot person add NAME`";
         return Some(Finding { remedy, ..Finding::new(FindingKind::PagingFailed, Vec::new(), problem) });
     }
     // This is only advice, because a new group gets its options before its accounts.
-    let problem = format!("--notify-fallback names {}, who has no account", member.unknown_fallback()?);
+    let problem = format!("--notify-fallback names {}, who has no account", member.paging().unknown_fallback()?);
     Some(Finding::new(FindingKind::UnknownCallee, Vec::new(), problem))
 }
 

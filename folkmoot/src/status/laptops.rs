@@ -8,11 +8,11 @@ const GIVE_UP: &str = "run `folkmoot remove NAME --lost` for each of those lapto
 
 /// Drops or softens the findings that presume members which are always on.
 pub(crate) fn excuse_absence(findings: &mut Vec<Finding>, group: &Group) {
-    if !group.is_among_laptops() {
+    if !group.voter_view().is_among_laptops() {
         return;
     }
     findings.retain(|found| found.kind != FindingKind::QuorumAtRisk);
-    let awaited = group.awaited();
+    let awaited = group.voter_view().awaited();
     for found in findings {
         match found.kind {
             // Another remedy means that a cause is known, such as a changed secret or a failed disk.

@@ -33,7 +33,7 @@ const REMOVED: &str = "if the group has gone on without this host, stop it, and 
 /// Makes the findings of a member without a quorum say why it has none, and what to do.
 pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
     // Laptops are often closed, and have advice of their own.
-    if group.has_quorum() || group.is_among_laptops() {
+    if group.has_quorum() || group.voter_view().is_among_laptops() {
         return;
     }
     if let Some(halt) = halt(group) {
@@ -51,7 +51,7 @@ pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
 }
 
 fn explain_absence(found: &mut Finding, group: &Group) {
-    let mut absent = group.awaited().voters;
+    let mut absent = group.voter_view().awaited().voters;
     absent.retain(|voter| !voter.is_reachable);
     if absent.is_empty() {
         return;
@@ -84,7 +84,7 @@ pub(crate) fn halt(group: &Group) -> Option<Finding> {
     if let Some(split) = group.history().log().split() {
         return Some(two_histories(&split, group));
     }
-    let voter = group.name_of(group.refused_by()?);
+    let voter = group.name_of(group.voter_view().refused_by()?);
     let name = group.name().clone();
     let problem = format!("{voter} has removed {name}, which does no work as long as {voter} refuses it");
     Some(Finding { kind: FindingKind::NoQuorum, members: vec![name, voter], problem, remedy: REMOVED })

@@ -4,7 +4,7 @@ use overlay::PeerId;
 
 use super::Group;
 use super::layers::VERSION;
-use crate::envelope::{CLOCK_INQUIRIES, HEADLESS, IDENTITIES, INQUIRIES, LASTING_RECORDS, OBSERVER, PEOPLE};
+use crate::envelope::{HEADLESS, IDENTITIES, PEOPLE};
 
 impl Group {
     /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later facts.
@@ -15,30 +15,6 @@ impl Group {
     /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account for a plain guest.
     pub fn predates_accounts(&self, peer: PeerId) -> bool {
         self.lacks(peer, PEOPLE)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.3 or before, which deletes every private message after a week.
-    #[doc(hidden)]
-    pub fn predates_lasting_records(&self, peer: PeerId) -> bool {
-        self.lacks(peer, LASTING_RECORDS)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its disk.
-    #[doc(hidden)]
-    pub fn predates_inquiries(&self, peer: PeerId) -> bool {
-        self.lacks(peer, INQUIRIES)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.4 or before, which answers no inquiry about its clock.
-    #[doc(hidden)]
-    pub fn predates_clock_inquiries(&self, peer: PeerId) -> bool {
-        self.lacks(peer, CLOCK_INQUIRIES)
-    }
-
-    /// Returns true for a reachable peer that was started with `open`, and so may come and go.
-    #[doc(hidden)]
-    pub fn is_roaming(&self, peer: PeerId) -> bool {
-        self.engine.layers.versions.supports(peer, OBSERVER)
     }
 
     /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.
@@ -59,7 +35,7 @@ impl Group {
         if peer == self.me().id { Some(VERSION) } else { theirs() }
     }
 
-    fn lacks(&self, peer: PeerId, feature: u64) -> bool {
+    pub(super) fn lacks(&self, peer: PeerId, feature: u64) -> bool {
         self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, feature)
     }
 }

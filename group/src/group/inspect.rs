@@ -20,7 +20,7 @@ use crate::roster::{Roster, UserId};
 use crate::text;
 use crate::timestamp::Timestamp;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The places of the backlog that texts leave free while they can wait.
 const RESERVED_LINES: u64 = 64;
@@ -143,19 +143,6 @@ impl Group {
         self.engine.members.known_register()
     }
 
-    /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown that
-    /// it knows of every removal that this member knows of.
-    #[doc(hidden)]
-    pub fn is_cleared(&self, peer: PeerId) -> bool {
-        self.engine.membership.is_cleared(peer, &self.engine.members)
-    }
-
-    /// Returns the partners that are not known to be removed. Nobody passes a cast on, so they need not be cleared.
-    #[doc(hidden)]
-    pub fn cast_receivers(&self) -> impl Iterator<Item = PeerId> {
-        self.engine.members.partners().iter().copied().filter(|peer| !self.register().is_surely_barred(*peer))
-    }
-
     /// Returns the peers that it can reach, by id.
     pub fn reachable(&self) -> impl Iterator<Item = PeerId> {
         self.engine.members.peers().reachable()
@@ -164,16 +151,6 @@ impl Group {
     /// Returns the partners: the members that this peer can reach, by id.
     pub fn partners(&self) -> Vec<PeerId> {
         self.engine.members.partners().iter().copied().collect()
-    }
-
-    /// Returns the peers that this one has reached for less than `time`, and the members that it still expects to reach.
-    #[doc(hidden)]
-    pub fn arrivals(&self, time: Duration, now: Instant) -> impl Iterator<Item = PeerId> {
-        let members = &self.engine.members;
-        let listed = members.roster().into_iter().flat_map(|roster| roster.members().map(|(peer, _)| peer));
-        let expected = listed.filter(|peer| members.presence().is_here(*peer) && !members.is_reached(*peer));
-        let is_new = move |peer: &PeerId| members.peers().since(*peer).is_some_and(|since| now < since + time);
-        expected.chain(members.peers().reachable().filter(is_new))
     }
 
     /// Returns true if the partners are exactly these peers, sorted by id.
@@ -228,13 +205,7 @@ impl Group {
 
     /// Returns true if a line or an entry is confirmed, even if this peer got a snapshot instead of it.
     pub fn has_confirmed(&self, id: MessageId) -> bool {
-        self.has_settled(id) && self.history().withholding().fate(id).is_none()
-    }
-
-    /// Returns true if an entry no longer waits: it is confirmed, or was withheld when histories met.
-    #[doc(hidden)]
-    pub fn has_settled(&self, id: MessageId) -> bool {
-        id.number < self.history().log().applied().next(id.session)
+        self.backlog().has_settled(id) && self.history().withholding().fate(id).is_none()
     }
 
     /// Returns true if this peer has a message, or knows that it is confirmed.
@@ -252,12 +223,6 @@ impl Group {
     pub fn has_room(&self) -> bool {
         let (lines, bytes) = if self.has_quorum() { self.history().window() } else { self.history().room() };
         lines > RESERVED_LINES && bytes > text::MAX_TEXT_BYTES
-    }
-
-    /// Returns how much of the room for messages without a quorum is used, in percent of the nearest limit.
-    #[doc(hidden)]
-    pub fn pool_usage(&self) -> u8 {
-        self.history().pool().usage()
     }
 
     /// Returns the number of lines that came again, and that it ignored.
@@ -386,19 +351,7 @@ impl Group {
         self.engine.voting.proposals()
     }
 
-    /// Returns the unconfirmed messages that a search finds: those that have had to wait for a quorum, or are overdue.
-    #[doc(hidden)]
-    pub fn delayed_lines(&self, now: Timestamp) -> Vec<crate::reply::Line> {
-        self.engine.cx.timeline.delayed_lines(now)
-    }
-
-    /// Returns all unconfirmed messages, in the order in which the history lists them.
-    #[doc(hidden)]
-    pub fn waiting_lines(&self) -> Vec<crate::reply::Line> {
-        self.lookup().unconfirmed()
-    }
-
-    fn lookup(&self) -> Lookup<'_> {
+    pub(super) fn lookup(&self) -> Lookup<'_> {
         self.engine.cx.timeline.lookup()
     }
 

@@ -15,7 +15,7 @@ use crate::name::Name;
 use crate::service::machine::{self, Machine};
 use crate::service::resize::Request;
 use crate::service::{
-    Charter, Duty, ForeignGroup, Level, Obstacle, Service, StepDownError, Tags, UpgradeError, VoterCount, VotersError,
+    Charter, Duty, Level, Obstacle, Service, StepDownError, Tags, UpgradeError, VoterCount, VotersError,
 };
 
 impl Group {
@@ -68,18 +68,6 @@ impl Group {
             None if membership.seeks_a_group() => gate.bootstrap.awaited_addresses().map(Obstacle::NoGroup),
             None => None,
         }
-    }
-
-    /// Returns the other groups with fixed voters whose members this one has refused lately.
-    #[doc(hidden)]
-    pub fn foreign_groups(&self, now: Instant) -> Vec<ForeignGroup> {
-        self.charter().map(|own| self.engine.gate.foreigners.groups(own, now)).unwrap_or_default()
-    }
-
-    /// Returns true if this member votes, or reaches one that does.
-    #[doc(hidden)]
-    pub fn reaches_a_voter(&self) -> bool {
-        self.history().log().voters().into_iter().any(|voter| self.engine.members.is_reached(voter))
     }
 
     // Levels.

@@ -48,7 +48,7 @@ pub(super) fn must_wait(since: Instant, chat: &Chat, group: &Group, now: Instant
         let has_facts = chat.contacts().any(|contact| contact == (peer, true));
         has_facts && !group.predates_identities(peer) && group.partners().contains(&peer)
     };
-    now < since + ARRIVAL_TIMEOUT && !group.arrivals(ARRIVAL_TIMEOUT, now).all(is_introduced)
+    now < since + ARRIVAL_TIMEOUT && !group.peer_view().arrivals(ARRIVAL_TIMEOUT, now).all(is_introduced)
 }
 
 /// Returns the members that a hook's alert goes to, in the order in which they are tried. The last is this member.

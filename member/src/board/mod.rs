@@ -120,7 +120,7 @@ impl Board {
         input.apply(&mut self.table, chat);
         self.unconfirmed.push(input);
         // The reader may have passed this message already. No further entry would then end its tentative state.
-        if group.has_settled(message.id) {
+        if group.backlog().has_settled(message.id) {
             self.needs_review = true;
         }
     }
@@ -245,7 +245,7 @@ impl Board {
         let count_before = self.unconfirmed.len();
         // While the reader is behind, a confirmed message may still lie ahead of it, and must go on counting.
         if !self.reader.is_behind() {
-            self.unconfirmed.retain(|input| !group.has_settled(input.stamp.id));
+            self.unconfirmed.retain(|input| !group.backlog().has_settled(input.stamp.id));
         }
         if confirmed.is_empty() && self.unconfirmed.len() == count_before {
             return;

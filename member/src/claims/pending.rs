@@ -138,7 +138,7 @@ impl Pending {
             Stage::AskingClocks(_) => !group.has_quorum(),
             Stage::Confirming(id) if group.has_confirmed(id) => false,
             // A claim that has settled without being confirmed was dropped when two histories met.
-            Stage::Confirming(id) => !group.has_quorum() || group.has_settled(id),
+            Stage::Confirming(id) => !group.has_quorum() || group.backlog().has_settled(id),
             Stage::New | Stage::Watching { .. } => false,
         }
     }
@@ -175,7 +175,7 @@ impl Pending {
         }
         // A voter refuses this member as removed. A leader that was removed too, and whose version is too old to
         // suspend itself, would still confirm the claim.
-        if group.refused_by().is_some() {
+        if group.voter_view().refused_by().is_some() {
             return Ok(Step::Wait);
         }
         // Without this wait, the first claims of a new group would get only the guarantees of level 1.

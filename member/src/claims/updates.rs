@@ -76,7 +76,7 @@ impl Updates {
     /// Answers the requests whose ends are confirmed.
     pub(super) fn answer_confirmed(&mut self, group: &Group, outbox: &mut Outbox) {
         while let Some(&UnconfirmedEnd { entry, request, .. }) = self.unconfirmed_ends.front() {
-            if !group.has_settled(entry) {
+            if !group.backlog().has_settled(entry) {
                 return;
             }
             self.unconfirmed_ends.pop_front();

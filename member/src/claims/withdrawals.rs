@@ -79,7 +79,7 @@ impl Withdrawals {
             // If the log has dealt with the claim, it has lost or is withdrawn. A claim that never reached another host
             // never settles, so the wait for it has a limit.
             let has_expired = MAX_KEY_AGE < now.wall.saturating_since(stored_at);
-            if group.has_settled(id) || has_expired {
+            if group.backlog().has_settled(id) || has_expired {
                 outbox.push_back(Output::Store(vec![Record::delete(Record::WITHDRAWAL, &claim)]));
                 finished.push(claim);
             }

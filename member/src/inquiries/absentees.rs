@@ -45,7 +45,7 @@ impl Absentees {
         for member in group.roster().filter(|member| is_here(member.rank.peer)) {
             let peer = member.rank.peer;
             self.0.remove(&peer);
-            if !group.is_roaming(peer) && self.0.len() < MAX_HOSTS {
+            if !group.peer_view().is_roaming(peer) && self.0.len() < MAX_HOSTS {
                 let has_disk = member.incarnation != Incarnation::only(peer);
                 self.0.insert(peer, Host { name: member.name.clone(), has_disk, lost_at: None });
             }

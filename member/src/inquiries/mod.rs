@@ -90,14 +90,14 @@ impl Inquiries {
         self.absentees.review(group, |peer| self.rpc.reaches(peer), now);
         let mut voters = group.history().log().missing_voters();
         // Nobody expects an answer from a closed laptop or a removed member. The findings about the quorum name them.
-        voters.retain(|voter| !group.is_among_laptops() && !group.register().is_barred(*voter));
+        voters.retain(|voter| !group.voter_view().is_among_laptops() && !group.register().is_barred(*voter));
         let expected = self.absentees.names(group).chain(voters.into_iter().map(|voter| group.name_of(voter)));
         // A voter whose disk has failed counts as missing. Its answer replaces this entry.
         let mut answers: BTreeMap<_, _> = expected.map(|name| (name, HostAnswer::Silent)).collect();
         answers.remove(group.name());
         let mut unanswered = BTreeMap::new();
         for (peer, name) in hosts(group).map(|host| (host.rank.peer, host.name.clone())) {
-            if group.predates_inquiries(peer) {
+            if group.peer_view().predates_inquiries(peer) {
                 answers.insert(name, HostAnswer::Older);
             } else if peer != group.me().id {
                 self.rpc.ask(peer, &Question::Findings, request, now + REPORT_TIMEOUT, outbox);
@@ -115,7 +115,7 @@ impl Inquiries {
             let peer = host.rank.peer;
             if peer == group.me().id {
                 offsets.insert(host.name.clone(), 0);
-            } else if !group.predates_clock_inquiries(peer) {
+            } else if !group.peer_view().predates_clock_inquiries(peer) {
                 self.rpc.ask(peer, &Question::Clock, request, now + CLOCK_TIMEOUT, outbox);
                 unanswered.insert(peer, host.name.clone());
             }
@@ -132,7 +132,7 @@ impl Inquiries {
         let mut otherwise = "it is still proving itself, or waits for the leader's work to start or stop";
         let mut unanswered = BTreeMap::new();
         for peer in [first.rank.peer, leader.id] {
-            if group.predates_inquiries(peer) {
+            if group.peer_view().predates_inquiries(peer) {
                 otherwise = "it or the leader runs a version that does not say why";
             } else if peer != group.me().id {
                 self.rpc.ask(peer, &Question::Delay(first.rank.peer), request, now + DELAY_TIMEOUT, outbox);

@@ -103,7 +103,7 @@ impl Writes {
     fn is_batch_due(&mut self, cx: &mut Context<'_>) -> bool {
         let mut unsent = self.open.iter().filter(|write| write.sent.is_none());
         let Some(oldest) = unsent.next() else { return false };
-        self.batch.is_due((1 + unsent.count(), oldest.began), |id| cx.group.has_settled(id), cx.now.instant)
+        self.batch.is_due((1 + unsent.count(), oldest.began), |id| cx.group.backlog().has_settled(id), cx.now.instant)
             || self.batch.poll_timeout().is_some_and(|due| cx.is_due(due))
     }
 }

@@ -1,6 +1,6 @@
 //! The inputs and questions about alerts.
 
-use chat::{AlertError, HookId, Person, RoomName};
+use chat::{AlertError, Chat, HookId, Person, RoomName};
 use group::{Event, Message, Name, Now};
 use history::MessageId;
 use overlay::PeerId;
@@ -9,6 +9,8 @@ use super::Member;
 use crate::alerts::posting;
 use crate::board::{Choice, Row, StoredLog, View};
 use crate::output::Output;
+use crate::people::People;
+use crate::reports::PagerOptions;
 
 impl Member {
     /// Takes the answer to [`Output::ReadLog`].
@@ -64,18 +66,6 @@ impl Member {
         self.board.is_current(&self.group) && self.has_facts()
     }
 
-    /// Returns the name of the fallback, if no account has it.
-    #[doc(hidden)]
-    pub fn unknown_fallback(&self) -> Option<&Name> {
-        self.people.fallback().filter(|name| self.chat().guests().account_named(name.as_str()).is_none())
-    }
-
-    /// Returns the name of the fallback, if its account was removed.
-    #[doc(hidden)]
-    pub fn removed_fallback(&self) -> Option<&Name> {
-        self.unknown_fallback().filter(|name| self.chat().guests().is_name_removed(name.as_str()))
-    }
-
     /// Shows the board a message on its way to the driver, and adds what the board knows about it.
     pub(super) fn follow_alerts(&mut self, output: &mut Output, now: Now) {
         let chat = self.chat.get();
@@ -91,5 +81,37 @@ impl Member {
             }
             _ => {}
         }
+    }
+}
+
+/// How one member pages accounts.
+#[derive(Debug)]
+pub struct Paging<'a> {
+    people: &'a People,
+    chat: &'a Chat,
+}
+
+impl Member {
+    /// Returns how this member pages accounts.
+    #[doc(hidden)]
+    pub fn paging(&self) -> Paging<'_> {
+        Paging { people: &self.people, chat: self.chat.get() }
+    }
+}
+
+impl Paging<'_> {
+    /// Returns how this member pages accounts, if it does.
+    pub fn options(&self) -> Option<&PagerOptions> {
+        self.people.pager_options.as_ref()
+    }
+
+    /// Returns the name of the fallback, if no account has it.
+    pub fn unknown_fallback(&self) -> Option<&Name> {
+        self.people.fallback().filter(|name| self.chat.guests().account_named(name.as_str()).is_none())
+    }
+
+    /// Returns the name of the fallback, if its account was removed.
+    pub fn removed_fallback(&self) -> Option<&Name> {
+        self.unknown_fallback().filter(|name| self.chat.guests().is_name_removed(name.as_str()))
     }
 }

@@ -1,12 +1,12 @@
 //! What the driver tells a member about the files that it holds.
 
-use chat::FileId;
-use group::Now;
+use chat::{Chat, FileId};
+use group::{Group, Now};
+use overlay::PeerId;
 
 use super::Member;
-use crate::files::{ExtraCopy, FileDescription};
-#[cfg(doc)]
-use crate::output::Output;
+use crate::files::{ExtraCopy, FileDescription, Files};
+use crate::output::Outbox;
 use crate::reports::Lack;
 
 impl Member {
@@ -22,28 +22,58 @@ impl Member {
     pub fn handle_file_check(&mut self, is_held: bool, now: Now) {
         self.files.handle_check(is_held, &mut self.outbox, now.instant);
     }
+}
 
-    /// Takes the answer to [`Output::DescribeFile`], which is `None` if this member cannot read that message.
+/// The copies of shared files at one member.
+#[derive(Debug)]
+pub struct FileCopies<'a> {
+    files: &'a mut Files,
+    chat: &'a Chat,
+    group: &'a Group,
+    outbox: &'a mut Outbox,
+}
+
+impl Member {
+    /// Returns the further inputs and questions about the copies of files.
     #[doc(hidden)]
-    pub fn handle_file_description(&mut self, description: Option<FileDescription>) {
+    pub fn file_copies(&mut self) -> FileCopies<'_> {
+        FileCopies { files: &mut self.files, chat: self.chat.get(), group: &self.group, outbox: &mut self.outbox }
+    }
+}
+
+impl FileCopies<'_> {
+    /// Takes the answer to [`Output::DescribeFile`], which is `None` if this member cannot read that message.
+    pub fn handle_description(&mut self, description: Option<FileDescription>) {
         self.files.handle_description(description);
     }
 
     /// Takes the outcome of an [`Output::CopyFile`].
-    #[doc(hidden)]
     pub fn handle_extra_copy(&mut self, outcome: ExtraCopy) {
-        self.files.handle_extra_copy(outcome, self.chat.get(), &mut self.outbox);
+        self.files.handle_extra_copy(outcome, self.chat, self.outbox);
     }
 
     /// Takes the answer to [`Output::FindLacking`], and whether the driver's quota is too small for the largest files.
-    #[doc(hidden)]
     pub fn handle_lacking(&mut self, request: u64, lacking: &[Lack], has_small_quota: bool) {
         self.files.handle_lacking(request, lacking, has_small_quota);
     }
 
     /// Has another member make up for a copy that the driver has discarded.
-    #[doc(hidden)]
     pub fn handle_discarded(&mut self, file: FileId, size: u64, now: Now) {
-        self.files.handle_discarded(file, size, &mut self.outbox, now.instant);
+        self.files.handle_discarded(file, size, self.outbox, now.instant);
+    }
+
+    /// Checks that a rollout may go on, which needs this member's copies of files too. [`Output::Readiness`] follows.
+    pub fn check_readiness(&mut self, request: u64, now: Now) {
+        self.files.check_readiness(request, self.group, self.outbox, now.instant);
+    }
+
+    /// Counts the files that need a copy here. [`Output::FilesCounted`] follows.
+    pub fn count_missing(&mut self, request: u64, now: Now) {
+        self.files.count_missing(request, self.outbox, now.instant);
+    }
+
+    /// Counts the files of which only this peer has a copy in reach, as those at risk. [`Output::FilesCounted`] follows.
+    pub fn count_only_at(&mut self, request: u64, holder: PeerId, now: Now) {
+        self.files.count_only_at(request, holder, now.instant);
     }
 }

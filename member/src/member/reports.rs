@@ -2,66 +2,70 @@
 
 use std::time::Duration;
 
-use group::Now;
-use overlay::PeerId;
+use group::{Group, Now};
 
 use super::Member;
 use crate::catch_up::CatchUp;
-use crate::operations::Operation;
-use crate::output::Output;
-use crate::reports::{HostReport, PagerOptions};
+use crate::inquiries::Inquiries;
+use crate::operations::{Operation, Operations};
+use crate::output::{Outbox, Output};
+use crate::reports::HostReport;
+use crate::work::Work;
 
 /// The longest wait for the proof that a member is current.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
-#[doc(hidden)]
+/// The questions of one member to the others, for `status` and `doctor`.
+#[derive(Debug)]
+pub struct Reports<'a> {
+    inquiries: &'a mut Inquiries,
+    operations: &'a mut Operations,
+    work: &'a Work,
+    group: &'a mut Group,
+    outbox: &'a mut Outbox,
+}
+
 impl Member {
+    /// Returns the questions that this member can ask the others about their health.
+    #[doc(hidden)]
+    pub fn reports(&mut self) -> Reports<'_> {
+        Reports {
+            inquiries: &mut self.inquiries,
+            operations: &mut self.operations,
+            work: &self.work,
+            group: &mut self.group,
+            outbox: &mut self.outbox,
+        }
+    }
+}
+
+impl Reports<'_> {
     /// Waits until this member has all that is confirmed anywhere. [`Output::CaughtUp`] follows.
     pub fn catch_up(&mut self, request: u64, now: Now) {
         // With the voters in reach, a quorum is only an election away.
         if !self.group.has_quorum() && !self.group.missing_voters().is_empty() && self.group.leader().is_some() {
             return self.outbox.push_back(Output::CaughtUp(request, None));
         }
-        self.operations.add(request, Operation::CatchUp(CatchUp::begin(CATCH_UP_TIMEOUT, &mut self.group, now)));
-    }
-
-    /// Checks that a rollout may go on, which needs this member's copies of files too. [`Output::Readiness`] follows.
-    pub fn check_readiness(&mut self, request: u64, now: Now) {
-        self.files.check_readiness(request, &self.group, &mut self.outbox, now.instant);
-    }
-
-    /// Counts the files that need a copy here. [`Output::FilesCounted`] follows.
-    pub fn count_missing_files(&mut self, request: u64, now: Now) {
-        self.files.count_missing(request, &mut self.outbox, now.instant);
-    }
-
-    /// Counts the files of which only this peer has a copy in reach, as those at risk. [`Output::FilesCounted`] follows.
-    pub fn count_files_only_at(&mut self, request: u64, holder: PeerId, now: Now) {
-        self.files.count_only_at(request, holder, now.instant);
+        self.operations.add(request, Operation::CatchUp(CatchUp::begin(CATCH_UP_TIMEOUT, self.group, now)));
     }
 
     /// Asks the other hosts for their findings. [`Output::HostsAnswered`] follows.
     pub fn ask_hosts(&mut self, request: u64, now: Now) {
-        self.inquiries.ask_hosts(request, &self.group, &mut self.outbox, now.instant);
+        self.inquiries.ask_hosts(request, self.group, self.outbox, now.instant);
     }
 
     /// Asks the other hosts for the time. [`Output::ClocksCompared`] follows.
     pub fn compare_clocks(&mut self, request: u64, now: Now) {
-        self.inquiries.ask_clocks(request, &self.group, &mut self.outbox, now.instant);
-    }
-
-    /// Returns how this member pages accounts, if it does.
-    pub fn pager_options(&self) -> Option<&PagerOptions> {
-        self.people.pager_options.as_ref()
+        self.inquiries.ask_clocks(request, self.group, self.outbox, now.instant);
     }
 
     /// Takes the answer to [`Output::ExamineHost`].
     pub fn handle_host_report(&mut self, report: HostReport) {
-        self.inquiries.handle_report(report, &mut self.outbox);
+        self.inquiries.handle_report(report, self.outbox);
     }
 
     /// Finds out why the highest rank does not lead, unless it does. [`Output::LeadExplained`] follows.
     pub fn explain_lead(&mut self, request: u64, now: Now) {
-        self.inquiries.ask_lead(request, &self.work, &self.group, &mut self.outbox, now.instant);
+        self.inquiries.ask_lead(request, self.work, self.group, self.outbox, now.instant);
     }
 }

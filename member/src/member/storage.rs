@@ -8,10 +8,8 @@ use history::Read;
 use overlay::PeerId;
 
 use super::Member;
-use crate::durability::Caller;
+use crate::durability::{Caller, Durability};
 use crate::output::Outbox;
-#[cfg(doc)]
-use crate::output::Output;
 use crate::state::{Image, Outcome, Replica, Snapshot};
 
 impl Member {
@@ -97,22 +95,35 @@ impl Member {
         self.alerts.handle_synced(ticket);
         self.edits.handle_synced(ticket);
     }
+}
 
+/// The changes beside the log, such as rooms and accounts, whose callers wait until a disk has them.
+#[derive(Debug)]
+pub struct Changes<'a> {
+    durability: &'a mut Durability,
+}
+
+impl Member {
+    /// Returns the means to wait until changes are stored.
+    #[doc(hidden)]
+    pub fn changes(&mut self) -> Changes<'_> {
+        Changes { durability: &mut self.durability }
+    }
+}
+
+impl Changes<'_> {
     /// Waits for changes of the chat to be stored, and a moment for them to spread. Without receipts, it judges all changes
     /// so far. [`Output::Settled`] follows.
-    #[doc(hidden)]
     pub fn settle(&mut self, request: u64, receipts: Vec<Receipt>, now: Now) {
         self.durability.watch(Caller::Shared(request, receipts), now.instant);
     }
 
     /// Does the same for the records that no other member gets.
-    #[doc(hidden)]
     pub fn settle_locally(&mut self, request: u64, now: Now) {
         self.durability.watch(Caller::Local(request), now.instant);
     }
 
     /// Takes the outcome of an [`Output::FlushRecords`].
-    #[doc(hidden)]
     pub fn handle_flushed(&mut self, ticket: u64, is_written: bool) {
         self.durability.handle_flushed(ticket, is_written);
     }

@@ -57,7 +57,8 @@ impl Requests {
             outbox.push_back(Output::ReadIndex(request, index));
         }
         let waiting = self.writes.front().map(|oldest| (self.writes.len(), oldest.0 - QUORUM_TIMEOUT));
-        let is_due = waiting.is_some_and(|waiting| self.batch.is_due(waiting, |id| group.has_settled(id), now.instant));
+        let is_due = waiting
+            .is_some_and(|waiting| self.batch.is_due(waiting, |id| group.backlog().has_settled(id), now.instant));
         while is_due && let Some((deadline, request, kind, bytes)) = self.writes.front() {
             let may_append = group.has_quorum() && group.has_room();
             if !may_append && now.instant < *deadline {

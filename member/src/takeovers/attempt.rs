@@ -72,7 +72,7 @@ impl Attempt {
         self.phase = match answer {
             Some(Answer::Ticket(ticket)) => Phase::Due { at: now, ticket: Some(ticket) },
             Some(Answer::Awaited(voters)) => {
-                let voters = voters.into_iter().map(|(id, name)| group.describe_voter(id, name));
+                let voters = voters.into_iter().map(|(id, name)| group.voter_view().describe(id, name));
                 Phase::Failed(GiveUpError::Awaited(voters.collect()))
             }
             Some(Answer::Wait) | None => Phase::Due { at: now + RETRY_INTERVAL, ticket: None },
@@ -85,7 +85,7 @@ impl Attempt {
             Phase::Failed(ref error) => Some(Step::Finish(Err(error.clone()))),
             _ if self.is_confirming(group) => Some(Step::Finish(Ok(()))),
             _ if self.deadline <= now.instant => {
-                Some(Step::Finish(Err(GiveUpError::Unfinished(group.awaited().voters))))
+                Some(Step::Finish(Err(GiveUpError::Unfinished(group.voter_view().awaited().voters))))
             }
             Phase::Due { at, ticket } if at <= now.instant => Some(self.ask(ticket, group, now)),
             Phase::Due { .. } | Phase::Asking => None,
@@ -105,11 +105,11 @@ impl Attempt {
         self.barrier.get_or_insert(group.request_barrier(now));
         let is_in_time = now.instant + TICKET_LIFETIME <= self.deadline;
         match group.leader() {
-            Some(leader) if is_in_time && !group.predates_takeover_requests(leader.id) => {
+            Some(leader) if is_in_time && !group.peer_view().predates_takeover_requests(leader.id) => {
                 self.phase = Phase::Asking;
                 Step::Ask(leader.id, Request { lost: self.lost.clone(), ticket })
             }
-            Some(leader) if is_in_time && !group.awaited().voters.is_empty() => {
+            Some(leader) if is_in_time && !group.voter_view().awaited().voters.is_empty() => {
                 Step::Finish(Err(self.under_old_leader(leader.name.clone(), group)))
             }
             _ => {
@@ -120,7 +120,7 @@ impl Attempt {
     }
 
     fn under_old_leader(&self, leader: Name, group: &Group) -> GiveUpError {
-        let mut others = group.awaited().voters;
+        let mut others = group.voter_view().awaited().voters;
         let missing = others.iter().map(|voter| voter.name.clone()).collect();
         others.retain(|voter| !voter.is_removed && !self.lost.contains(&voter.id));
         if others.is_empty() { GiveUpError::OldLeader { leader, missing } } else { GiveUpError::Awaited(others) }

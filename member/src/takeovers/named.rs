@@ -48,7 +48,7 @@ impl Unchecked {
             return Err(GiveUpError::Refused(TakeoverError::Held));
         }
         // A member that the group has left behind misses other voters than the leader does.
-        if log.is_superseded() || group.refused_by().is_some() {
+        if log.is_superseded() || group.voter_view().refused_by().is_some() {
             return Err(GiveUpError::LeftBehind);
         }
         if log.disks_lacking() > 0 {
@@ -67,7 +67,7 @@ impl Unchecked {
         // At the leader, the names have always sufficed, even if a missing voter has gone over to a later history.
         if group.believes_to_lead() {
             for voter in log.missing_voters() {
-                lost.extend(group.voters_ahead(voter).iter().map(|ahead| ahead.id));
+                lost.extend(group.voter_view().voters_ahead(voter).iter().map(|ahead| ahead.id));
             }
         }
         Ok(lost)

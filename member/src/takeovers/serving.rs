@@ -49,8 +49,8 @@ impl Server {
         if is_busy || group.has_quorum() || !group.believes_to_lead() {
             return Answer::Wait;
         }
-        let mut others = group.awaited().voters;
-        let ahead: Vec<_> = others.iter().flat_map(|voter| group.voters_ahead(voter.id)).collect();
+        let mut others = group.voter_view().awaited().voters;
+        let ahead: Vec<_> = others.iter().flat_map(|voter| group.voter_view().voters_ahead(voter.id)).collect();
         for voter in ahead.into_iter().filter(|voter| !voter.is_reachable) {
             if others.iter().all(|other| other.id != voter.id) {
                 others.push(voter);

@@ -23,7 +23,7 @@ pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostM
         return Err(NotLost::FixedVoters);
     }
     let is_meant = |id: PeerId, name: &Name| Name::id_in(given) == Some(id) || Name::key_of(given) == name.key();
-    let mut awaited = group.awaited().voters;
+    let mut awaited = group.voter_view().awaited().voters;
     awaited.retain(|voter| !voter.is_reachable && is_meant(voter.id, &voter.name));
     check_namesakes(given, &awaited, chat, group)?;
     // If several voters had that name, each repetition gives up one more.

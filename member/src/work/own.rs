@@ -341,7 +341,7 @@ impl Own {
             (Tier::Barred, Some(LACKS_LOCKS.into()))
         } else if self.is_leaving {
             (Tier::Unfit, Some("it is leaving".into()))
-        } else if let Some(voter) = group.refused_by() {
+        } else if let Some(voter) = group.voter_view().refused_by() {
             (Tier::Unfit, Some(format!("{} has removed it", group.name_of(voter))))
         } else if !group.is_fit() {
             (Tier::Unfit, Some("its disk hangs or has failed".into()))

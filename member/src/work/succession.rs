@@ -42,7 +42,7 @@ impl Candidate {
     /// Returns a member as far as the group knows it, without regard to its work.
     pub(super) fn idle(rank: Rank<PeerId>, group: &Group, now: Instant) -> Self {
         let fitness = group.fitness_of(rank.peer);
-        let is_suspended = rank.peer == group.me().id && group.refused_by().is_some();
+        let is_suspended = rank.peer == group.me().id && group.voter_view().refused_by().is_some();
         Self {
             rank,
             tier: Tier::Idle,

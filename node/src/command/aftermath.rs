@@ -21,7 +21,7 @@ pub(super) async fn remaining_namesakes(
     name: &str,
     is_relevant: impl Fn(PeerId) -> bool,
 ) -> Result<Option<String>, Ended> {
-    let mut others = node.namesakes(name).await?;
+    let mut others = node.removals().namesakes(name).await?;
     others.retain(|other| is_relevant(*other));
     let Some(&first) = others.first() else { return Ok(None) };
     let guests = node.lobby().guests();

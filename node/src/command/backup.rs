@@ -75,7 +75,7 @@ pub(crate) async fn make(
             if has_disk_failed(node).await {
                 return Err(CommandError::StalledBackup);
             }
-            node.probe_disk().await?;
+            node.doctor().probe_disk().await?;
             checked_at = Instant::now();
         }
     }

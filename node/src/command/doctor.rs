@@ -38,7 +38,7 @@ struct Severity {
 
 pub(super) async fn run(node: &Node) -> Result<DoctorReply, Ended> {
     let certificate_expires = concerns::certificate_expiry().map(|time| time.to_string());
-    Ok(DoctorReply { diagnosis: node.diagnose_cluster().await?, certificate_expires })
+    Ok(DoctorReply { diagnosis: node.doctor().diagnose_cluster().await?, certificate_expires })
 }
 
 impl DoctorReply {

@@ -11,11 +11,11 @@ use super::text::phrases::list;
 
 /// Carries out `remove NAME --lost`.
 pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
-    let lost = node.find_lost(given).await??;
+    let lost = node.voters().find_lost(given).await??;
     let awaited = removal::awaited_voter(node, |voter| voter.id == lost.id).await?;
     let name = awaited.map_or_else(|| lost.name.to_string(), |voter| voter.to_string());
     let id = lost.id;
-    let verdict = node.remove_lost(lost).await?;
+    let verdict = node.voters().remove_lost(lost).await?;
     let (hooks, ways_back) = removal::ways_back(node).await?;
     match verdict {
         Ok(()) => {
@@ -28,7 +28,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
 
 /// Carries out a terminal's `@takeover`.
 pub(super) async fn give_up(node: &Node, voters: &[AwaitedVoter]) -> Outcome {
-    let verdict = node.give_up_voters(voters.iter().map(|voter| voter.id).collect()).await?;
+    let verdict = node.voters().give_up(voters.iter().map(|voter| voter.id).collect()).await?;
     verdict.map_err(|error| explain(error, |why| why))?;
     Ok(Reply::TakenOver { lost: voters.iter().map(AwaitedVoter::to_string).collect(), report: None })
 }

@@ -38,7 +38,7 @@ const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn remove(node: &Node, given: String) -> Outcome {
-    let (id, name) = match node.whom_to_remove(&given).await? {
+    let (id, name) = match node.removals().whom_to_remove(&given).await? {
         Some(Removable::Guest(id)) => return remove_guest(node, id, given).await,
         Some(Removable::Member(id, name)) => (Some(id), name),
         Some(Removable::Named(name)) => (None, name),
@@ -50,17 +50,19 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let is_here = holder.as_ref().is_some_and(|holder| holder.id != status.id && id.is_none_or(|id| id == holder.id));
     // After the ban, nobody can ask it what it holds.
     let last_copies = match &holder {
-        Some(holder) if is_here => node.files_only_at(holder.id).await?,
+        Some(holder) if is_here => node.removals().files_only_at(holder.id).await?,
         _ => 0,
     };
-    if is_here && node.needs_vote_of(name.clone()).await? {
+    if is_here && node.voters().needs_vote_of(name.clone()).await? {
         return Err(CommandError::NeededVoter(name));
     }
-    if node.would_bar_majority(id.map_or_else(|| name.clone(), Name::for_id)).await? {
+    if node.voters().would_bar_majority(id.map_or_else(|| name.clone(), Name::for_id)).await? {
         return Err(CommandError::BarsMajority(name));
     }
     let removed = match id {
-        Some(id) => node.remove_member(id, name.clone()).await?.ok_or(CommandError::Ambiguous(name.clone()))?,
+        Some(id) => {
+            node.removals().remove_member(id, name.clone()).await?.ok_or(CommandError::Ambiguous(name.clone()))?
+        }
         None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {
             (Err(RemoveError::Refused(RemoveRefusal::User(_))), Some(owner)) => {
                 return Err(CommandError::NameInUse(owner));
@@ -75,7 +77,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     // A leader without a data directory only leaves. Its successor records the ban.
     let was_leader = holder.is_some_and(|holder| holder.id == removed && holder.leader);
     if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
-        node.remove_member(removed, name.clone()).await?;
+        node.removals().remove_member(removed, name.clone()).await?;
     }
     if is_here && status.quorum {
         until_vote_ends(node, removed).await?;
@@ -96,7 +98,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
 async fn until_vote_ends(node: &Node, removed: PeerId) -> Result<(), Ended> {
     let deadline = Instant::now() + VOTE_TIMEOUT;
-    while node.is_unfixed_voter(removed).await? && Instant::now() < deadline {
+    while node.voters().is_unfixed_voter(removed).await? && Instant::now() < deadline {
         runtime::sleep(LOOK_INTERVAL).await;
     }
     Ok(())
@@ -120,7 +122,7 @@ async fn unaware_voters(node: &Node, removed: &Name) -> Result<Option<String>, E
     let status = node.status().await?;
     let absent: Vec<_> = status.missing.into_iter().filter(|voter| voter.key() != removed.key()).collect();
     // Laptops are rarely all open, and pass a removal on as they meet.
-    if status.quorum || absent.is_empty() || node.is_among_laptops().await? {
+    if status.quorum || absent.is_empty() || node.voters().is_among_laptops().await? {
         return Ok(None);
     }
     Ok(Some(format!(
@@ -135,14 +137,14 @@ pub(super) async fn awaited_voter(
     node: &Node,
     is_meant: impl Fn(&AwaitedVoter) -> bool,
 ) -> Result<Option<AwaitedVoter>, Ended> {
-    Ok(node.awaited().await?.unwrap_or_default().voters.into_iter().find(is_meant))
+    Ok(node.voters().awaited().await?.unwrap_or_default().voters.into_iter().find(is_meant))
 }
 
 /// Returns the remaining hooks, and the notice about all the ways in which a removed member could still get in.
 pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended> {
     let secret = if node.status().await?.secrets.is_empty() {
         OPEN_GROUP.to_owned()
-    } else if node.is_among_laptops().await? {
+    } else if node.voters().is_among_laptops().await? {
         let open = format!("folkmoot open {}", node.group());
         format!(
             "{SECRET_KEPT}: leave and run `{open} --new-secret`, whose invitation the others paste into `{open} --rejoin`"

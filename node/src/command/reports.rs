@@ -15,7 +15,7 @@ pub(super) async fn leader(node: &Node) -> Outcome {
 }
 
 pub(super) async fn status(node: &Node, wholeness: Option<Wholeness>) -> Outcome {
-    let mut passed_over = node.passed_over().await?;
+    let mut passed_over = node.doctor().passed_over().await?;
     let status = node.status().await?;
     // It may have taken the lead meanwhile.
     passed_over.take_if(|waiting| status.leader.as_ref().is_none_or(|leader| leader.name == waiting.name));
@@ -24,7 +24,8 @@ pub(super) async fn status(node: &Node, wholeness: Option<Wholeness>) -> Outcome
 
 /// The status comes last, so that its `confirmed` covers what the quorum has vouched for.
 pub(super) async fn current_status(node: &Node) -> Outcome {
-    let (reached, lacks_older) = futures::try_join!(node.catch_up(), node.holders_of_older_messages())?;
+    let (reached, lacks_older) =
+        futures::try_join!(node.doctor().catch_up(), node.doctor().holders_of_older_messages())?;
     status(node, Some(Wholeness { current: reached.is_some(), lacks_older })).await
 }
 

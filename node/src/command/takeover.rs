@@ -23,7 +23,7 @@ pub(super) async fn at_leader(node: &Node, lost: Vec<String>) -> Outcome {
 /// Has the leader take over, and waits a while for a quorum. It succeeds if a takeover has begun.
 pub(super) async fn at_any_member(node: &Node, lost: Vec<String>) -> Outcome {
     with_causes(node, async {
-        match node.request_takeover(lost.clone()).await? {
+        match node.voters().request_takeover(lost.clone()).await? {
             Ok(TakenOver { has_quorum, kept_through, last_write }) => {
                 let report = TakeoverReport { quorum: has_quorum, kept_through, last_write };
                 Ok(Reply::TakenOver { lost, report: Some(report) })
@@ -39,7 +39,7 @@ pub(super) async fn at_any_member(node: &Node, lost: Vec<String>) -> Outcome {
 
 /// Tries a takeover. A refusal names the members of other groups and histories, which may be the ones that are missed.
 async fn with_causes(node: &Node, takeover: impl Future<Output = Outcome>) -> Outcome {
-    let mut causes = node.diagnose_foreigners().await?;
+    let mut causes = node.doctor().diagnose_foreigners().await?;
     // A new host may have joined an old laptop. A takeover there would bring back what the restore was meant to undo.
     if let Some(found) = causes.iter().find(|found| found.kind == FindingKind::LeftBehind) {
         return Err(CommandError::LeftBehind(found.to_string()));

@@ -69,8 +69,8 @@ impl Attendant {
         terminal.present.begin(node.admitted_with(), node.id());
         terminal.present.set_away(node.away().await.unwrap_or_default());
         let privacy = Privacy::new(node.admitted_with());
-        terminal.keys.on_read(node.read_marker());
-        let earlier = node.unseen_of_earlier_runs().await.unwrap_or_default();
+        terminal.keys.on_read(node.inbox().read_marker());
+        let earlier = node.inbox().unseen_of_earlier_runs().await.unwrap_or_default();
         let mut unseen = Unseen::new(earlier, Instant::now());
         unseen.add_calls(missed.unseen_of_earlier_runs(), 0, Instant::now());
         Self {

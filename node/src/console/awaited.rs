@@ -21,7 +21,7 @@ pub(super) struct AwaitedNotices {
 impl AwaitedNotices {
     /// Returns `None` if the voters are fixed. More than the numbers of messages depends on the quorum there.
     pub(super) async fn new(node: Node) -> Option<Self> {
-        node.awaited().await.ok()??;
+        node.voters().awaited().await.ok()??;
         Some(Self { node, look: None, told: None })
     }
 
@@ -56,7 +56,7 @@ impl AwaitedNotices {
         let node = self.node.clone();
         let look = async move {
             runtime::sleep(DELAYED_AFTER).await;
-            node.awaited().await.ok()?.filter(|awaited| awaited.needed > 0)
+            node.voters().awaited().await.ok()?.filter(|awaited| awaited.needed > 0)
         };
         self.look = Some(look.boxed_local());
     }

@@ -197,7 +197,7 @@ impl Console {
 
     async fn ask_for_takeover(&mut self) {
         // Through pipes, only the leader takes over.
-        let awaited = self.node.awaited().await.ok().flatten().filter(|_| self.attendant.is_some());
+        let awaited = self.node.voters().awaited().await.ok().flatten().filter(|_| self.attendant.is_some());
         match self.node.status().await {
             Ok(status) => match takeover::ask(&status, awaited.map(|awaited| awaited.voters), Instant::now()) {
                 Ok((asked, question)) => {

@@ -12,7 +12,7 @@ use crate::display::clock::now;
 
 /// Asks before `@remove NAME --lost`, or says why that does not apply.
 pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Question> {
-    let lost = match node.find_lost(given).await.ok()? {
+    let lost = match node.voters().find_lost(given).await.ok()? {
         Ok(lost) => lost,
         Err(error) => {
             show(&Err(error.into()), node, printer);
@@ -36,7 +36,7 @@ pub(super) async fn remove_and_ask(name: String, answers: &Answers) -> Option<Qu
 }
 
 async fn awaited_name(member: PeerId, node: &Node) -> Option<String> {
-    let awaited = node.awaited().await.ok()??;
+    let awaited = node.voters().awaited().await.ok()??;
     awaited.voters.iter().find(|voter| voter.id == member).map(ToString::to_string)
 }
 

@@ -46,5 +46,5 @@ impl Question {
 }
 
 pub(super) async fn means_guest(name: &str, node: &Node) -> bool {
-    matches!(node.whom_to_remove(name).await, Ok(Some(Removable::Guest(_))))
+    matches!(node.removals().whom_to_remove(name).await, Ok(Some(Removable::Guest(_))))
 }

@@ -48,7 +48,7 @@ pub(super) async fn notices(
         notices.push(format!(
             "{name} is removed, but anybody can join a group without a secret: see `folkmoot secret --help`"
         ));
-    } else if node.is_among_laptops().await.unwrap_or_default() {
+    } else if node.voters().is_among_laptops().await.unwrap_or_default() {
         // The new secret ends the guest URL too.
         let command = format!("folkmoot open {} --new-secret", escape(node.group()));
         notices

@@ -234,7 +234,7 @@ impl<'a> Client<'a> {
         let shows_private = matches!(form, Form::Fields(_));
         let updates = event.into_iter().chain(events.all_ready()).inspect(|update| {
             if let (Update::Event(Event::Private(private)), true) = (update, shows_private) {
-                self.node.mark_seen(private.id);
+                self.node.inbox().mark_seen(private.id);
             }
         });
         let lines: Vec<_> = updates.flat_map(|update| form.lines(&update)).collect();

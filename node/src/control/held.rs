@@ -66,7 +66,8 @@ impl Holdings {
             }
             _ if !self.take_seat(&command, holders, node) => {
                 if let Held::Once(request) = command {
-                    let _ = node.miss_run(request.name, None, Some("its member had too many callers".into())).await;
+                    let _ =
+                        node.jobs().miss_run(request.name, None, Some("its member had too many callers".into())).await;
                 }
                 Err(CommandError::TooManyHolders(MAX_HOLDERS))
             }
@@ -74,7 +75,7 @@ impl Holdings {
             Held::Lock(request) => self.lock(request, &wishes, node).await,
             Held::Resume(handle, promises) => self.resume(handle, promises, &wishes, node).await,
             Held::ReleaseEarlier(handle) if self.0.borrow().handle != Some(handle) => {
-                Ok(confirmed(node.release_earlier_lock(handle).await))
+                Ok(confirmed(node.sessions().release_earlier_lock(handle).await))
             }
             Held::ReleaseEarlier(_) => self.release(None).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
             Held::ResumeRun(name, claim) => {
@@ -191,7 +192,7 @@ impl Holdings {
         wishes: &Wishes,
         node: &Node,
     ) -> Result<String, CommandError> {
-        self.keep(node.resume_lock(handle).await?, promises, wishes, node).await
+        self.keep(node.sessions().resume_lock(handle).await?, promises, wishes, node).await
     }
 
     /// Keeps a lock for the client, and returns the answer that grants it.
@@ -202,7 +203,7 @@ impl Holdings {
         wishes: &Wishes,
         node: &Node,
     ) -> Result<String, CommandError> {
-        let (handle, terms) = node.lock_handle(&lock).await?;
+        let (handle, terms) = node.sessions().lock_handle(&lock).await?;
         // Once the client's work has begun, it may outlast the connection, until the deadline that it was given.
         lock.set_stopped(promises.handshake);
         self.0.borrow_mut().handle = Some(handle);

@@ -22,7 +22,7 @@ struct Run {
 impl RunSlot {
     pub(super) async fn claim(&self, request: OnceRequest, node: &Node) -> Result<Claimed, CommandError> {
         let OnceRequest { name, wait, handshake } = request;
-        match node.claim_waiting(name.clone(), wait).await? {
+        match node.jobs().claim_waiting(name.clone(), wait).await? {
             Claim::Won(turn) => {
                 let claim = turn.id().to_string();
                 self.0.replace(Some(Run { name, turn, handshake }));
@@ -34,7 +34,7 @@ impl RunSlot {
     }
 
     pub(super) async fn resume(&self, name: RunName, claim: MessageId, node: &Node) -> Result<(), CommandError> {
-        let turn = node.resume_run(name.clone(), claim).await?.ok_or(CommandError::NotRunning)?;
+        let turn = node.jobs().resume_run(name.clone(), claim).await?.ok_or(CommandError::NotRunning)?;
         self.0.replace(Some(Run { name, turn, handshake: false }));
         Ok(())
     }
@@ -63,9 +63,9 @@ impl RunSlot {
     pub(super) async fn withdraw(&self, withdrawal: Withdrawal, node: &Node) -> Result<bool, CommandError> {
         let Withdrawal { name, claim, reason } = withdrawal;
         let own = self.0.borrow_mut().take_if(|run| name.as_ref().is_none_or(|name| *name == run.name));
-        let Some(run) = own else { return Ok(node.miss_run(name.ok_or_else(no_run)?, claim, reason).await?) };
+        let Some(run) = own else { return Ok(node.jobs().miss_run(name.ok_or_else(no_run)?, claim, reason).await?) };
         // This comes first, so that the client's reason stands.
-        let _ = node.miss_run(run.name, None, reason).await;
+        let _ = node.jobs().miss_run(run.name, None, reason).await;
         Ok(run.turn.withdraw().await)
     }
 

@@ -87,7 +87,7 @@ async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>)
 
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
-    let vouched = node.catch_up().await?;
+    let vouched = node.doctor().catch_up().await?;
     let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
     node.archive().flush().await?;
     let wanted = node.status().await?.confirmed;

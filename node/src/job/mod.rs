@@ -120,7 +120,7 @@ impl Supervised {
                     target: LOG_TARGET,
                     "the command was stopped because its supervisor heard too late that the lease went on"
                 );
-                let _ = node.forfeit(guard).await;
+                let _ = node.jobs().forfeit(guard).await;
                 continue;
             }
             let (began, mut lease) = (Instant::now(), Lease(&node, &guard));
@@ -226,7 +226,7 @@ impl Tenure for Lease<'_> {
 
     async fn prepare_to_leave(&self) {
         // This fails only if the member has left already.
-        let _ = self.0.give_up_seat().await;
+        let _ = self.0.jobs().give_up_seat().await;
     }
 
     async fn set_stuck(&self, is_stuck: bool) {
@@ -234,6 +234,6 @@ impl Tenure for Lease<'_> {
             diagnostics::tell("the command has ended at last, so this member may work again");
         }
         let reason = "it cannot stop its last job, which may still be running beside the next";
-        let _ = self.0.set_obstruction(is_stuck.then(|| reason.into())).await;
+        let _ = self.0.jobs().set_obstruction(is_stuck.then(|| reason.into())).await;
     }
 }

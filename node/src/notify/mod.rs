@@ -114,7 +114,7 @@ fn begin(call: &Call, commands: Arc<Commands>, node: &Node) {
 fn end(call: &Call, failure: Option<String>, node: &Node) {
     let has_succeeded = failure.is_none();
     troubles().handle_run(call, failure);
-    node.report_paged(call.id, has_succeeded);
+    node.devices().report_paged(call.id, has_succeeded);
 }
 
 impl Commands {

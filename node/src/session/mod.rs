@@ -282,8 +282,8 @@ impl Session {
             let _ = timeout(PREPARING, face.prepare_to_leave()).await;
             if timeout(left(), self.part(face)).await.is_none() {
                 // The goodbye can begin only when the seat has changed hands.
-                let for_seat = self.node.seat_delay().map_or(Duration::ZERO, |delay| delay + LEAVING);
-                let _ = timeout(for_seat + self.node.exit_delay(), self.part(face)).await;
+                let for_seat = self.node.jobs().seat_delay().map_or(Duration::ZERO, |delay| delay + LEAVING);
+                let _ = timeout(for_seat + self.node.jobs().exit_delay(), self.part(face)).await;
             }
         };
         let hurry = matches!(select(pin!(parting), signals.next()).await, Either::Right(_));

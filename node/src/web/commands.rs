@@ -156,7 +156,7 @@ impl Commands {
         let mut forwarded = None;
         if is_personal && let Some(home) = self.home(guest.person, from).await {
             let mut line = line.to_owned();
-            if self.node.is_at_older_member(guest.person).await {
+            if self.node.devices().is_at_older_member(guest.person).await {
                 match older::translate(command.clone(), &line, &self.node).await {
                     Ok(translated) => line = translated,
                     Err(refused) => return Either::Left(Err(refused)),
@@ -175,13 +175,13 @@ impl Commands {
     async fn acknowledge(&self, caller: &Caller, id: MessageId, from: Option<SocketAddr>, line: &str) {
         if caller.reader() == Some(Reader::Owner) {
             // If the member has left, the messages stay for its next run.
-            let _ = self.node.mark_read_through(id).await;
+            let _ = self.node.inbox().mark_read_through(id).await;
         }
         if let Some(reader) = caller.reader() {
             self.journal.borrow_mut().acknowledge_message(reader, id);
         }
         if let Caller::Guest(guest) = caller {
-            self.node.report_for(guest.person, Report::Received(id));
+            self.node.devices().report_for(guest.person, Report::Received(id));
             if from.is_some()
                 && let Some(home) = self.home(guest.person, from).await
             {
@@ -203,7 +203,7 @@ impl Commands {
         {
             let forwarded = if text == upload.file.text() {
                 Forwarded::Upload(upload.clone())
-            } else if self.node.is_at_older_member(guest.person).await {
+            } else if self.node.devices().is_at_older_member(guest.person).await {
                 return failure(&Wishes::default(), &older::unable("send a file to a room"));
             } else {
                 Forwarded::LabelledUpload(upload.clone(), text.into())

@@ -76,8 +76,8 @@ impl Receipt {
 
     pub(super) fn send(self) {
         match self {
-            Self::Guest(node, guest, id) => node.report_for(guest, Report::Received(id)),
-            Self::Owner(node, id) => node.mark_seen(id),
+            Self::Guest(node, guest, id) => node.devices().report_for(guest, Report::Received(id)),
+            Self::Owner(node, id) => node.inbox().mark_seen(id),
         }
     }
 }

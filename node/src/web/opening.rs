@@ -83,7 +83,7 @@ impl Opener<'_> {
         let Commands { node, seats, .. } = self.commands;
         let seat = seats.visit(guest.person, Some(self.from)).map_err(|_| FULL)?;
         let presence = seat.attend(device, node).await.map_err(|_| GONE)?;
-        if device == Device::Sharing && !node.place_guest(guest.person).await.map_err(|_| GONE)? {
+        if device == Device::Sharing && !node.devices().place_guest(guest.person).await.map_err(|_| GONE)? {
             return Ok(presence);
         }
         match seats.take(&seat, &guest.name).await {

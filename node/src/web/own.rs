@@ -129,18 +129,20 @@ impl Personal {
                 let ids =
                     ids.ok_or(format!("the field \"messages\" takes the ids of up to {MAX_READ_AT_ONCE} messages"))?;
                 if !ids.is_empty() {
-                    node.report_for(guest.person, Report::Read(ids));
+                    node.devices().report_for(guest.person, Report::Read(ids));
                 }
                 let time = Timestamp::from_millis(time.unwrap_or(0.0) as u64);
                 let index = index.unwrap_or(0);
                 let position =
                     room.map_or(Report::Position(index, time), |room| Report::RoomPosition(room, index, time));
-                node.report_for(guest.person, position);
+                node.devices().report_for(guest.person, position);
             }
             Self::Mute { conversation, .. } if conversation.len() > MAX_CONVERSATION_BYTES => {
                 return Err(format!("the key of a conversation has at most {MAX_CONVERSATION_BYTES} bytes"));
             }
-            Self::Mute { conversation, muted } => node.report_for(guest.person, Report::Mute(conversation, muted)),
+            Self::Mute { conversation, muted } => {
+                node.devices().report_for(guest.person, Report::Mute(conversation, muted))
+            }
         }
         Ok(json!({}))
     }

@@ -58,7 +58,7 @@ impl RecordFeed {
     ) -> Result<Backlog, Ended> {
         let mut version = self.version.lock().await;
         let after = [version.unwrap_or(0), if opening.is_some() { 0 } else { u64::MAX }];
-        let [news, all] = node.record_changes(self.person, after).await?;
+        let [news, all] = node.devices().record_changes(self.person, after).await?;
         let needs_names = news.added.iter().chain(&all.added).any(|entry| may_mention(&entry.private().text));
         let audience = if needs_names { audience(node).await } else { Audience::default() };
         let receipt = |id| Receipt::Guest(node.clone(), self.person, id);

@@ -168,7 +168,7 @@ impl Seats {
     pub(super) async fn settle(&self, seat: &Seat) {
         let Some(guest) = self.node.lobby().guests().get(seat.person) else { return };
         let is_cut_off = if guest.home != self.node.id() {
-            self.node.is_at_older_member(seat.person).await
+            self.node.devices().is_at_older_member(seat.person).await
         } else if self.take(seat, &guest.name).await.is_err() {
             seat.settled.set(None);
             self.is_taken(&guest.name, Some(seat.person)).await
@@ -285,7 +285,7 @@ impl Seat {
 
     /// Notes an open stream.
     pub(super) async fn attend(self: &Rc<Self>, device: Device, node: &Node) -> Result<Presence, Ended> {
-        let _connected = node.connect_device(self.person, device).await?;
+        let _connected = node.devices().connect(self.person, device).await?;
         self.streams.borrow_mut().push(device);
         Ok(Presence { seat: self.clone(), device, _connected })
     }

@@ -58,7 +58,7 @@ pub(super) async fn run(
     guard: Guard,
     spawner: LocalSpawner,
 ) -> Result<(), Ended> {
-    let (events, unseen) = node.subscribe_with_unseen().await?;
+    let (events, unseen) = node.inbox().subscribe_with_unseen().await?;
     let server = Rc::new(server(node, owner, guard, spawner.clone()).await?);
     unseen.into_iter().for_each(|private| server.handle_update(&Event::Private(private).into()));
     // The pool ends with this function, and takes all its tasks along.

@@ -214,7 +214,7 @@ impl Replica {
         let Some(home) = self.links.get(&guest.home) else { return false };
         let is_reachable = cx.peers.contains(&guest.home);
         // Version 0.1.3 deletes every message after a week.
-        let would_forget = self.record.has_messages() && cx.group.predates_lasting_records(guest.home);
+        let would_forget = self.record.has_messages() && cx.group.peer_view().predates_lasting_records(guest.home);
         let is_less_durable = has_disk && home.is_volatile();
         is_reachable && home.has_all_of(&self.record) && !would_forget && !is_less_durable
     }

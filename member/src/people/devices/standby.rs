@@ -37,7 +37,7 @@ pub(super) fn choose(
     let voters = Seats::of(cx.group);
     let reachable = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
     reachable.max_by_key(|&peer| Preference {
-        keeps_messages: !cx.group.predates_lasting_records(peer),
+        keeps_messages: !cx.group.peer_view().predates_lasting_records(peer),
         is_home: peer == home,
         adds_voter: !voters.include_me() && voters.include(peer),
         is_current: Some(peer) == current,
@@ -53,7 +53,7 @@ pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
 /// Returns the *keepers*: the members that can hold records, and keep messages for their whole lifetime. This
 /// member may be among them.
 pub(crate) fn keepers(chat: &Chat, group: &Group) -> Vec<PeerId> {
-    let keeps_messages = |peer: &PeerId| *peer == group.me().id || !group.predates_lasting_records(*peer);
+    let keeps_messages = |peer: &PeerId| *peer == group.me().id || !group.peer_view().predates_lasting_records(*peer);
     candidates(chat, group).filter(keeps_messages).collect()
 }
 

@@ -75,15 +75,15 @@ impl Server {
                 return answer::found(self.read(node, query, blocking).await?, form, &self.unread);
             }
             Call::Write(operation) => {
-                json!(node.ask_keyspace(Request::Write(operation)).await? == Response::Written(true))
+                json!(node.sessions().ask_keyspace(Request::Write(operation)).await? == Response::Written(true))
             }
             Call::Create(mut spec) => {
                 let id = Uuid::new_v4();
                 spec.terms.member = node.name().to_string();
-                node.ask_keyspace(Request::Write(Operation::Create(SessionId(id), spec))).await?;
+                node.sessions().ask_keyspace(Request::Write(Operation::Create(SessionId(id), spec))).await?;
                 json!({ "ID": id })
             }
-            Call::Renew(id) => match node.ask_keyspace(Request::Renew(id)).await? {
+            Call::Renew(id) => match node.sessions().ask_keyspace(Request::Renew(id)).await? {
                 Response::Renewed(Some(session)) => json!([answer::session(&session)]),
                 _ => return Err(Refusal(StatusCode::NOT_FOUND, "the session has ended, or never existed".into())),
             },
@@ -126,7 +126,7 @@ impl Server {
                 left if left.is_zero() || seat.is_none() => Request::Read(query.clone()),
                 left => Request::Watch(query.clone(), known, left),
             };
-            let Response::Found(found) = node.ask_keyspace(request).await? else { continue };
+            let Response::Found(found) = node.sessions().ask_keyspace(request).await? else { continue };
             if seat.is_some() || wait.is_zero() || known < found.index {
                 return Ok(found);
             }

@@ -151,7 +151,7 @@ impl Client<'_, '_> {
         self.driver.invariants().verdicts.note_revoking(request, token.person());
         self.driver.step_member(|member, now| {
             let receipt = member.chat_mut().revoke(token.person(), now.instant);
-            member.settle(request, vec![receipt], now);
+            member.changes().settle(request, vec![receipt], now);
         });
         Some(request)
     }

@@ -20,7 +20,7 @@ impl Client<'_, '_> {
 
     pub(crate) fn discard_file(&mut self, file: FileId) {
         self.driver.delete_file(file);
-        self.driver.step_member(|member, now| member.handle_discarded(file, 1, now));
+        self.driver.step_member(|member, now| member.file_copies().handle_discarded(file, 1, now));
     }
 
     pub(crate) fn announce_file(&mut self, id: FileId) -> Option<MessageId> {

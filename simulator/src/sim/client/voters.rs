@@ -12,7 +12,7 @@ impl Client<'_, '_> {
         let asked_at = self.driver.scheduler.now();
         self.driver.log(format_args!("{} gives up {given} as lost", self.driver.host()));
         self.driver.invariants().lost.note_request(asked_at);
-        self.driver.step_member(|member, now| member.remove_lost(request, lost, now));
+        self.driver.step_member(|member, now| member.lost_voters().remove_lost(request, lost, now));
         Some(request)
     }
 
@@ -24,7 +24,7 @@ impl Client<'_, '_> {
         let asked_at = self.driver.scheduler.now();
         self.driver.log(format_args!("{} asks for a takeover from {lost:?}", self.driver.host()));
         self.driver.invariants().lost.note_request(asked_at);
-        self.driver.step_member(|member, now| member.request_takeover(request, lost, now));
+        self.driver.step_member(|member, now| member.lost_voters().request_takeover(request, lost, now));
         Some(request)
     }
 

@@ -52,7 +52,7 @@ impl Driver<'_> {
         let file = self.process.member().chat().annotation(message).and_then(|annotation| annotation.file.clone());
         let found = self.group().find(message).zip(file);
         let description = found.map(|(line, file)| FileDescription { size: file.size, sent_at: line.message.sent_at });
-        self.call_member(|member, _| member.handle_file_description(description));
+        self.call_member(|member, _| member.file_copies().handle_description(description));
     }
 
     pub(super) fn begin_extra_copy(&mut self, file: FileId, size: u64) {
@@ -64,7 +64,7 @@ impl Driver<'_> {
             self.finish_copy(file, size);
         }
         let outcome = if self.has_file(file) { ExtraCopy::Stored } else { ExtraCopy::Failed };
-        self.step_member(|member, _| member.handle_extra_copy(outcome));
+        self.step_member(|member, _| member.file_copies().handle_extra_copy(outcome));
     }
 
     /// Looks up who sent a file.

@@ -104,7 +104,7 @@ impl Driver<'_> {
             Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
             Input::MessagesSynced(ticket) => self.step_member(|member, _| member.handle_synced(ticket)),
             Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
-            Input::Flushed(ticket) => self.step_member(|member, _| member.handle_flushed(ticket, true)),
+            Input::Flushed(ticket) => self.step_member(|member, _| member.changes().handle_flushed(ticket, true)),
             Input::Log(stored) => self.step_member(|member, now| member.handle_stored_log(stored, now)),
             Input::Paged(call, is_done) => self.step_member(|member, now| member.handle_paged(call, is_done, now)),
             Input::Copied(file, size) => self.finish_copy(file, size),

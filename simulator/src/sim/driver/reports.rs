@@ -12,15 +12,17 @@ impl Driver<'_> {
     pub(super) fn serve_reports(&mut self, output: &Output) {
         match *output {
             Output::FlushRecords(ticket) if self.mutations.has(&Mutation::UnsyncedRecords) => {
-                self.call_member(|member, _| member.handle_flushed(ticket, true));
+                self.call_member(|member, _| member.changes().handle_flushed(ticket, true));
             }
             Output::FlushRecords(ticket) => self.submit(Job::FlushRecords(ticket)),
             Output::FindLacking(request, ref shared) => {
                 let lacking = shared.iter().filter(|file| !self.process.application.files.contains_key(file));
                 let lacking: Vec<_> = lacking.map(|&file| Lack { file, was_refused: false }).collect();
-                self.call_member(|member, _| member.handle_lacking(request, &lacking, false));
+                self.call_member(|member, _| member.file_copies().handle_lacking(request, &lacking, false));
             }
-            Output::ExamineHost => self.call_member(|member, _| member.handle_host_report(HostReport::default())),
+            Output::ExamineHost => {
+                self.call_member(|member, _| member.reports().handle_host_report(HostReport::default()))
+            }
             Output::Settled(request, ref settlement) => {
                 let restart = |records| Chat::new(self.process.info.id, records, self.scheduler.now());
                 let is_stored = |guest| self.disks.all().any(|disk| restart(disk.records()).guests().is_removed(guest));

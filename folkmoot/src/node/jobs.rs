@@ -1,0 +1,108 @@
+//! What the program needs to run jobs in other processes, which may start late, fail to start, or outlive the member.
+//!
+//! A program that embeds the library does its work itself, so [`Node::claim`] is enough for it. `folkmoot once` works in
+//! steps instead. It wins the key with [`Jobs::claim_waiting`], and the run begins only when the command has started. If the
+//! member is restarted meanwhile, [`Jobs::resume_run`] picks the run up again.
+
+use std::time::Duration;
+
+use futures::channel::oneshot;
+use group::Ended;
+use group::service::RunName;
+use history::MessageId;
+use member::{ClaimError, confirm_timeout};
+use transport::runtime;
+
+use super::{Claim, Node, Turn};
+use crate::driver::{Caller, Context};
+use crate::services::leading::Leading;
+use crate::time::clock::now;
+
+/// The jobs that run beside one member.
+#[derive(Clone, Copy, Debug)]
+pub struct Jobs<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns the commands for jobs that run in other processes.
+    #[doc(hidden)]
+    pub fn jobs(&self) -> Jobs<'_> {
+        Jobs { node: self }
+    }
+}
+
+impl Jobs<'_> {
+    /// Like [`claim_named`](Self::claim_named), but the turn is withdrawn if it is dropped before [`Turn::begin`].
+    pub async fn claim_without_beginning(self, name: RunName) -> Result<Claim, ClaimError> {
+        self.claim_waiting(name, Duration::ZERO).await
+    }
+
+    /// Does the same, and waits this long for a verdict, up to an hour.
+    pub async fn claim_waiting(self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
+        self.node.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
+    }
+
+    /// Records that a run could not start, and withdraws a `claim` whose [`Turn`] is gone. Returns true if the group
+    /// has confirmed that withdrawal in time.
+    pub async fn miss_run(
+        self,
+        name: RunName,
+        claim: Option<MessageId>,
+        reason: Option<String>,
+    ) -> Result<bool, ClaimError> {
+        let (reply, confirmed) = oneshot::channel::<()>();
+        let begin = move |cx: Context<'_>| {
+            let replies = &mut cx.outputs.replies;
+            let request = if claim.is_some() { replies.add(Caller::RunEnded(reply)) } else { replies.next_number() };
+            cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
+            Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
+        };
+        let limit = self.node.call(begin).await??;
+        Ok(runtime::timeout(limit, confirmed).await == Some(Ok(())))
+    }
+
+    /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
+    pub async fn resume_run(self, name: RunName, claim: MessageId) -> Result<Option<Turn>, Ended> {
+        let node = self.node.clone();
+        let resume = move |cx: Context<'_>| {
+            let request = cx.outputs.replies.next_number();
+            let is_resumed = cx.member.resume_run(request, &name, claim, cx.now);
+            if is_resumed { Some(Turn::resumed(node, request, claim)) } else { None }
+        };
+        self.node.call(resume).await
+    }
+
+    /// Returns how much longer than usual [`leave`](Self::leave) may take, because a slow disk has yet to store a
+    /// withdrawal or a missed run.
+    pub fn exit_delay(self) -> Duration {
+        self.node.shared.exit_delay()
+    }
+
+    /// Bars this member from work for a reason that no check shows, or lifts that.
+    pub async fn set_obstruction(self, reason: Option<String>) -> Result<(), Ended> {
+        self.node.call(|cx| cx.member.set_obstruction(reason)).await
+    }
+
+    /// Ends the lease of a guard that is still valid, so that the next one has a greater token.
+    pub async fn forfeit(self, guard: Leading) -> Result<(), Ended> {
+        self.node
+            .call(move |cx| {
+                if guard.is_valid() {
+                    cx.member.group_mut().forfeit_lease(cx.now);
+                }
+            })
+            .await
+    }
+
+    /// Lets a spare take this member's seat while its work is still stopping. [`leave`](Self::leave) must follow.
+    pub async fn give_up_seat(self) -> Result<(), Ended> {
+        self.node.call(|cx| cx.member.group_mut().give_up_seat(cx.now)).await
+    }
+
+    /// Returns how much longer this leaving member may wait for a spare to take its seat, if it has found one.
+    pub fn seat_delay(self) -> Option<Duration> {
+        let deadline = self.node.shared.seat_deadline.get()?;
+        Some(deadline.saturating_duration_since(now().instant))
+    }
+}

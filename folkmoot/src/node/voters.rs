@@ -1,0 +1,96 @@
+//! What the program needs to give up lost voters, and to warn before a command costs the group its quorum.
+//!
+//! For example, `remove --lost bob` first asks [`Voters::find_lost`] whom the name means. [`Voters::remove_lost`] then removes
+//! that member, has the leader take over without its vote, and returns once messages are confirmed again.
+
+use group::{Awaited, Ended, Name};
+use member::takeovers::{GiveUpError, LostMember, NotLost, TakenOver};
+use overlay::PeerId;
+
+use super::Node;
+use crate::driver::Caller;
+
+/// The voters of a group, through one member.
+#[derive(Clone, Copy, Debug)]
+pub struct Voters<'a> {
+    node: &'a Node,
+}
+
+impl Node {
+    /// Returns the questions and commands about voters.
+    #[doc(hidden)]
+    pub fn voters(&self) -> Voters<'_> {
+        Voters { node: self }
+    }
+}
+
+impl Voters<'_> {
+    /// Returns the voters that the group lacks for a quorum, or `None` if its voters are fixed.
+    pub async fn awaited(self) -> Result<Option<Awaited>, Ended> {
+        self.node
+            .call(|cx| cx.member.group().charter().is_none().then(|| cx.member.group().voter_view().awaited()))
+            .await
+    }
+
+    /// Returns true for the member of `folkmoot open` in a group without fixed voters.
+    pub async fn is_among_laptops(self) -> Result<bool, Ended> {
+        self.node.call(|cx| cx.member.group().voter_view().is_among_laptops()).await
+    }
+
+    /// Returns true if a peer has a vote in a group without fixed voters.
+    pub async fn is_unfixed_voter(self, peer: PeerId) -> Result<bool, Ended> {
+        self.node
+            .call(move |cx| {
+                let group = cx.member.group();
+                group.charter().is_none() && group.history().log().voters().contains(&peer)
+            })
+            .await
+    }
+
+    /// Returns true if a removal would leave no majority of the fixed voters allowed in.
+    pub async fn would_bar_majority(self, name: Name) -> Result<bool, Ended> {
+        self.node.call(move |cx| cx.member.group().voter_view().would_bar_majority(&name)).await
+    }
+
+    /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
+    pub async fn needs_vote_of(self, name: Name) -> Result<bool, Ended> {
+        self.node
+            .call(move |cx| {
+                let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
+                let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
+                log.fixed_voters().is_some() && cx.member.group().has_quorum() && !log.has_majorities(stays)
+            })
+            .await
+    }
+
+    /// Has the leader take over without the named voters, and waits a while for a quorum.
+    pub async fn request_takeover(self, lost: Vec<String>) -> Result<Result<TakenOver, GiveUpError>, Ended> {
+        self.node
+            .ask_member(Caller::TakenOver, move |member, request, now| {
+                member.lost_voters().request_takeover(request, lost, now)
+            })
+            .await
+    }
+
+    /// Returns whom a name or an id means in `remove --lost`.
+    pub async fn find_lost(self, given: &str) -> Result<Result<LostMember, NotLost>, Ended> {
+        let given = given.to_owned();
+        self.node.call(move |cx| cx.member.find_lost(&given)).await
+    }
+
+    /// Removes an absent member, gives up its vote, and waits until messages are confirmed.
+    pub async fn remove_lost(self, lost: LostMember) -> Result<Result<(), GiveUpError>, Ended> {
+        self.node
+            .ask_member(Caller::GivenUp, move |member, request, now| {
+                member.lost_voters().remove_lost(request, lost, now)
+            })
+            .await
+    }
+
+    /// Gives up votes without removing anybody, and waits until messages are confirmed.
+    pub async fn give_up(self, voters: Vec<PeerId>) -> Result<Result<(), GiveUpError>, Ended> {
+        self.node
+            .ask_member(Caller::GivenUp, move |member, request, now| member.lost_voters().give_up(request, voters, now))
+            .await
+    }
+}

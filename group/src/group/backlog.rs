@@ -1,0 +1,45 @@
+//! The messages and entries that a member has, but that the group has not confirmed yet.
+//!
+//! A message is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two laptops
+//! that chat while the other three are away collect a backlog, which this view lists and measures.
+
+use history::MessageId;
+
+use super::Group;
+use crate::timestamp::Timestamp;
+
+/// The unconfirmed messages and entries of one member.
+#[derive(Clone, Copy, Debug)]
+pub struct Backlog<'a> {
+    group: &'a Group,
+}
+
+impl Group {
+    /// Returns what waits for confirmation at this member.
+    #[doc(hidden)]
+    pub fn backlog(&self) -> Backlog<'_> {
+        Backlog { group: self }
+    }
+}
+
+impl Backlog<'_> {
+    /// Returns true if an entry no longer waits: it is confirmed, or was withheld when histories met.
+    pub fn has_settled(self, id: MessageId) -> bool {
+        id.number < self.group.history().log().applied().next(id.session)
+    }
+
+    /// Returns how much of the room for messages without a quorum is used, in percent of the nearest limit.
+    pub fn usage(self) -> u8 {
+        self.group.history().pool().usage()
+    }
+
+    /// Returns the unconfirmed messages that a search finds: those that have had to wait for a quorum, or are overdue.
+    pub fn delayed_lines(self, now: Timestamp) -> Vec<crate::reply::Line> {
+        self.group.engine.cx.timeline.delayed_lines(now)
+    }
+
+    /// Returns all unconfirmed messages, in the order in which the history lists them.
+    pub fn waiting_lines(self) -> Vec<crate::reply::Line> {
+        self.group.lookup().unconfirmed()
+    }
+}

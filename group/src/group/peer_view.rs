@@ -1,0 +1,80 @@
+//! What a member knows about the peers that it reaches: what their versions lack, and what they may be sent.
+//!
+//! Groups upgrade one member at a time, so a layer checks here before it relies on a peer. For example, a member of version
+//! 0.1.3 drops a question about its disk, so `doctor` calls [`PeerView::predates_inquiries`] and does not wait for an answer.
+
+use std::time::{Duration, Instant};
+
+use overlay::PeerId;
+
+use super::Group;
+use crate::envelope::{CLOCK_INQUIRIES, FIXED_TAKEOVERS, INQUIRIES, LASTING_RECORDS, OBSERVER, TAKEOVER_REQUESTS};
+
+/// The reachable peers as one member sees them.
+#[derive(Clone, Copy, Debug)]
+pub struct PeerView<'a> {
+    group: &'a Group,
+}
+
+impl Group {
+    /// Returns what this member knows about its peers.
+    #[doc(hidden)]
+    pub fn peer_view(&self) -> PeerView<'_> {
+        PeerView { group: self }
+    }
+}
+
+impl PeerView<'_> {
+    /// Returns true for a reachable peer of version 0.1.3 or before, which deletes every private message after a week.
+    pub fn predates_lasting_records(self, peer: PeerId) -> bool {
+        self.group.lacks(peer, LASTING_RECORDS)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its disk.
+    pub fn predates_inquiries(self, peer: PeerId) -> bool {
+        self.group.lacks(peer, INQUIRIES)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.4 or before, which answers no inquiry about its clock.
+    pub fn predates_clock_inquiries(self, peer: PeerId) -> bool {
+        self.group.lacks(peer, CLOCK_INQUIRIES)
+    }
+
+    /// Returns true for a reachable peer that takes over only if it is told so directly. Those are the versions before
+    /// 0.1.4, and with fixed voters that one too.
+    pub fn predates_takeover_requests(self, peer: PeerId) -> bool {
+        let feature = if self.group.charter().is_some() { FIXED_TAKEOVERS } else { TAKEOVER_REQUESTS };
+        self.group.lacks(peer, feature)
+    }
+
+    /// Returns true for a reachable peer that was started with `open`, and so may come and go.
+    pub fn is_roaming(self, peer: PeerId) -> bool {
+        self.group.engine.layers.versions.supports(peer, OBSERVER)
+    }
+
+    /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown that
+    /// it knows of every removal that this member knows of.
+    pub fn is_cleared(self, peer: PeerId) -> bool {
+        self.group.engine.membership.is_cleared(peer, &self.group.engine.members)
+    }
+
+    /// Returns the partners that are not known to be removed. Nobody passes a cast on, so they need not be cleared.
+    pub fn cast_receivers(self) -> impl Iterator<Item = PeerId> {
+        self.group
+            .engine
+            .members
+            .partners()
+            .iter()
+            .copied()
+            .filter(|peer| !self.group.register().is_surely_barred(*peer))
+    }
+
+    /// Returns the peers that this one has reached for less than `time`, and the members that it still expects to reach.
+    pub fn arrivals(self, time: Duration, now: Instant) -> impl Iterator<Item = PeerId> {
+        let members = &self.group.engine.members;
+        let listed = members.roster().into_iter().flat_map(|roster| roster.members().map(|(peer, _)| peer));
+        let expected = listed.filter(|peer| members.presence().is_here(*peer) && !members.is_reached(*peer));
+        let is_new = move |peer: &PeerId| members.peers().since(*peer).is_some_and(|since| now < since + time);
+        expected.chain(members.peers().reachable().filter(is_new))
+    }
+}

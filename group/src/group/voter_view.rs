@@ -1,0 +1,92 @@
+//! What a member knows about the voters of its group, and above all about the missing ones.
+//!
+//! Nothing is confirmed while half of the voters or more are away. The layers above the group use this view to tell a person
+//! who is missing, and to check a command that gives up those votes. For example, if ada and bob of three voters are down,
+//! [`VoterView::awaited`] names both, and says that one of them is needed.
+
+use std::time::Instant;
+
+use overlay::PeerId;
+
+use super::{Group, admission};
+use crate::awaited::{Awaited, AwaitedVoter};
+use crate::name::Name;
+use crate::service::ForeignGroup;
+
+/// The voters as one member sees them.
+#[derive(Clone, Copy, Debug)]
+pub struct VoterView<'a> {
+    group: &'a Group,
+}
+
+impl Group {
+    /// Returns what this member knows about the voters.
+    #[doc(hidden)]
+    pub fn voter_view(&self) -> VoterView<'_> {
+        VoterView { group: self }
+    }
+}
+
+impl VoterView<'_> {
+    /// Returns the voters that the group lacks for a quorum.
+    pub fn awaited(self) -> Awaited {
+        if self.group.has_quorum() {
+            return Awaited::default();
+        }
+        let missing = self.group.engine.cx.timeline.missing_voters().into_iter();
+        let mut voters: Vec<_> = missing.map(|id| self.describe(id, self.group.name_of(id))).collect();
+        voters.sort_by_key(|voter| voter.name.key());
+        let seats = self.group.history().log().config().map_or(0, |(_, config)| config.voters.len());
+        let dispensable = seats.saturating_sub(1) / 2;
+        Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
+    }
+
+    /// Returns true if the leader would refuse a removal, because it would leave no majority of the fixed voters
+    /// allowed in. The name may [stand for an id](Name::for_id).
+    pub fn would_bar_majority(self, name: &Name) -> bool {
+        admission::would_bar_majority(&self.group.engine.members, name, &self.group.engine.cx)
+    }
+
+    /// Returns a fixed voter that refuses this member as removed. This member does no work meanwhile.
+    pub fn refused_by(self) -> Option<PeerId> {
+        self.group.engine.layers.suspension.refused_by()
+    }
+
+    /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
+    pub fn voters_ahead(self, peer: PeerId) -> Vec<AwaitedVoter> {
+        let log = self.group.history().log();
+        let later = log.standing_of(peer).filter(|theirs| log.regime() < theirs.lineage.regime());
+        let voters = later.and_then(|theirs| theirs.config.as_ref()).into_iter().flat_map(|config| &config.voters);
+        voters.map(|&id| self.describe(id, self.group.name_of(id))).collect()
+    }
+
+    /// Returns what this member knows about a missing voter.
+    pub fn describe(self, id: PeerId, name: Name) -> AwaitedVoter {
+        let members = &self.group.engine.members;
+        let is_here = |peer: PeerId| peer == self.group.me().id || members.peers().reaches(peer);
+        let mut others = self.group.roster().filter(|listed| listed.rank.peer != id && is_here(listed.rank.peer));
+        let has_namesake = others.any(|listed| listed.name.key() == name.key());
+        AwaitedVoter {
+            id,
+            name,
+            is_reachable: is_here(id),
+            is_removed: self.group.register().is_barred(id),
+            has_namesake,
+        }
+    }
+
+    /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
+    pub fn is_among_laptops(self) -> bool {
+        self.group.engine.layers.versions.is_observer && self.group.charter().is_none()
+    }
+
+    /// Returns true if this member votes, or reaches one that does.
+    pub fn reaches_one(self) -> bool {
+        self.group.history().log().voters().into_iter().any(|voter| self.group.engine.members.is_reached(voter))
+    }
+
+    /// Returns the other groups with fixed voters whose members this one has refused lately.
+    pub fn foreign_groups(self, now: Instant) -> Vec<ForeignGroup> {
+        self.group.charter().map(|own| self.group.engine.gate.foreigners.groups(own, now)).unwrap_or_default()
+    }
+}
