@@ -183,7 +183,7 @@ async function backTo(room, position, page) {
 }
 
 /**
- * Returns true for a mention, and for a reply to this person.
+ * Returns true for a mention, and for a reply to this person. This follows the rule in `chat/src/syntax/callees.rs`.
  * @param {Message} message
  * @param {Map<string, Message>} [known] messages that need not be looked up
  */

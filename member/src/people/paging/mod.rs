@@ -42,7 +42,7 @@ use std::time::Instant;
 
 use chat::mention::may_mention;
 use chat::retention::age;
-use chat::{Annotation, Chat, Person, Reaction, Record};
+use chat::{Annotation, Callees, Chat, Person, Record};
 use group::extension::Extension;
 use group::{Name, Now, Private, Settings, Timestamp};
 use history::{Earliest as _, MessageId};
@@ -158,9 +158,13 @@ impl Paging {
         if !self.all().any(|pager| self.is_wanted_by(pager, message, cx.now)) {
             return;
         }
-        let may_call = author == Person::HOOK || annotation.reply_to.is_some() || may_mention(&message.text);
-        // A reaction has the form of a reply, but calls nobody.
-        if !may_call || Reaction::of(&message.text, annotation).is_some() {
+        let may_call = match Callees::of(message, annotation) {
+            Callees::Nobody => false,
+            // An alert may call the fallback or end a page, even if it mentions nobody.
+            Callees::Mentioned => author == Person::HOOK || may_mention(&message.text),
+            Callees::MentionedAndAuthorOf(_) => true,
+        };
+        if !may_call {
             return;
         }
         // If the message refers to others that are only on the disk, it comes back in `poll`.
