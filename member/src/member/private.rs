@@ -126,7 +126,9 @@ impl Member {
     /// Returns when this member or a guest sent each of their recent private messages, including the latest.
     pub fn sent_privately(&self, author: Person) -> BTreeMap<MessageId, Timestamp> {
         let mut sent = BTreeMap::new();
-        sent.extend(self.people.last_own.filter(|_| author == Person::of(self.group.me().id)));
+        if author == Person::of(self.group.me().id) {
+            sent.extend(self.people.outgoing.last_own());
+        }
         sent.extend(self.chat().kept(author).into_iter().map(|kept| (kept.id, kept.sent_at)));
         let record = self.record_changes(author, 0).unwrap_or_default().added;
         sent.extend(record.into_iter().filter(|entry| entry.is_own).map(|entry| (entry.id, entry.sent_at)));
@@ -150,7 +152,7 @@ impl Member {
     /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.
     #[doc(hidden)]
     pub fn has_met_full_record(&self, id: MessageId) -> bool {
-        self.people.devices.refusals.contains(id)
+        self.people.outgoing.was_refused(id)
     }
 
     /// Routes an output of the group. A guest's private message goes to their record. The chat takes the member's own,
@@ -159,7 +161,7 @@ impl Member {
         match output {
             group::Output::Direct(direct) if self.people.has_record(direct.user, self.chat()) => {
                 self.chat_mut().handle_private(&direct.private, direct.user);
-                return self.with_people(now, |people, cx| people.devices.receive(direct, cx));
+                return self.with_people(now, |people, cx| people.receive(direct, cx));
             }
             group::Output::Delivered(id, is_delivered) => {
                 self.with_people(now, |people, cx| people.handle_delivered(id, is_delivered, cx));

@@ -21,6 +21,7 @@ use overlay::PeerId;
 use super::context::Context;
 use super::devices::custody::{Custody, Message};
 use super::devices::{Devices, keepers, record_owner};
+use super::outgoing::Outgoing;
 use crate::envelope::{self, TAG_DEPOSITS};
 use crate::holdback;
 use crate::personal::{Entry, EntryState};
@@ -107,6 +108,7 @@ impl Deposits {
         &mut self,
         extension: &Extension,
         devices: &mut Devices,
+        outgoing: &mut Outgoing,
         cx: &mut Context<'_>,
     ) -> bool {
         let Some((from, message)) = envelope::read(extension, TAG_DEPOSITS) else { return false };
@@ -119,7 +121,7 @@ impl Deposits {
                     devices.deposit(Entry::new(entry.private(), entry.to_id, is_own, kept_at), from, cx);
                 }
             }
-            Message::Full(id) => devices.refusals.insert(id),
+            Message::Full(id) => outgoing.handle_refusal(id),
             Message::Query(messages) => {
                 let mut held = Vec::new();
                 for (recipient, id) in messages.into_iter().take(MAX_QUERIED) {

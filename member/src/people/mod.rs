@@ -13,14 +13,14 @@
 mod context;
 mod deposits;
 mod devices;
+mod outgoing;
 mod paging;
 
-use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::{Annotation, Chat, Kept, KeptState, Notice, Person};
 use group::extension::Extension;
-use group::{Event, Message, Name, Now, Private, Settings, Timestamp};
+use group::{Direct, Event, Message, Name, Now, Private, Settings};
 use history::{Earliest as _, MessageId};
 use overlay::PeerId;
 
@@ -28,6 +28,7 @@ pub(crate) use self::context::Context;
 use self::deposits::Deposits;
 use self::devices::Devices;
 pub(crate) use self::devices::keepers;
+use self::outgoing::{Attempt, Outgoing};
 use self::paging::Paging;
 use crate::board::{Missed, Row};
 use crate::call::{Call, CallId};
@@ -45,17 +46,7 @@ pub(crate) struct People {
     pub(crate) pager_options: Option<PagerOptions>,
     /// True if guests' private messages go to their records. Otherwise they go to the driver, like any user's.
     serves_devices: bool,
-    /// The messages from or to guests whose only attempt at delivery is under way, by the id of that attempt.
-    attempts: BTreeMap<MessageId, Attempt>,
-    /// The id and the time of the latest private message from the member itself, which has no record.
-    pub(crate) last_own: Option<(MessageId, Timestamp)>,
-}
-
-/// A private message that is on its way to a recipient who seemed to be present.
-#[derive(Clone, Debug)]
-struct Attempt {
-    private: Private,
-    to_id: PeerId,
+    pub(crate) outgoing: Outgoing,
 }
 
 impl People {
@@ -71,8 +62,7 @@ impl People {
             paging: Paging::new(settings, setup, chat, outbox, now),
             pager_options,
             serves_devices: setup.serves_devices,
-            attempts: BTreeMap::new(),
-            last_own: None,
+            outgoing: Outgoing::default(),
         }
     }
 
@@ -93,14 +83,14 @@ impl People {
         }
         // A message is for at most one part, and the others ignore it.
         let is_for_devices = self.devices.handle_envelope(extension, cx);
-        let is_for_deposits = self.deposits.handle_envelope(extension, &mut self.devices, cx);
+        let is_for_deposits = self.deposits.handle_envelope(extension, &mut self.devices, &mut self.outgoing, cx);
         let is_for_paging = self.paging.handle_envelope(extension, cx);
         is_for_devices || is_for_deposits || is_for_paging
     }
 
     /// Takes the outcome of an attempt to deliver a private message.
     pub(crate) fn handle_delivered(&mut self, id: MessageId, is_delivered: bool, cx: &mut Context<'_>) {
-        let Some(Attempt { private, to_id }) = self.attempts.remove(&id) else { return };
+        let Some(Attempt { private, to_id }) = self.outgoing.end(id) else { return };
         let state = if is_delivered { EntryState::Delivered } else { EntryState::Unknown };
         self.devices.note_outcome(Person::of(private.from_id), private.id, state);
         // An account is paged about the message even if it did not arrive, and must then be able to read it.
@@ -151,7 +141,7 @@ impl People {
             self.paging.request(Call::private(id, private.from.clone(), account.name.clone()), cx);
         }
         if private.from_id == cx.me() {
-            self.last_own = Some((private.id, private.sent_at));
+            self.outgoing.note_own(&private);
         }
         // The author's other devices show the message too.
         if self.has_record(private.from_id, cx.chat) {
@@ -168,11 +158,14 @@ impl People {
 
     /// Notes an attempt to deliver a message that does not wait.
     pub(crate) fn handle_attempt(&mut self, attempt: MessageId, private: Private, to_id: PeerId, chat: &Chat) {
-        // An earlier attempt may have met a full record, but this one has its own outcome.
-        self.devices.refusals.remove(attempt);
-        if self.has_record(private.from_id, chat) || self.has_record(to_id, chat) {
-            self.attempts.insert(attempt, Attempt { private, to_id });
-        }
+        let involves_guest = self.has_record(private.from_id, chat) || self.has_record(to_id, chat);
+        let copy = if involves_guest { Some(Attempt { private, to_id }) } else { None };
+        self.outgoing.begin(attempt, copy);
+    }
+
+    /// Takes a private message for a guest whom this member serves.
+    pub(crate) fn receive(&mut self, direct: Direct, cx: &mut Context<'_>) {
+        self.devices.receive(direct, &mut self.outgoing, cx);
     }
 
     /// Looks for missed calls in a message of the history that the member's start did not show.

@@ -14,8 +14,6 @@
 //!
 //! The layout of these messages is part of the protocol. The logic that sends them is in `people/deposits.rs`.
 
-use std::collections::BTreeSet;
-
 use chat::Person;
 use history::MessageId;
 use overlay::PeerId;
@@ -24,9 +22,6 @@ use serde::{Deserialize, Serialize};
 use crate::envelope::{self, TAG_DEPOSITS};
 use crate::people::context::Context;
 use crate::personal::Entry;
-
-/// The most refusals that a sender remembers: as many as it can have messages under way. The lowest id goes first.
-const MAX_REFUSALS: usize = 4096;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::people) enum Message {
@@ -54,27 +49,6 @@ pub(in crate::people) enum Custody {
 impl Message {
     pub(in crate::people) fn send(&self, to: Vec<PeerId>, cx: &mut Context<'_>) {
         envelope::send(to, TAG_DEPOSITS, self, cx.outbox);
-    }
-}
-
-/// The messages from this member whose latest attempt has met a full record, so that their authors can be told why.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Refusals(BTreeSet<MessageId>);
-
-impl Refusals {
-    pub(in crate::people) fn insert(&mut self, id: MessageId) {
-        self.0.insert(id);
-        if self.0.len() > MAX_REFUSALS {
-            self.0.pop_first();
-        }
-    }
-
-    pub(in crate::people) fn remove(&mut self, id: MessageId) {
-        self.0.remove(&id);
-    }
-
-    pub(crate) fn contains(&self, id: MessageId) -> bool {
-        self.0.contains(&id)
     }
 }
 

@@ -29,12 +29,13 @@ use group::{Direct, Now, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
-use self::custody::{Custody, Refusals};
+use self::custody::Custody;
 use self::link::{Ack, Message, ReplicaStatus};
 use self::record::PersonalRecord;
 pub(crate) use self::standby::keepers;
 use self::table::ReplicaTable;
 use super::context::Context;
+use super::outgoing::Outgoing;
 use crate::envelope::{self, TAG_DEVICES};
 use crate::holdback;
 use crate::output::Output;
@@ -49,7 +50,6 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Devices {
-    pub(crate) refusals: Refusals,
     has_disk: bool,
     table: ReplicaTable,
     /// The voters for which the standbys were chosen.
@@ -87,7 +87,6 @@ enum Answer {
 impl Devices {
     pub(super) fn new(rows: &[Record], has_disk: bool, seed: u64, now: Instant) -> Self {
         Self {
-            refusals: Refusals::default(),
             has_disk,
             table: ReplicaTable::restore(rows, seed),
             voters: Seats::default(),
@@ -127,7 +126,7 @@ impl Devices {
     }
 
     /// Takes a private message to a guest. Its sender hears once it is both stored and at a device.
-    pub(crate) fn receive(&mut self, direct: Direct, cx: &mut Context<'_>) {
+    pub(super) fn receive(&mut self, direct: Direct, outgoing: &mut Outgoing, cx: &mut Context<'_>) {
         let Direct { user, private, sender } = direct;
         let person = Person::of(user);
         let wire_id = private.id;
@@ -139,7 +138,7 @@ impl Devices {
         }
         // There is no room. The sender's member learns the reason first, and then that the delivery has failed.
         if sender == cx.me() {
-            self.refusals.insert(wire_id);
+            outgoing.handle_refusal(wire_id);
         } else {
             custody::Message::Full(wire_id).send(vec![sender], cx);
         }
