@@ -69,8 +69,9 @@ impl Unseen {
     }
 }
 
+/// The private messages to one member that its reader has yet to see.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Inbox {
+pub struct Inbox {
     messages: Vec<Unseen>,
     due: Option<Instant>,
     /// The latest messages, each with its reader and its author.
@@ -144,11 +145,13 @@ impl Inbox {
         self.messages.iter().any(|unseen| unseen.id == id)
     }
 
-    pub(crate) fn has_copy_of(&self, private: &Private) -> bool {
+    /// Returns true if a message is kept already, perhaps under the id of an earlier attempt.
+    pub fn has_copy_of(&self, private: &Private) -> bool {
         self.messages.iter().any(|unseen| unseen.id == private.id || unseen.is_repeated_by(private))
     }
 
-    pub(crate) fn awaits_person(&self, id: MessageId) -> bool {
+    /// Returns true if a message is [kept for a person](crate::Chat::receive_for_person).
+    pub fn awaits_person(&self, id: MessageId) -> bool {
         self.messages.iter().any(|unseen| unseen.id == id && unseen.awaits == Awaits::Person)
     }
 
@@ -156,12 +159,13 @@ impl Inbox {
         self.messages.iter().map(Unseen::private).collect()
     }
 
-    pub(crate) fn of_earlier_runs(&self) -> Vec<Private> {
+    /// Returns the unseen private messages that arrived before this member last started.
+    pub fn of_earlier_runs(&self) -> Vec<Private> {
         self.messages.iter().filter(|unseen| unseen.is_from_earlier_run).map(Unseen::private).collect()
     }
 
-    /// Returns the ids of a message and of all that arrived before it.
-    pub(crate) fn through(&self, id: MessageId) -> Vec<MessageId> {
+    /// Returns the ids of an unseen message and of all that arrived before it.
+    pub fn through(&self, id: MessageId) -> Vec<MessageId> {
         self.messages.iter().rev().map(|unseen| unseen.id).skip_while(|later| *later != id).collect()
     }
 

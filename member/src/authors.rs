@@ -30,7 +30,7 @@ impl AuthorSearch {
         for (_, batch) in log.lines().rev().take_while(|(first, batch)| first.number() + batch.count() > searched + 1) {
             let Some(author) = batch.author() else { continue };
             let id = PeerId::new(author.id());
-            if !chat.is_absent_person(id) {
+            if !chat.directory().is_absent_person(id) {
                 continue;
             }
             if let Some(message) = News::messages(batch).and_then(last_message) {
@@ -46,7 +46,7 @@ impl AuthorSearch {
 
 /// Notes the author of messages on their way to the application. Returns true if they brought a name.
 pub(crate) fn follow(news: &News, chat: &mut Chat, group: &Group) -> bool {
-    if !news.author().is_some_and(|author| chat.is_absent_person(author)) {
+    if !news.author().is_some_and(|author| chat.directory().is_absent_person(author)) {
         return false;
     }
     let Some(message) = last_message(news.clone()) else { return false };

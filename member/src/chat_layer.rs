@@ -227,7 +227,7 @@ impl ChatLayer {
     fn receive(&mut self, Direct { private, sender, .. }: Direct, group: &mut Group, outbox: &mut Outbox, now: Now) {
         let id = private.id;
         self.chat.handle_private(&private, group.me().id);
-        if self.chat.has_received(&private) {
+        if self.chat.inbox().has_copy_of(&private) {
             return outbox.push_back(Output::Acknowledge(sender, id));
         }
         let has_terminal = self.reading == Reading::AtTerminal;
@@ -264,7 +264,7 @@ impl ChatLayer {
     /// Gives a program what a headless run has kept. It gets nothing that a terminal has shown.
     fn replay_unseen(&mut self, outbox: &mut Outbox) {
         for private in self.chat.unseen() {
-            if !self.chat.awaits_person(private.id) {
+            if !self.chat.inbox().awaits_person(private.id) {
                 self.chat.mark_seen(private.id);
                 outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
             }

@@ -1,6 +1,6 @@
 //! Content waits until its receiver knows of every removal that this member knows of.
 //!
-//! The group decides who is [cleared](Group::is_cleared), which takes about one round trip after a removal or a new
+//! The group decides who is *cleared*, which takes about one round trip after a removal or a new
 //! contact. To the protocols the wait looks like a slow link, so none of them has to know about it.
 
 use std::collections::{BTreeMap, VecDeque};

@@ -71,7 +71,7 @@ pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<
 
 /// After groups have met, the register may lack a member whose messages are in the history.
 fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
-    if let Err(ambiguous) = chat.check_unambiguous(name.as_str()) {
+    if let Err(ambiguous) = chat.directory().check_unambiguous(name.as_str()) {
         return Removable::Several(ambiguous);
     }
     let register = group.register();
@@ -83,7 +83,7 @@ fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
 
 /// Returns the name of the member that a name or an id means, if this member knows of its removal.
 pub(crate) fn removed_member(given: &str, chat: &Chat, group: &Group) -> Option<Name> {
-    let id = chat.recipient_id(given).or_else(|| chat.find(given).map(|(id, _)| id))?;
+    let id = chat.directory().recipient_id(given).or_else(|| chat.find(given).map(|(id, _)| id))?;
     group.register().barred().find(|barred| barred.id == id).map(|barred| barred.name.clone())
 }
 

@@ -132,23 +132,23 @@ pub enum Output {
     Rooms(Arc<RoomList>),
     /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
     Edited(u64, Result<(MessageId, Option<Receipt>), EditError>),
-    /// The answer to [`Member::compare_clocks`](crate::Member::compare_clocks).
+    /// The answer to `Reports::compare_clocks`.
     #[doc(hidden)]
     ClocksCompared(u64, ClockOffsets),
     /// The verdict on giving up voters, which is `Ok` once messages are confirmed again.
     #[doc(hidden)]
     GivenUp(u64, Result<(), GiveUpError>),
-    /// The verdict on a [request for a takeover](crate::Member::request_takeover), which is `Ok` if one has begun.
+    /// The verdict on a request for a takeover (`LostVoters::request_takeover`), which is `Ok` if one has begun.
     #[doc(hidden)]
     TakenOver(u64, Result<TakenOver, GiveUpError>),
     /// This leader has begun a takeover for either command. The driver need not do anything.
     #[doc(hidden)]
     TakeoverBegun,
-    /// A message with a file to look up: see [`Member::handle_file_description`](crate::Member::handle_file_description).
+    /// A message with a file to look up: see `FileCopies::handle_description`.
     #[doc(hidden)]
     DescribeFile(MessageId),
     /// A request to take an extra copy of a file, and then to call
-    /// [`Member::handle_extra_copy`](crate::Member::handle_extra_copy).
+    /// `FileCopies::handle_extra_copy`.
     #[doc(hidden)]
     CopyFile(FileId, FileDescription),
     /// The driver's copies of these files count among their three, so none of them may give way as an extra one.
@@ -164,31 +164,31 @@ pub enum Output {
     /// News of a call for the person who runs the member.
     #[doc(hidden)]
     OwnCall(OwnCall),
-    /// Once the records so far are written, call [`Member::handle_flushed`](crate::Member::handle_flushed) with this ticket.
+    /// Once the records so far are written, call `Changes::handle_flushed` with this ticket.
     #[doc(hidden)]
     FlushRecords(u64),
-    /// The verdict on a [change](crate::Member::settle).
+    /// The verdict on a change (`Changes::settle`).
     #[doc(hidden)]
     Settled(u64, Settlement),
-    /// The verdict of [`Member::catch_up`](crate::Member::catch_up).
+    /// The verdict of `Reports::catch_up`.
     #[doc(hidden)]
     CaughtUp(u64, Option<u64>),
-    /// The question which of these files the driver lacks: see [`Member::handle_lacking`](crate::Member::handle_lacking).
+    /// The question which of these files the driver lacks: see `FileCopies::handle_lacking`.
     #[doc(hidden)]
     FindLacking(u64, Vec<FileId>),
-    /// The number of [missing files](crate::Member::count_missing_files), unless the member has not learnt of them yet.
+    /// The number of missing files (`FileCopies::count_missing`), unless the member has not learnt of them yet.
     #[doc(hidden)]
     FilesCounted(u64, Option<FileCount>),
-    /// The verdict on its [readiness](crate::Member::check_readiness).
+    /// The verdict on its readiness (`FileCopies::check_readiness`).
     #[doc(hidden)]
     Readiness(u64, Result<(), Unready>),
-    /// Another member asks about this host: see [`Member::handle_host_report`](crate::Member::handle_host_report).
+    /// Another member asks about this host: see `Reports::handle_host_report`.
     #[doc(hidden)]
     ExamineHost,
-    /// The answers of the [other hosts](crate::Member::ask_hosts).
+    /// The answers of the other hosts (`Reports::ask_hosts`).
     #[doc(hidden)]
     HostsAnswered(u64, BTreeMap<Name, HostAnswer>),
-    /// The answer to [`Member::explain_lead`](crate::Member::explain_lead).
+    /// The answer to `Reports::explain_lead`.
     #[doc(hidden)]
     LeadExplained(u64, Option<PassedOver>),
 }

@@ -13,7 +13,7 @@ const MAX_FINDINGS: usize = 32;
 /// The most characters of each text in an answer.
 const MAX_CHARS: usize = 500;
 
-/// The outcome of a [change](crate::Member::settle).
+/// The outcome of a change (`Changes::settle`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settlement {
     /// Whether it survives a restart.

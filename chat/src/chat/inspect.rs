@@ -107,7 +107,7 @@ impl Chat {
         if self.guests().reserved(name).is_some() && !self.is_ambiguous(name) {
             return self.resolve(name).map(|known| known.id);
         }
-        self.check_unambiguous(name).ok()?;
+        self.directory().check_unambiguous(name).ok()?;
         let likeliest = self.find_person(name).map(|known| known.id).filter(|id| self.is_guest(Person::of(*id)));
         let Some(found) = self.people.find(name) else { return likeliest };
         if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {

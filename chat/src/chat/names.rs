@@ -34,7 +34,7 @@ impl Chat {
     /// Returns true if [`away`](Self::away) may have changed.
     #[doc(hidden)]
     pub fn note_author(&mut self, message: &Message, is_by_user: impl FnOnce() -> Option<bool>) -> bool {
-        if !self.is_absent_person(message.from_id) {
+        if !self.directory().is_absent_person(message.from_id) {
             return false;
         }
         self.authors.note(message, is_by_user)
@@ -44,100 +44,6 @@ impl Chat {
     #[doc(hidden)]
     pub fn note_key(&mut self, author: PeerId) {
         self.authors.note_key(author);
-    }
-
-    /// Returns false for an author whom [`note_author`](Self::note_author) would ignore.
-    #[doc(hidden)]
-    pub fn is_absent_person(&self, id: PeerId) -> bool {
-        id != self.me && self.people.get(id).is_none() && Person::of(id) != Person::HOOK
-    }
-
-    /// Returns the members with data directories that were last known under a name, including removed ones. Each
-    /// comes with the time when it last came, went or wrote, the earliest first.
-    #[doc(hidden)]
-    pub fn members_called(&self, name: &str) -> Vec<(PeerId, Timestamp)> {
-        let key = Name::key_of(name);
-        // A newcomer or a restored member knows the former members only by their messages.
-        let mut unmet = self.absent_authors();
-        unmet.retain(|author| self.people.all().all(|met| met.id != author.id));
-
-        let mut members = Vec::new();
-        for known in self.people.all().chain(&unmet) {
-            if known.role == Role::Member && known.name.key() == key {
-                members.push((known.id, known.seen));
-            }
-        }
-        members.sort_by_key(|(_, seen)| *seen);
-        members
-    }
-
-    /// Returns the other members, the accounts and the guests with a name who can still get in. They are often the same
-    /// person, in another browser or on another laptop. An account's nick does not count.
-    #[doc(hidden)]
-    pub fn namesakes(&self, name: &str) -> Vec<PeerId> {
-        let key = Name::key_of(name);
-        let mut namesakes = Vec::new();
-        for (member, _seen) in self.members_called(name) {
-            namesakes.push(member);
-        }
-        // A member without a data directory has another id at each start, so it counts only while it is here.
-        for known in self.people.present() {
-            if known.role == Role::Diskless && known.name.key() == key {
-                namesakes.push(known.id);
-            }
-        }
-        namesakes.retain(|member| *member != self.me && !self.people.is_removed(*member));
-
-        let guests = self.guests();
-        for guest in guests.iter() {
-            if guests.own_name(guest.person).is_some_and(|own| own.key() == key) {
-                namesakes.push(guest.person.user_id(guest.home, 0));
-            }
-        }
-        namesakes
-    }
-
-    /// Returns the id of whoever would get a private message for a name or an id.
-    #[doc(hidden)]
-    pub fn recipient_id(&self, given: &str) -> Option<PeerId> {
-        self.find_recipient(given).map(|known| known.id)
-    }
-
-    /// Refuses a name if the history leaves in doubt whom it means. It records no renames, so the last to write under
-    /// a name may only have borrowed it.
-    #[doc(hidden)]
-    pub fn check_unambiguous(&self, given: &str) -> Result<(), AmbiguousName> {
-        // An id means one person, and so does the name of an account.
-        if Name::id_in(given).is_some() || self.guests().reserved(given).is_some() {
-            return Ok(());
-        }
-        let holders = self.holders(given);
-        let Some((likeliest, others)) = holders.split_last() else { return Ok(()) };
-        if !self.is_disputed(likeliest, others) {
-            return Ok(());
-        }
-
-        let mut listed = BTreeSet::new();
-        let mut candidates = Vec::new();
-        for holder in holders.iter().rev() {
-            // No command would accept the id of an unrecognisable user.
-            if !holder.is_member() && !self.is_recognisable(holder) {
-                continue;
-            }
-            // Each person is listed once. Members of the same name are different people if their ids differ.
-            let is_first_entry = listed.insert((holder.key(), member_id(holder)));
-            if is_first_entry {
-                candidates.push(Candidate {
-                    id: holder.id,
-                    known_as: self.known_as(holder).cloned(),
-                    seen: holder.seen,
-                });
-            }
-        }
-        if candidates.is_empty() {
-            return Ok(());
-        }
-        Err(AmbiguousName { name: likeliest.name.clone(), candidates })
     }
 
     /// Returns whom a name or an id most likely means, apart from accounts.
@@ -153,7 +59,7 @@ impl Chat {
     /// Returns who gets a private message for a name or an id. An author whom this member has not met counts only if
     /// it could recognise them on their return.
     pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
-        if self.check_unambiguous(given).is_err() {
+        if self.directory().check_unambiguous(given).is_err() {
             return None;
         }
         if let Some(known) = self.resolve(given)
@@ -309,4 +215,109 @@ impl Chat {
 /// Returns the id of a member, or `None` for a guest or another user.
 fn member_id(known: &Known) -> Option<PeerId> {
     if known.is_member() { Some(known.id) } else { None }
+}
+
+/// The people whom one member knows by name, present or not.
+#[derive(Clone, Copy, Debug)]
+pub struct Directory<'a> {
+    chat: &'a Chat,
+}
+
+impl Chat {
+    /// Returns the questions about whom a name means.
+    #[doc(hidden)]
+    pub fn directory(&self) -> Directory<'_> {
+        Directory { chat: self }
+    }
+}
+
+impl Directory<'_> {
+    /// Returns false for an author whom [`Chat::note_author`] would ignore.
+    pub fn is_absent_person(self, id: PeerId) -> bool {
+        id != self.chat.me && self.chat.people.get(id).is_none() && Person::of(id) != Person::HOOK
+    }
+
+    /// Returns the members with data directories that were last known under a name, including removed ones. Each
+    /// comes with the time when it last came, went or wrote, the earliest first.
+    pub fn members_called(self, name: &str) -> Vec<(PeerId, Timestamp)> {
+        let key = Name::key_of(name);
+        // A newcomer or a restored member knows the former members only by their messages.
+        let mut unmet = self.chat.absent_authors();
+        unmet.retain(|author| self.chat.people.all().all(|met| met.id != author.id));
+
+        let mut members = Vec::new();
+        for known in self.chat.people.all().chain(&unmet) {
+            if known.role == Role::Member && known.name.key() == key {
+                members.push((known.id, known.seen));
+            }
+        }
+        members.sort_by_key(|(_, seen)| *seen);
+        members
+    }
+
+    /// Returns the other members, the accounts and the guests with a name who can still get in. They are often the same
+    /// person, in another browser or on another laptop. An account's nick does not count.
+    pub fn namesakes(self, name: &str) -> Vec<PeerId> {
+        let key = Name::key_of(name);
+        let mut namesakes = Vec::new();
+        for (member, _seen) in self.members_called(name) {
+            namesakes.push(member);
+        }
+        // A member without a data directory has another id at each start, so it counts only while it is here.
+        for known in self.chat.people.present() {
+            if known.role == Role::Diskless && known.name.key() == key {
+                namesakes.push(known.id);
+            }
+        }
+        namesakes.retain(|member| *member != self.chat.me && !self.chat.people.is_removed(*member));
+
+        let guests = self.chat.guests();
+        for guest in guests.iter() {
+            if guests.own_name(guest.person).is_some_and(|own| own.key() == key) {
+                namesakes.push(guest.person.user_id(guest.home, 0));
+            }
+        }
+        namesakes
+    }
+
+    /// Returns the id of whoever would get a private message for a name or an id.
+    pub fn recipient_id(self, given: &str) -> Option<PeerId> {
+        self.chat.find_recipient(given).map(|known| known.id)
+    }
+
+    /// Refuses a name if the history leaves in doubt whom it means. It records no renames, so the last to write under
+    /// a name may only have borrowed it.
+    pub fn check_unambiguous(self, given: &str) -> Result<(), AmbiguousName> {
+        // An id means one person, and so does the name of an account.
+        if Name::id_in(given).is_some() || self.chat.guests().reserved(given).is_some() {
+            return Ok(());
+        }
+        let holders = self.chat.holders(given);
+        let Some((likeliest, others)) = holders.split_last() else { return Ok(()) };
+        if !self.chat.is_disputed(likeliest, others) {
+            return Ok(());
+        }
+
+        let mut listed = BTreeSet::new();
+        let mut candidates = Vec::new();
+        for holder in holders.iter().rev() {
+            // No command would accept the id of an unrecognisable user.
+            if !holder.is_member() && !self.chat.is_recognisable(holder) {
+                continue;
+            }
+            // Each person is listed once. Members of the same name are different people if their ids differ.
+            let is_first_entry = listed.insert((holder.key(), member_id(holder)));
+            if is_first_entry {
+                candidates.push(Candidate {
+                    id: holder.id,
+                    known_as: self.chat.known_as(holder).cloned(),
+                    seen: holder.seen,
+                });
+            }
+        }
+        if candidates.is_empty() {
+            return Ok(());
+        }
+        Err(AmbiguousName { name: likeliest.name.clone(), candidates })
+    }
 }

@@ -111,60 +111,6 @@ impl Chat {
         self.actions.store(changed_rows);
     }
 
-    /// Returns the messages of all authors that wait here, the oldest first.
-    #[doc(hidden)]
-    pub fn all_waiting(&self) -> impl Iterator<Item = Kept> {
-        self.mailbox.letters().map(|letter| letter.kept(KeptState::Waiting))
-    }
-
-    /// Returns a message that waits here, with its text.
-    #[doc(hidden)]
-    pub fn waiting_message(&self, id: MessageId) -> Option<Private> {
-        let letter = self.mailbox.letters().find(|letter| letter.id == id)?;
-        Some(letter.private())
-    }
-
-    /// Returns what a message has in common with its repeats, unless its recipient is unknown.
-    #[doc(hidden)]
-    pub fn fingerprint(&self, from: PeerId, to: &str, key: MessageKey, text: &str) -> Option<Fingerprint> {
-        // Renewing an account gives its person another identity. The first one is used, so that a repeat is recognised
-        // even if the author's or the recipient's account was renewed in between.
-        let recipient = self.find_recipient(to)?;
-        let recipient_key = if recipient.role == Role::Guest {
-            format!("guest {}", self.first_identity(recipient.id)?)
-        } else {
-            recipient.key()
-        };
-        let author = self.first_identity(from)?;
-        Some(Fingerprint::new(author, &recipient_key, key, text))
-    }
-
-    /// Looks up a fingerprint in the deduplication table. If it is there, a message with that fingerprint is a repeat.
-    #[doc(hidden)]
-    pub fn first_sending(&self, fingerprint: Fingerprint, now: Timestamp) -> Option<FirstSending> {
-        self.repeats.recall(fingerprint, now)
-    }
-
-    /// Returns the answer to a repeat: the state of the first message, in the form that [`keep`](Self::keep) returns.
-    /// It is `None` unless that message waits or is delivered.
-    #[doc(hidden)]
-    pub fn as_kept(&self, first: FirstSending, from: PeerId, to: &str) -> Option<Kept> {
-        if first.progress != Progress::Delivered {
-            return self.all_waiting().find(|kept| kept.id == first.id);
-        }
-        // A delivered message has left the mailbox, so the repeat must supply its author and recipient.
-        let recipient = self.find_recipient(to)?;
-        Some(Kept {
-            id: first.id,
-            author: Person::of(from),
-            to: recipient.name,
-            to_id: recipient.id,
-            sent_at: first.sent_at,
-            state: KeptState::Delivered,
-            is_deposited: false,
-        })
-    }
-
     /// Tells the authors what has become of their messages, and deletes the stored rows of those that have stopped waiting.
     pub(super) fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
         for kept in outcomes {
@@ -215,7 +161,7 @@ impl Chat {
 
     /// Returns the most helpful error for a name or an id that matches no single recipient.
     fn why_not_found(&self, to: &str) -> KeepError {
-        if let Err(candidates) = self.check_unambiguous(to) {
+        if let Err(candidates) = self.directory().check_unambiguous(to) {
             return KeepError::Several(candidates);
         }
         let key = Name::key_of(to);
@@ -241,4 +187,69 @@ fn longest_wait(recipient: &Known, guests: &Guests, people: &People) -> Duration
     }
     // Members and people with an account are expected back, even after a long holiday. A passing visitor is not.
     if recipient.is_member() || guests.has_had_account(person) { UNREAD_LIFETIME } else { LIFETIME }
+}
+
+/// The private messages that wait at one member, and the deduplication table.
+#[derive(Clone, Copy, Debug)]
+pub struct Outbox<'a> {
+    chat: &'a Chat,
+}
+
+impl Chat {
+    /// Returns the private messages that this member has taken from their authors.
+    #[doc(hidden)]
+    pub fn outbox(&self) -> Outbox<'_> {
+        Outbox { chat: self }
+    }
+}
+
+impl Outbox<'_> {
+    /// Returns the messages of all authors that wait here, the oldest first.
+    pub fn all_waiting(self) -> impl Iterator<Item = Kept> {
+        self.chat.mailbox.letters().map(|letter| letter.kept(KeptState::Waiting))
+    }
+
+    /// Returns a message that waits here, with its text.
+    pub fn waiting_message(self, id: MessageId) -> Option<Private> {
+        let letter = self.chat.mailbox.letters().find(|letter| letter.id == id)?;
+        Some(letter.private())
+    }
+
+    /// Returns what a message has in common with its repeats, unless its recipient is unknown.
+    pub fn fingerprint(self, from: PeerId, to: &str, key: MessageKey, text: &str) -> Option<Fingerprint> {
+        // Renewing an account gives its person another identity. The first one is used, so that a repeat is recognised
+        // even if the author's or the recipient's account was renewed in between.
+        let recipient = self.chat.find_recipient(to)?;
+        let recipient_key = if recipient.role == Role::Guest {
+            format!("guest {}", self.chat.first_identity(recipient.id)?)
+        } else {
+            recipient.key()
+        };
+        let author = self.chat.first_identity(from)?;
+        Some(Fingerprint::new(author, &recipient_key, key, text))
+    }
+
+    /// Looks up a fingerprint in the deduplication table. If it is there, a message with that fingerprint is a repeat.
+    pub fn first_sending(self, fingerprint: Fingerprint, now: Timestamp) -> Option<FirstSending> {
+        self.chat.repeats.recall(fingerprint, now)
+    }
+
+    /// Returns the answer to a repeat: the state of the first message, in the form that [`Chat::keep`] returns.
+    /// It is `None` unless that message waits or is delivered.
+    pub fn as_kept(self, first: FirstSending, from: PeerId, to: &str) -> Option<Kept> {
+        if first.progress != Progress::Delivered {
+            return self.all_waiting().find(|kept| kept.id == first.id);
+        }
+        // A delivered message has left the mailbox, so the repeat must supply its author and recipient.
+        let recipient = self.chat.find_recipient(to)?;
+        Some(Kept {
+            id: first.id,
+            author: Person::of(from),
+            to: recipient.name,
+            to_id: recipient.id,
+            sent_at: first.sent_at,
+            state: KeptState::Delivered,
+            is_deposited: false,
+        })
+    }
 }

@@ -12,7 +12,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::inbox::Awaits;
+use crate::inbox::{Awaits, Inbox};
 
 impl Chat {
     /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it
@@ -29,7 +29,7 @@ impl Chat {
 
     /// Forgets a private message that this member's reader has seen, unless a terminal keeps it for a person.
     pub fn mark_seen(&mut self, id: MessageId) {
-        if !self.awaits_person(id) {
+        if !self.inbox.awaits_person(id) {
             self.mark_read(id);
         }
     }
@@ -51,28 +51,10 @@ impl Chat {
         self.inbox.has(id)
     }
 
-    /// Returns the unseen private messages that arrived before this member last started.
+    /// Returns the messages that this member keeps for its reader.
     #[doc(hidden)]
-    pub fn unseen_of_earlier_runs(&self) -> Vec<Private> {
-        self.inbox.of_earlier_runs()
-    }
-
-    /// Returns the ids of an unseen message and of all that arrived before it.
-    #[doc(hidden)]
-    pub fn unseen_through(&self, id: MessageId) -> Vec<MessageId> {
-        self.inbox.through(id)
-    }
-
-    /// Returns true if a message is kept already, perhaps under the id of an earlier attempt.
-    #[doc(hidden)]
-    pub fn has_received(&self, private: &Private) -> bool {
-        self.inbox.has_copy_of(private)
-    }
-
-    /// Returns true if a message is [kept for a person](Self::receive_for_person).
-    #[doc(hidden)]
-    pub fn awaits_person(&self, id: MessageId) -> bool {
-        self.inbox.awaits_person(id)
+    pub fn inbox(&self) -> &Inbox {
+        &self.inbox
     }
 
     fn add_unseen(&mut self, private: Private, sender: PeerId, awaits: Awaits, now: Now) -> bool {

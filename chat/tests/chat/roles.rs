@@ -41,10 +41,10 @@ fn a_nick_in_the_history_never_diverts_a_private_message() {
         }
         read_message_by_member(&mut chat, dee, "dee", 1);
         read_message_by_member(&mut chat, cy, "dee", 2);
-        assert_eq!(chat.recipient_id("dee"), recipient, "{met:?}");
-        assert_eq!(chat.recipient_id(&dee.to_string()), Some(dee));
+        assert_eq!(chat.directory().recipient_id("dee"), recipient, "{met:?}");
+        assert_eq!(chat.directory().recipient_id(&dee.to_string()), Some(dee));
         read_message_by_member(&mut chat, cy, "cy", 3);
-        assert_eq!(chat.recipient_id("dee"), Some(dee), "{met:?}");
+        assert_eq!(chat.directory().recipient_id("dee"), Some(dee), "{met:?}");
     }
 }
 
@@ -53,9 +53,9 @@ fn a_nick_in_the_history_is_doubted_even_if_its_owner_has_never_written() {
     let mut chat = Stored::start(0, Vec::new()).chat;
     visit(&mut chat, peer(2), "cy", Role::Member, 0);
     read_message_by_member(&mut chat, peer(2), "dee", 1);
-    assert_eq!(chat.recipient_id("dee"), None);
+    assert_eq!(chat.directory().recipient_id("dee"), None);
     visit(&mut chat, peer(1), "dee", Role::Diskless, 0);
-    let refusal = chat.check_unambiguous("dee").unwrap_err().to_string();
+    let refusal = chat.directory().check_unambiguous("dee").unwrap_err().to_string();
     for (id, name) in [(peer(1), "dee"), (peer(2), "cy")] {
         assert!(refusal.contains(&format!("{id} (known as {name},")), "{refusal}");
     }
@@ -66,9 +66,9 @@ fn an_unmet_laptop_has_the_name_once_its_predecessor_is_removed() {
     let mut chat = Stored::start(0, Vec::new()).chat;
     visit(&mut chat, peer(1), "dee", Role::Member, 0);
     read_message_by_member(&mut chat, peer(2), "dee", 1);
-    assert_eq!(chat.recipient_id("dee"), None);
+    assert_eq!(chat.directory().recipient_id("dee"), None);
     chat.handle_removed([peer(1)]);
-    assert_eq!(chat.recipient_id("dee"), Some(peer(2)));
+    assert_eq!(chat.directory().recipient_id("dee"), Some(peer(2)));
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
     assert_eq!(alice.chat.find_guest("dora"), Some(dora));
     read_message_by_user(&mut alice.chat, eve, "dora", 2);
     assert_eq!(alice.chat.find_guest("dora"), None);
-    assert_eq!(alice.chat.recipient_id("dora"), None);
+    assert_eq!(alice.chat.directory().recipient_id("dora"), None);
     visit(&mut alice.chat, dora, "dora", Role::Guest, 1);
     assert_eq!(alice.chat.find_guest("dora"), None);
 }
@@ -92,11 +92,11 @@ fn an_unmet_guest_is_doubted_under_a_nick_but_succeeds_a_revoked_namesake() {
     let dora = bob.enrol(1, "dora");
     alice.meet(&mut bob, true);
     read_message_by_user(&mut alice.chat, dora, "eve", 1);
-    assert_eq!([alice.chat.recipient_id("eve"), alice.chat.find_guest("eve")], [None; 2]);
+    assert_eq!([alice.chat.directory().recipient_id("eve"), alice.chat.find_guest("eve")], [None; 2]);
     let revoked = Token([77; 16]).person().user_id(peer(1), 1);
     visit(&mut alice.chat, revoked, "dora", Role::Guest, 2);
     read_message_by_user(&mut alice.chat, dora, "dora", 3);
-    assert_eq!([alice.chat.recipient_id("dora"), alice.chat.find_guest("dora")], [Some(dora); 2]);
+    assert_eq!([alice.chat.directory().recipient_id("dora"), alice.chat.find_guest("dora")], [Some(dora); 2]);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn among_namesakes_who_were_met_the_last_to_write_has_the_name() {
     visit(&mut chat, peer(1), "dee", Role::Member, 0);
     visit(&mut chat, peer(2), "dee", Role::Member, 1);
     read_message_by_member(&mut chat, peer(1), "dee", 2);
-    assert_eq!(chat.recipient_id("dee"), Some(peer(1)));
+    assert_eq!(chat.directory().recipient_id("dee"), Some(peer(1)));
 }
 
 #[test]
@@ -115,7 +115,8 @@ fn an_unmet_user_is_a_recipient_only_while_their_host_is_here_and_no_member_stan
     visit(&mut alice.chat, peer(1), "bob", Role::Member, 0);
     visit(&mut alice.chat, peer(2), "cy", Role::Diskless, 0);
     read_message_by_user(&mut alice.chat, user, "cy", 1);
-    let recipients = |chat: &Chat| [chat.recipient_id("cy"), chat.recipient_id(&user.to_string())];
+    let recipients =
+        |chat: &Chat| [chat.directory().recipient_id("cy"), chat.directory().recipient_id(&user.to_string())];
     assert_eq!(recipients(&alice.chat), [None, None]);
     alice.chat.handle_joined(peer(1), "bob".parse().unwrap(), Role::Member, after(Duration::from_secs(2)).wall);
     assert_eq!(recipients(&alice.chat), [None, Some(user)]);
@@ -137,7 +138,7 @@ fn a_known_client_keeps_its_name_unless_a_guest_has_used_it_since() {
         if has_key {
             chat.note_key(id);
         }
-        assert_eq!(chat.recipient_id("bot"), recipient, "{author}");
+        assert_eq!(chat.directory().recipient_id("bot"), recipient, "{author}");
     }
 }
 

@@ -89,7 +89,7 @@ impl Examination {
             audit_age: storage.and_then(|storage| storage.audit_report().passed_at?.elapsed().ok()),
             log_base: self.log_base,
             trims_log: storage.is_some_and(Storage::trims_log),
-            is_keeper: member.record_keepers().contains(&group.me().id),
+            is_keeper: member.deliveries().record_keepers().contains(&group.me().id),
             pager: member.paging().options().cloned(),
         }
     }

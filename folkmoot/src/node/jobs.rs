@@ -33,7 +33,7 @@ impl Node {
 }
 
 impl Jobs<'_> {
-    /// Like [`claim_named`](Self::claim_named), but the turn is withdrawn if it is dropped before [`Turn::begin`].
+    /// Like [`Node::claim_named`], but the turn is withdrawn if it is dropped before [`Turn::begin`].
     pub async fn claim_without_beginning(self, name: RunName) -> Result<Claim, ClaimError> {
         self.claim_waiting(name, Duration::ZERO).await
     }
@@ -73,7 +73,7 @@ impl Jobs<'_> {
         self.node.call(resume).await
     }
 
-    /// Returns how much longer than usual [`leave`](Self::leave) may take, because a slow disk has yet to store a
+    /// Returns how much longer than usual [`Node::leave`] may take, because a slow disk has yet to store a
     /// withdrawal or a missed run.
     pub fn exit_delay(self) -> Duration {
         self.node.shared.exit_delay()
@@ -95,9 +95,9 @@ impl Jobs<'_> {
             .await
     }
 
-    /// Lets a spare take this member's seat while its work is still stopping. [`leave`](Self::leave) must follow.
+    /// Lets a spare take this member's seat while its work is still stopping. [`Node::leave`] must follow.
     pub async fn give_up_seat(self) -> Result<(), Ended> {
-        self.node.call(|cx| cx.member.group_mut().give_up_seat(cx.now)).await
+        self.node.call(|cx| cx.member.give_up_seat(cx.now)).await
     }
 
     /// Returns how much longer this leaving member may wait for a spare to take its seat, if it has found one.

@@ -135,7 +135,7 @@ impl Lobby<'_> {
     /// Returns the members to which a guest can move without bringing their private messages along.
     #[doc(hidden)]
     pub async fn record_keepers(self) -> Result<Vec<PeerId>, Ended> {
-        self.0.call(|cx| cx.member.record_keepers()).await
+        self.0.call(|cx| cx.member.deliveries().record_keepers()).await
     }
 
     /// Returns the reachable members that serve a page, each with its URL.

@@ -137,6 +137,7 @@ impl Sessions<'_> {
         confirmed.await == Ok(true)
     }
 
+    /// Reads or changes the keys and sessions, and waits for the answer.
     pub async fn ask_keyspace(self, request: Request) -> Result<Response, LockError> {
         self.node
             .ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(Caller::Answered(reply)), request, cx.now))

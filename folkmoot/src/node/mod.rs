@@ -214,7 +214,7 @@ impl Node {
     #[doc(hidden)]
     pub async fn record_secret(&self, replaced: Option<secure::SecretId>) -> Result<(), Ended> {
         let secret = self.mesh.secrets().first().id();
-        self.call(move |cx| cx.member.chat_mut().record_secret(secret.0, replaced.map(|id| id.0), cx.now.instant)).await
+        self.call(move |cx| cx.member.record_secret(secret.0, replaced.map(|id| id.0), cx.now)).await
     }
 
     /// Returns the members at the moment of admission, this one included, the oldest first.

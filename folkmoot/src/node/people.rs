@@ -73,8 +73,7 @@ impl People<'_> {
         let token = Token(rand::random());
         let link = self.link().await?;
         let name = name.to_owned();
-        let renewed =
-            self.0.call(move |cx| cx.member.chat_mut().renew_account(&name, token, link, is_moderator, cx.now.instant));
+        let renewed = self.0.call(move |cx| cx.member.renew_account(&name, token, link, is_moderator, cx.now));
         let (account, receipts) = renewed.await??;
         Ok((account, token, self.store(receipts, DiskError::UnstoredToken).await?))
     }
@@ -89,7 +88,7 @@ impl People<'_> {
         let spare = Token(rand::random());
         let done = self.0.call(move |cx| {
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
-            cx.member.chat_mut().confirm_accounts(names.as_deref(), spare, cx.now.instant)
+            cx.member.confirm_accounts(names.as_deref(), spare, cx.now)
         });
         let chat::Confirmation { confirmed, secret, restored, has_changed, receipts } = done.await??;
         Ok(ConfirmedAccounts {
@@ -142,11 +141,11 @@ impl People<'_> {
     /// Returns whom a private message to a name would reach.
     #[doc(hidden)]
     pub async fn find(self, name: String) -> Result<PeerId, KeepError> {
-        let found = self.0.call(move |cx| match cx.member.chat().recipient_id(&name) {
+        let found = self.0.call(move |cx| match cx.member.chat().directory().recipient_id(&name) {
             _ if cx.member.chat().is_ambiguous(&name) => Err(KeepError::Ambiguous(name)),
             Some(id) => Ok(id),
             None => {
-                cx.member.chat().check_unambiguous(&name).map_err(KeepError::Several)?;
+                cx.member.chat().directory().check_unambiguous(&name).map_err(KeepError::Several)?;
                 Err(KeepError::Unknown(name))
             }
         });

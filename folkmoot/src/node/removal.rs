@@ -51,6 +51,7 @@ impl Node {
 }
 
 impl Removals<'_> {
+    /// Returns whom a name or an id means in a removal.
     pub async fn whom_to_remove(self, given: &str) -> Result<Option<Removable>, Ended> {
         let given = given.to_owned();
         self.node.call(move |cx| cx.member.whom_to_remove(&given)).await
@@ -59,7 +60,7 @@ impl Removals<'_> {
     /// Returns the other members, the accounts and the guests with a name who can still get in.
     pub async fn namesakes(self, name: &str) -> Result<Vec<PeerId>, Ended> {
         let name = name.to_owned();
-        self.node.call(move |cx| cx.member.chat().namesakes(&name)).await
+        self.node.call(move |cx| cx.member.chat().directory().namesakes(&name)).await
     }
 
     /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
@@ -73,7 +74,7 @@ impl Removals<'_> {
         Ok(count.map_or(0, |count| count.at_risk))
     }
 
-    /// Returns `None` if the leader is too old to tell this member from another of that name.
+    /// Removes the member with this id. Returns `None` if the leader is too old to tell it from another of that name.
     pub async fn remove_member(self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
         let asked = self.node.ask(move |cx, reply| {
             let id = cx.outputs.replies.add(Caller::Removed(reply));

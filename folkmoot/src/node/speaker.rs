@@ -247,7 +247,7 @@ impl<'a> Speaker<'a> {
             let kept = cx.member.keep_once(from, &to, text, key, cx.now)?;
             let patience = match kept.state {
                 KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
-                KeptState::Waiting if cx.member.is_depositing(&kept) => DEPOSIT_TIMEOUT,
+                KeptState::Waiting if cx.member.deliveries().is_depositing(&kept) => DEPOSIT_TIMEOUT,
                 _ => return Ok((kept, Duration::ZERO)),
             };
             cx.outputs.replies.await_attempt(kept.id, caller);
@@ -357,7 +357,7 @@ impl<'a> Speaker<'a> {
     /// Returns true if the latest attempt to deliver a private message found no room in its recipient's record.
     #[doc(hidden)]
     pub async fn has_met_full_record(self, id: MessageId) -> bool {
-        self.node.call(move |cx| cx.member.has_met_full_record(id)).await.unwrap_or(false)
+        self.node.call(move |cx| cx.member.deliveries().has_met_full_record(id)).await.unwrap_or(false)
     }
 
     /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for that.

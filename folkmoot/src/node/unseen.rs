@@ -22,7 +22,7 @@ impl Node {
 }
 
 impl Inbox<'_> {
-    /// Like [`subscribe`](Self::subscribe), and also returns the unseen messages from before.
+    /// Like [`Node::subscribe`], and also returns the unseen messages from before.
     pub async fn subscribe_with_unseen(self) -> Result<(Events, Vec<Private>), Ended> {
         self.node.call(|cx| (cx.outputs.readers.subscribe(), cx.member.chat().unseen())).await
     }
@@ -34,7 +34,7 @@ impl Inbox<'_> {
 
     /// Returns the messages that earlier runs have kept, the oldest first.
     pub async fn unseen_of_earlier_runs(self) -> Result<Vec<Private>, Ended> {
-        self.node.call(|cx| cx.member.chat().unseen_of_earlier_runs()).await
+        self.node.call(|cx| cx.member.chat().inbox().of_earlier_runs()).await
     }
 
     /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the node,

@@ -145,6 +145,12 @@ impl Member {
         }
     }
 
+    /// Lets a spare take this member's seat, because the member is about to [leave](Self::leave).
+    #[doc(hidden)]
+    pub fn give_up_seat(&mut self, now: Now) {
+        self.group.give_up_seat(now);
+    }
+
     /// Leaves the group, as [`group::Group::leave`] does. The others remember how its work has gone.
     pub fn leave(&mut self, now: Now) {
         self.work.leave(&self.guards, &self.group, &mut self.outbox, now.instant);

@@ -7,6 +7,8 @@ use overlay::PeerId;
 use super::Member;
 use crate::files::{ExtraCopy, FileDescription, Files};
 use crate::output::Outbox;
+#[cfg(doc)]
+use crate::output::Output;
 use crate::reports::Lack;
 
 impl Member {

@@ -161,6 +161,12 @@ impl Member {
         self.chat.handle_secrets(secrets, now.instant);
     }
 
+    /// See [`Chat::record_secret`].
+    #[doc(hidden)]
+    pub fn record_secret(&mut self, secret: SecretTag, replaced: Option<SecretTag>, now: Now) {
+        self.chat_mut().record_secret(secret, replaced, now.instant);
+    }
+
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.
     pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, failure: Option<Failure>, now: Now) {
         let is_current = self.group.lease_for_guards(now.instant).is_some_and(|(lease, _)| lease.ballot == ballot);

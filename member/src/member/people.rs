@@ -1,6 +1,6 @@
 //! The commands and questions about people: accounts, moderators, devices and pages.
 
-use chat::{AccountError, Annotation, Person, Receipt, Token};
+use chat::{Account, AccountError, Annotation, Confirmation, Person, Receipt, Token};
 use group::{Message, Name, Now};
 use overlay::PeerId;
 
@@ -28,6 +28,30 @@ impl Member {
             return Err(AccountError::Taken(name));
         }
         self.chat_mut().add_account(token, link, name, is_moderator, now)
+    }
+
+    /// Gives an account a new token under the guest URL `link`, and ends its earlier one.
+    #[doc(hidden)]
+    pub fn renew_account(
+        &mut self,
+        name: &str,
+        token: Token,
+        link: Token,
+        is_moderator: Option<bool>,
+        now: Now,
+    ) -> Result<(Account, Vec<Receipt>), AccountError> {
+        self.chat_mut().renew_account(name, token, link, is_moderator, now.instant)
+    }
+
+    /// Keeps the links of the named accounts, or of all. `spare` is a random token, in case a guest URL is needed.
+    #[doc(hidden)]
+    pub fn confirm_accounts(
+        &mut self,
+        names: Option<&[String]>,
+        spare: Token,
+        now: Now,
+    ) -> Result<Confirmation, AccountError> {
+        self.chat_mut().confirm_accounts(names, spare, now.instant)
     }
 
     /// See [`chat::Chat::remove_person`].

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use chat::{FirstSending, KeepError, Kept, MessageKey, Person, Progress};
-use group::{MsgError, Now, Private, Timestamp};
+use chat::{Chat, FirstSending, KeepError, Kept, MessageKey, Person, Progress};
+use group::{Group, MsgError, Now, Private, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Member;
+use crate::people::People;
 use crate::{identity, people};
 
 impl Member {
@@ -51,8 +52,8 @@ impl Member {
         now: Now,
     ) -> Result<FirstSending, MsgError> {
         let unknown = || MsgError::UnknownMember(to.into());
-        let fingerprint = self.chat().fingerprint(author, to, key, &text).ok_or_else(unknown)?;
-        let sending = match self.chat().first_sending(fingerprint, now.wall) {
+        let fingerprint = self.chat().outbox().fingerprint(author, to, key, &text).ok_or_else(unknown)?;
+        let sending = match self.chat().outbox().first_sending(fingerprint, now.wall) {
             Some(first) if first.progress == Progress::Failed && self.chat().is_here(to) => {
                 let attempt = self.try_again(first, author, to, text, now).ok_or_else(unknown)?;
                 FirstSending { progress: Progress::UnderWay(attempt), ..first }
@@ -77,11 +78,11 @@ impl Member {
         key: Option<MessageKey>,
         now: Now,
     ) -> Result<Kept, KeepError> {
-        let Some(fingerprint) = key.and_then(|key| self.chat().fingerprint(author, to, key, &text)) else {
+        let Some(fingerprint) = key.and_then(|key| self.chat().outbox().fingerprint(author, to, key, &text)) else {
             return self.keep(author, to, text, now);
         };
-        let first = self.chat().first_sending(fingerprint, now.wall);
-        if let Some(kept) = first.and_then(|first| self.chat().as_kept(first, author, to)) {
+        let first = self.chat().outbox().first_sending(fingerprint, now.wall);
+        if let Some(kept) = first.and_then(|first| self.chat().outbox().as_kept(first, author, to)) {
             return Ok(kept);
         }
         let kept = match first {
@@ -113,7 +114,7 @@ impl Member {
     #[doc(hidden)]
     pub fn handle_read_through(&mut self, last: MessageId) {
         // The inbox may have had no room for the last.
-        for id in self.chat().unseen_through(last).into_iter().chain([last]) {
+        for id in self.chat().inbox().through(last).into_iter().chain([last]) {
             self.handle_read(id);
         }
     }
@@ -133,26 +134,6 @@ impl Member {
         let record = self.record_changes(author, 0).unwrap_or_default().added;
         sent.extend(record.into_iter().filter(|entry| entry.is_own).map(|entry| (entry.id, entry.sent_at)));
         sent
-    }
-
-    /// Returns the members that keep second copies of guests' records for their whole lifetime.
-    #[doc(hidden)]
-    pub fn record_keepers(&self) -> Vec<PeerId> {
-        people::keepers(self.chat(), &self.group)
-    }
-
-    /// Returns true if other members have been asked to hold a waiting message, and have yet to answer.
-    #[doc(hidden)]
-    pub fn is_depositing(&self, kept: &Kept) -> bool {
-        !kept.is_deposited
-            && self.chat().guests().has_had_account(Person::of(kept.to_id))
-            && self.record_keepers().iter().any(|keeper| *keeper != self.group.me().id)
-    }
-
-    /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.
-    #[doc(hidden)]
-    pub fn has_met_full_record(&self, id: MessageId) -> bool {
-        self.people.outgoing.was_refused(id)
     }
 
     /// Routes an output of the group. A guest's private message goes to their record. The chat takes the member's own,
@@ -211,8 +192,43 @@ impl Member {
         sent_at: Timestamp,
     ) -> Option<(Private, PeerId)> {
         let (from, _) = self.chat().person(from_id)?;
-        let to_id = self.chat().recipient_id(to)?;
+        let to_id = self.chat().directory().recipient_id(to)?;
         let (to, _) = self.chat().person(to_id)?;
         Some((Private { id, from, from_id, to, text, sent_at }, to_id))
+    }
+}
+
+/// What one member knows about the delivery of private messages to guests.
+#[derive(Debug)]
+pub struct Deliveries<'a> {
+    people: &'a People,
+    chat: &'a Chat,
+    group: &'a Group,
+}
+
+impl Member {
+    /// Returns what this member knows about the delivery of private messages to guests.
+    #[doc(hidden)]
+    pub fn deliveries(&self) -> Deliveries<'_> {
+        Deliveries { people: &self.people, chat: self.chat.get(), group: &self.group }
+    }
+}
+
+impl Deliveries<'_> {
+    /// Returns the members that keep second copies of guests' records for their whole lifetime.
+    pub fn record_keepers(&self) -> Vec<PeerId> {
+        people::keepers(self.chat, self.group)
+    }
+
+    /// Returns true if other members have been asked to hold a waiting message, and have yet to answer.
+    pub fn is_depositing(&self, kept: &Kept) -> bool {
+        !kept.is_deposited
+            && self.chat.guests().has_had_account(Person::of(kept.to_id))
+            && self.record_keepers().iter().any(|keeper| *keeper != self.group.me().id)
+    }
+
+    /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.
+    pub fn has_met_full_record(&self, id: MessageId) -> bool {
+        self.people.outgoing.was_refused(id)
     }
 }

@@ -10,6 +10,8 @@ use overlay::PeerId;
 use super::Member;
 use crate::durability::{Caller, Durability};
 use crate::output::Outbox;
+#[cfg(doc)]
+use crate::output::Output;
 use crate::state::{Image, Outcome, Replica, Snapshot};
 
 impl Member {

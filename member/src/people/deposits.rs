@@ -177,7 +177,7 @@ impl Deposits {
             // The copy in the author's own record may be the only one that has outlived the member which took
             // the message.
             let authors_copy = || devices.undelivered().find(|entry| entry.id == id).map(Entry::private);
-            let Some(private) = cx.chat.waiting_message(id).or_else(authors_copy) else { continue };
+            let Some(private) = cx.chat.outbox().waiting_message(id).or_else(authors_copy) else { continue };
             self.retry_at.insert(id, cx.now.instant + RETRY);
             cx.chat.handle_deposited(id, false);
             Self::deposit(private, cx.chat.current_id(queried.to_id), devices, cx);
@@ -218,7 +218,7 @@ impl Deposits {
 fn waiting_messages(devices: &Devices, cx: &Context<'_>) -> BTreeMap<MessageId, Queried> {
     let is_for_account = |to_id| cx.chat.guests().has_had_account(Person::of(to_id));
     let mut waiting = BTreeMap::new();
-    for kept in cx.chat.all_waiting() {
+    for kept in cx.chat.outbox().all_waiting() {
         if is_for_account(kept.to_id) {
             waiting.insert(kept.id, Queried { author: kept.author, to_id: kept.to_id, is_held: false });
         }

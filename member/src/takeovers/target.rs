@@ -66,7 +66,7 @@ fn check_namesakes(name: &str, awaited: &[AwaitedVoter], chat: &Chat, group: &Gr
 fn holders_of(name: &str, chat: &Chat, group: &Group) -> Vec<(PeerId, Option<Timestamp>)> {
     let register = group.register();
     let key = Name::key_of(name);
-    let seen = chat.members_called(name);
+    let seen = chat.directory().members_called(name);
     let is_unseen = |id: PeerId| seen.iter().all(|(other, _)| *other != id);
     // A ban lacks the name if another member had taken it by then.
     let had_name = |id: PeerId, recorded: &Name| recorded.key() == key || group.name_of(id).key() == key;

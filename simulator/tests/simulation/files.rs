@@ -1,8 +1,8 @@
 //! A file gets three copies, and regains them after its holders have died.
 
 use group::service::Unready;
+use member::Output;
 use member::reports::FileCount;
-use member::{Member, Output};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{HostId, Identity, Mutation, Start, World};
@@ -56,7 +56,7 @@ fn a_new_host_is_ready_only_once_it_has_its_copies() {
     world.start(&Start { host, via: hosts, priority: 0, name: None });
     for (wait, wanted) in [(3, Err(Unready::MissingFiles)), (12, Ok(()))] {
         world.run(secs(wait));
-        let answer = world.inquire(host, Member::check_readiness);
+        let answer = world.inquire(host, |member, request, now| member.file_copies().check_readiness(request, now));
         assert!(matches!(&answer, Some(Output::Readiness(_, verdict)) if *verdict == wanted), "{answer:?}");
     }
 }
@@ -141,7 +141,7 @@ fn a_voter_counts_a_file_that_only_spares_hold_until_it_has_a_copy() {
     world.set_room_for_files(hosts[0], true);
     for at_risk in [1, 0] {
         let wanted = FileCount { at_risk, ..FileCount::default() };
-        let answer = world.inquire(hosts[0], Member::count_missing_files);
+        let answer = world.inquire(hosts[0], |member, request, now| member.file_copies().count_missing(request, now));
         assert!(matches!(&answer, Some(Output::FilesCounted(_, Some(count))) if *count == wanted), "{answer:?}");
         world.must_regain_copies(secs(60));
     }

@@ -10,6 +10,13 @@ use crate::alerts::{disturb, pick};
 use crate::schedules::{ms, secs};
 use crate::services::{must_catch, play_all};
 
+/// The questions that a member cannot answer without the others.
+const QUESTIONS: [fn(&mut Member, u64, group::Now); 3] = [
+    |member, request, now| member.reports().explain_lead(request, now),
+    |member, request, now| member.reports().catch_up(request, now),
+    |member, request, now| member.file_copies().check_readiness(request, now),
+];
+
 #[test]
 fn verdicts_are_true_and_prompt_whatever_happens() {
     play_all(&testkit::seeds("SIM", 300, 100), play);
@@ -83,10 +90,7 @@ fn play(seed: u64) {
             1 | 2 => disturb(&mut world, &hosts, &mut dice),
             3 | 4 => world.hang_disk(any, ms(dice.random_range(100..15_000))),
             5 => _ = count_answers(&mut world, any),
-            6 => {
-                _ = world
-                    .inquire(any, pick(&[Member::explain_lead, Member::catch_up, Member::check_readiness], &mut dice))
-            }
+            6 => _ = world.inquire(any, pick(&QUESTIONS, &mut dice)),
             _ => _ = world.revoke_durably(any),
         }
         world.run(ms(pick(&[0, 100, 2000], &mut dice)));
@@ -100,13 +104,21 @@ fn play(seed: u64) {
 
 /// Returns how many of the other hosts have answered, and how many were silent.
 fn count_answers(world: &mut World, host: HostId) -> Option<(usize, usize)> {
-    let Output::HostsAnswered(_, answers) = world.inquire(host, Member::ask_hosts)? else { unreachable!() };
+    let Output::HostsAnswered(_, answers) =
+        world.inquire(host, |member, request, now| member.reports().ask_hosts(request, now))?
+    else {
+        unreachable!()
+    };
     let answered = answers.values().filter(|answer| matches!(answer, HostAnswer::Report(_))).count();
     Some((answered, answers.len() - answered))
 }
 
 fn passed_over(world: &mut World, host: HostId) -> Option<PassedOver> {
-    let Some(Output::LeadExplained(_, why)) = world.inquire(host, Member::explain_lead) else { unreachable!() };
+    let Some(Output::LeadExplained(_, why)) =
+        world.inquire(host, |member, request, now| member.reports().explain_lead(request, now))
+    else {
+        unreachable!()
+    };
     why
 }
 

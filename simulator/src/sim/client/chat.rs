@@ -113,7 +113,7 @@ impl Client<'_, '_> {
         let away = member.chat().away();
         let present = member.group().members().into_iter().map(|member| member.name);
         let name = pick(&away.iter().chain(&away).cloned().chain(present).collect::<Vec<_>>(), number)?.clone();
-        let id = member.chat().recipient_id(name.as_str())?;
+        let id = member.chat().directory().recipient_id(name.as_str())?;
         let (_, role) = member.chat().person(id)?;
         self.serials.messages += 1;
         let text = format!("letter {:<1$}", self.serials.messages, guest.map_or(0, |_| 64 * number));

@@ -34,7 +34,7 @@ impl World {
         Some(settlement.storage)
     }
 
-    /// Does the same for a request such as [`Member::ask_hosts`].
+    /// Does the same for a request such as `member.reports().ask_hosts`.
     pub fn inquire(&mut self, host: HostId, begin: fn(&mut Member, u64, Now)) -> Option<Output> {
         let request = self.command(host, |client| client.inquire(begin))??;
         self.await_answer(host, request)

@@ -65,7 +65,7 @@ fn a_refused_leader_hands_over_and_its_refusal_lapses_when_the_sender_dies() {
     // Only the link to the leader returns, so nobody else hears of the removal.
     world.heal();
     cut(&mut world, cut_off, partner);
-    must(&mut world, "the leader is refused", |world| world.group(leader).unwrap().refused_by().is_some());
+    must(&mut world, "the leader is refused", |world| world.group(leader).unwrap().voter_view().refused_by().is_some());
     world.power_off(cut_off);
     let moved = world.run_until(SECOND * 8, STEP, |world| world.worker() == Some(partner));
     assert!(moved.is_some() && has_no_quorum(&world, leader));

@@ -18,7 +18,7 @@ fn a_long_backlog_survives_a_restart_reaches_a_latecomer_and_is_confirmed() {
     for _ in 0..BACKLOG {
         world.say(ana, 1).expect("there is room");
     }
-    assert_eq!(world.group(ana).unwrap().pool_usage(), 22);
+    assert_eq!(world.group(ana).unwrap().backlog().usage(), 22);
     must(&mut world, "store the backlog", |world| world.has_idle_disk(ana));
     go_home(&mut world, &[ana]);
     arrive(&mut world, ana);

@@ -61,7 +61,8 @@ fn a_removal_delays_the_chat_by_less_than_a_heartbeat_and_a_later_failover_not_a
     world.crash(hosts[0]);
     let id = |host| world.group(host).unwrap().me().id;
     let others = [id(hosts[2]), id(hosts[3])];
-    let is_held_up = |world: &World| !others.iter().all(|peer| world.group(hosts[1]).unwrap().is_cleared(*peer));
+    let is_held_up =
+        |world: &World| !others.iter().all(|peer| world.group(hosts[1]).unwrap().peer_view().is_cleared(*peer));
     assert_eq!(world.run_until(secs(2), ms(1), is_held_up), None);
     assert_eq!(world.leader(), Some(hosts[1]));
 }
