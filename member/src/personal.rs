@@ -1,6 +1,10 @@
 //! What a guest's devices share: their private messages, and how far they have read.
 //!
 //! Two copies of any of this can be merged in any order, so members exchange it without a leader or a quorum.
+//!
+//! A *guest* chats in a browser through a member, which is their *home*. A *call* is a mention, a reply or a private
+//! message. If none of a guest's devices reports what is read, a delivered message does not count as unread, or their
+//! record would fill up for good.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,4 +1,8 @@
 //! The leader's choice of the followers to which it names messages instead of sending them.
+//!
+//! An author sends its messages to everybody, so a follower usually has them already in its *pool* of unconfirmed
+//! messages. `can_wait` says whether a follower's version waits for messages that are still on their way, and
+//! `understands` whether it can read names in the news of decided entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -9,7 +9,8 @@
 //! group. For example, beta's backup exits with 3. All three members log "the run `backup` at beta has failed with 3"
 //! and raise their count of failed runs, and the chat gets that sentence once.
 //!
-//! The reviews need no timer, because other parts wake the member every second.
+//! Trouble with the work is reviewed here only for those posts. The reviews need no timer, because other parts
+//! wake the member every second.
 
 mod announcer;
 mod misses;

@@ -2,6 +2,10 @@
 //!
 //! That takes a voter which has lost its votes unnoticed. Either side may hold acknowledged writes, so the log only keeps
 //! the two apart, and a person chooses.
+//!
+//! Invariant 1 says that any two members of a history agree on every index that both have decided. This log
+//! disregards the promises of a peer that is listed here, and fetches nothing from it. That lasts until their hashes
+//! agree, either moves to another history, or the peer is gone and has no vote.
 
 use std::collections::BTreeMap;
 

@@ -13,6 +13,10 @@
 //! The voter takes part in no other ballot. The number shows that all promises for this one were made after the loss, like
 //! the nonce in the recovery of Viewstamped Replication (Liskov and Cowling, 2012, section 4.3). So a lost or late
 //! announcement only delays the recovery.
+//!
+//! All voters must promise, because an absent one may be the only one that remembers what the voter in doubt helped
+//! to choose. There is one exception to the rule above: a voter follows a leader that is too old to make inquiries,
+//! with a warning, or it could never recover.
 
 use std::collections::BTreeMap;
 

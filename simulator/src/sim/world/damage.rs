@@ -1,4 +1,8 @@
 //! Disks that rot, lose commits, or go back to an earlier state.
+//!
+//! The *mark* is a file beside the database that counts its synced commits, and *witnesses* are other members that
+//! remember that count. Either can reveal lost commits. A revert is reported to the checks of the invariants, so that
+//! they do not blame the member for what its disk forgot.
 
 use overlay::{Incarnation, PeerId};
 
