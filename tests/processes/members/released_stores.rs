@@ -87,7 +87,17 @@ pub(super) fn assert_has(actual: &Value, expected: &Value) {
     let [actual, expected] = [actual, expected].map(|list| list.as_array().expect("it is a list"));
     assert_eq!(actual.len(), expected.len());
     for (actual, expected) in actual.iter().zip(expected) {
-        for (field, value) in expected.as_object().expect("it is an object") {
+        assert_has_fields(actual, expected);
+    }
+}
+
+/// Checks that an object has each recorded field with its value. The objects inside it may have gained fields too.
+fn assert_has_fields(actual: &Value, expected: &Value) {
+    for (field, value) in expected.as_object().expect("it is an object") {
+        if value.is_object() {
+            assert!(actual[field].is_object(), "{field} is {}", actual[field]);
+            assert_has_fields(&actual[field], value);
+        } else {
             assert_eq!(actual[field], *value, "{field}");
         }
     }
