@@ -48,6 +48,8 @@ fn until_advised(trio: &Trio, text: &str) {
     for at in 0..3 {
         eventually(text, || {
             let outcome = trio.ask(at, &["doctor", "--cluster"]);
+            // The harness shows this only if the test fails.
+            println!("doctor at host {at} exits with {}: {:?}", outcome.code, outcome.stdout);
             outcome.code == 0 && outcome.stdout.concat().contains(text)
         });
     }
