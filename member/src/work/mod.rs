@@ -217,8 +217,7 @@ impl Work {
         let is_expected = own.into_iter().chain(self.peers.candidacies()).any(|it| it.expects_work)
             || self.peers.absent_workers().next().is_some();
         self.watch.review(leader, is_expected, group, now);
-        let failures = own.into_iter().chain(self.peers.candidacies()).map(|it| u32::from(it.record.failures));
-        self.streak.review(leader, failures.sum(), now);
+        self.streak.review(leader, own.into_iter().chain(self.peers.candidacies()), now);
         if leader.is_some_and(Candidacy::is_running) {
             self.own.handle_work_seen();
         }

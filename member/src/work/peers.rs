@@ -76,7 +76,7 @@ impl Peers {
         self.heard.get(&peer)
     }
 
-    pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> {
+    pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> + Clone {
         self.heard.values().map(|heard| &heard.candidacy)
     }
 

@@ -44,19 +44,34 @@ struct Failures {
 }
 
 impl Streak {
-    /// Takes the leader's candidacy, and the sum of the recent failures in all members' records.
-    pub(super) fn review(&mut self, leader: Option<&Candidacy>, on_record: u32, now: Instant) {
+    /// Takes the leader's candidacy, and those of all members including the leader.
+    pub(super) fn review<'a>(
+        &mut self,
+        leader: Option<&'a Candidacy>,
+        mut members: impl Iterator<Item = &'a Candidacy> + Clone,
+        now: Instant,
+    ) {
+        let on_record: u32 = members.clone().map(|member| u32::from(member.record.failures)).sum();
         let lasted = self.running_since.map(|since| now - since).unwrap_or_default();
         self.failures.take_if(|failures| failures.recovery_time() <= lasted);
         self.is_informed |= lasted >= if on_record == 0 { MIN_RECOVERY } else { FORGET_AFTER };
-        if let Some(leader) = leader
-            && let Some((run, restarts)) = self.leader.replace((leader.run, leader.record.restarts))
-            && run == leader.run
-            && restarts < leader.record.restarts
-        {
-            self.is_informed = true;
-            self.running_since = None;
-            self.count(leader, if lasted < FORGET_AFTER { lasted } else { Duration::ZERO }, on_record, now);
+        if let Some((run, restarts)) = self.leader {
+            // The news of a failure can arrive together with that of the next leader. So the member whose work was
+            // running until now is looked at even if it leads no more.
+            let was_running = self.running_since.is_some();
+            let worker = if was_running { members.find(|member| member.run == run) } else { leader };
+            if let Some(worker) = worker
+                && worker.run == run
+                && restarts < worker.record.restarts
+            {
+                self.is_informed = true;
+                self.running_since = None;
+                self.leader = Some((run, worker.record.restarts));
+                self.count(worker, if lasted < FORGET_AFTER { lasted } else { Duration::ZERO }, on_record, now);
+            }
+        }
+        if let Some(leader) = leader {
+            self.leader = Some((leader.run, leader.record.restarts));
         }
         self.running_since = leader.is_some_and(Candidacy::is_running).then(|| self.running_since.unwrap_or(now));
     }
@@ -71,7 +86,7 @@ impl Streak {
         self.is_informed && self.failures.is_none()
     }
 
-    fn count(&mut self, leader: &Candidacy, lasted: Duration, on_record: u32, now: Instant) {
+    fn count(&mut self, worker: &Candidacy, lasted: Duration, on_record: u32, now: Instant) {
         let none = Failures { count: 0, first_at: now, lasted: [Duration::ZERO; 2], crash_loop: None };
         let failures = self.failures.get_or_insert(none);
         failures.count = failures.count.saturating_add(1);
@@ -80,7 +95,7 @@ impl Streak {
         // Where each failure ends its member, no process lives to see that many.
         let is_slow_loop = LOOP_FAILURES <= on_record && failures.lasted.iter().all(|lasted| *lasted >= BRIEF);
         if has_seen_loop || is_slow_loop {
-            failures.crash_loop = Some((leader.name.clone(), leader.record.reason.clone()));
+            failures.crash_loop = Some((worker.name.clone(), worker.record.reason.clone()));
         }
     }
 }
