@@ -8,15 +8,17 @@
 //! **both** its ends report it. A peer is *reachable* if a path of edges leads to it. Neighbours relay frames between
 //! peers without a link, along the shortest path. In a healthy mesh every path has one edge, and needs no search.
 //!
-//! A peer announces lost links at once, and gathers new ones for a moment. States travel as changes, and whole after a
-//! gap. A peer passes X's state on to N only if N has no link to X or to the sender: these two inform N themselves.
-//! Each ping carries a hash of the sender's table, so peers find any loss and compare their tables.
+//! A peer announces lost links at once, and gathers new ones for a moment. In a large mesh, the news of lost links goes
+//! through a [collector]. States travel as changes, and whole after a gap. A peer passes X's state on to N only if N
+//! has no link to X or to the sender: these two inform N themselves. Each ping carries a hash of the sender's table, so
+//! peers find any loss and compare their tables.
 //!
 //! The idea is that of link-state routing (RFC 2328), with the two-way check of its section 16.1.
 //!
 //! Inputs come through `handle_*`. After each one, the caller drains [`Overlay::poll_transmit`] and
 //! [`Overlay::poll_event`]. [`Overlay::poll_timeout`] says when [`Overlay::handle_timeout`] is due.
 
+mod collector;
 mod detours;
 mod differences;
 mod exchange;
@@ -34,6 +36,7 @@ use std::time::{Duration, Instant};
 use fixedbitset::FixedBitSet;
 use tracing::debug;
 
+use self::collector::Reports;
 use self::detours::Detours;
 use self::differences::{COMPARE_AFTER, Differences};
 use self::gathering::Gathering;
@@ -64,6 +67,7 @@ pub struct Overlay {
     announced: u64,
     touched: BTreeSet<PeerId>,
     gathering: Gathering,
+    reports: Reports,
     /// The peers whose states are to be passed on with the next announcement, each with the neighbours that sent the
     /// state.
     untold: BTreeMap<PeerId, BTreeSet<PeerId>>,
@@ -99,6 +103,7 @@ impl Overlay {
             announced: 0,
             touched: BTreeSet::new(),
             gathering: Gathering::default(),
+            reports: Reports::default(),
             untold: BTreeMap::new(),
             met: BTreeSet::new(),
             unannounced: BTreeSet::new(),
@@ -150,7 +155,7 @@ impl Overlay {
         self.send(&[peer.id], Message::States(vec![first]));
     }
 
-    /// Records that a link has ended, and announces it to everybody at once.
+    /// Records that a link has ended, and announces it to everybody.
     pub fn handle_link_down(&mut self, peer: PeerId, reason: Unreachable, now: Instant) {
         let Some(number) = self.table.number(peer).filter(|number| self.table.lists(ME, *number)) else { return };
         self.ended.insert(peer, reason);
@@ -163,9 +168,13 @@ impl Overlay {
             self.lost.insert(peer, now);
         }
         self.relink(number, false);
-        self.announce();
-        if self.untold.is_empty() {
-            self.gathering.cancel_announcement();
+        if self.uses_collector(ME) {
+            self.report(now);
+        } else {
+            self.announce();
+            if self.untold.is_empty() {
+                self.gathering.cancel_announcement();
+            }
         }
         self.settle(now);
         if self.is_reachable(peer) {
@@ -235,6 +244,7 @@ impl Overlay {
 
     /// Does all that is due. An early call changes nothing.
     pub fn handle_timeout(&mut self, now: Instant) {
+        self.handle_overdue_reports(now);
         if self.gathering.take_announcement(now) {
             self.announce();
         }
@@ -260,9 +270,9 @@ impl Overlay {
         self.gathered_at().into_iter().chain(forget).min()
     }
 
-    /// Returns the time to announce new links or a new path: the part of [`Overlay::poll_timeout`] that is soon.
+    /// Returns the time to announce links or a new path: the part of [`Overlay::poll_timeout`] that is soon.
     pub fn gathered_at(&self) -> Option<Instant> {
-        self.gathering.due().into_iter().chain(self.detours.due()).min()
+        self.gathering.due().into_iter().chain(self.reports.due()).chain(self.detours.due()).min()
     }
 
     /// Returns the next message to send, and the neighbours that it is for.
@@ -279,6 +289,7 @@ impl Overlay {
     pub fn leave(&mut self) -> u64 {
         self.leaving = true;
         self.gathering = Gathering::default();
+        self.reports = Reports::default();
         self.transmits.clear();
         self.own_version().saturating_add(1)
     }
@@ -410,6 +421,10 @@ impl Overlay {
         }
         let paths = Paths::find(&self.table, &self.presumed_dead());
         let before = std::mem::replace(&mut self.paths, paths);
+        if !before.reached().is_subset(self.paths.reached()) {
+            // The reports have shown that a peer is gone. The others wait for the same news, maybe to elect a leader.
+            self.share_reports();
+        }
         for number in before.reached().difference(self.paths.reached()) {
             let peer = self.table.id(number);
             let reason = self.why_lost(number);

@@ -221,10 +221,14 @@ impl Shared {
     }
 
     /// Checks a neighbour's link states, and passes on to the overlay what is proved.
-    async fn handle_links(&self, from: PeerId, links: Links) {
+    async fn handle_links(self: &Arc<Self>, from: PeerId, links: Links) {
         let admitted = lock(&self.certificates).admit(links);
         if let Some(message) = admitted {
+            let due_before = self.overlay(|overlay| overlay.gathered_at());
             self.reach(|overlay| overlay.handle_message(from, message, Instant::now()));
+            if self.overlay(|overlay| overlay.gathered_at()) != due_before {
+                self.announce_when_due();
+            }
             self.overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer)));
         }
         // Signatures take time, and other tasks need some too.

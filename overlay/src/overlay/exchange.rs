@@ -13,11 +13,11 @@ use crate::event::Event;
 use crate::peer::{Incarnation, PeerId, PeerInfo};
 use crate::scale::FANOUT;
 
-/// The number of ids at which a message of whole states is long enough: some 64 KiB.
-const IDS_AT_ONCE: usize = 4096;
+/// The number of ids at which a message of states or changes is long enough: some 64 KiB.
+pub(super) const IDS_AT_ONCE: usize = 4096;
 
-/// The room that a state takes beside its neighbours, in ids.
-const IDS_OF_A_STATE: usize = 8;
+/// The room that a state or a change takes beside its neighbours, in ids.
+pub(super) const IDS_OF_A_STATE: usize = 8;
 
 /// States to send, grouped by their receivers.
 type News = Vec<(FixedBitSet, Vec<LinkState>)>;
@@ -32,15 +32,29 @@ fn push(news: &mut News, audience: FixedBitSet, state: LinkState) {
 impl Overlay {
     /// Announces the changes in this peer's own links to all neighbours.
     pub(super) fn announce(&mut self) {
-        let (from, to) = (self.announced, self.own_version());
-        self.announced = to;
-        let touched = std::mem::take(&mut self.touched);
-        let linked = |peer: &PeerId| self.neighbour(*peer).is_some();
-        let links: Vec<_> = touched.into_iter().map(|peer| (peer, linked(&peer))).collect();
-        if !links.is_empty() {
-            let change = Change { peer: self.me, incarnation: self.incarnation, from, to, links };
-            self.send_all(&self.table.listed(ME).clone(), Message::Changes(vec![change]));
+        self.announce_to(&self.table.listed(ME).clone());
+    }
+
+    /// Announces the changes in this peer's own links to the neighbours that have not been sent them yet.
+    pub(super) fn announce_to(&mut self, neighbours: &FixedBitSet) {
+        let change = self.own_change();
+        self.announced = change.to;
+        self.touched.clear();
+        self.reports.stop_waiting();
+        if !change.links.is_empty() {
+            self.send_all(neighbours, Message::Changes(vec![change]));
         }
+    }
+
+    /// Returns the changes in this peer's own links since its last announcement.
+    pub(super) fn own_change(&self) -> Change {
+        let links = self.touched.iter().map(|peer| (*peer, self.neighbour(*peer).is_some())).collect();
+        Change { peer: self.me, incarnation: self.incarnation, from: self.announced, to: self.own_version(), links }
+    }
+
+    /// Returns true if the peer with this number has so many links that it reports lost ones to a collector.
+    pub(super) fn uses_collector(&self, number: usize) -> bool {
+        self.table.listed(number).count_ones(..) > FANOUT
     }
 
     /// Sends all neighbours the empty state with which a peer's new run began. A link names no run, so the news of one
@@ -218,10 +232,14 @@ impl Overlay {
 
     pub(super) fn handle_changes(&mut self, from: usize, changes: Vec<Change>, now: Instant) {
         let mut pulls = Vec::new();
+        let mut echo = None;
         for change in changes {
             let Some(number) = self.table.place(change.peer) else { continue };
             if number == ME {
                 self.note_own(change.incarnation, change.to);
+                if change.incarnation == self.incarnation {
+                    echo = Some(change.to);
+                }
                 continue;
             }
             let known = self.table.known(number).map(|known| (known.info.incarnation, known.version));
@@ -248,6 +266,9 @@ impl Overlay {
                 self.tell_later(number, from, now);
                 continue;
             }
+            if from == number && self.uses_collector(number) && self.collector_of(number) == self.me {
+                self.collect(change.clone(), now);
+            }
             let mut audience = self.audience(from, number);
             // While a large mesh forms, most would answer each copy by asking for the state that it builds on.
             if self.untold.len() > FANOUT {
@@ -257,6 +278,10 @@ impl Overlay {
                 Some(state) => self.send_news(vec![(audience, vec![state])]),
                 None => self.send_all(&audience, Message::Changes(vec![change])),
             }
+        }
+        // This comes last, because the same message may say that the collector has lost links too.
+        if let Some(version) = echo {
+            self.handle_echo(from, version);
         }
         if !pulls.is_empty() {
             let from = self.table.id(from);

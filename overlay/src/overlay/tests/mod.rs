@@ -1,3 +1,4 @@
+mod collector;
 mod large;
 mod net;
 mod random;
