@@ -4,7 +4,7 @@ use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
-use folkmoot::{Address, Config, Event, Events, Index, Node, PeerId, runtime};
+use folkmoot::{Address, Config, Event, Events, Index, Node, PeerId, Status, runtime};
 use futures::channel::oneshot;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, stream};
 
@@ -34,7 +34,7 @@ pub fn run(place: Place) -> Result<(), String> {
     // Beside the member and not on a thread of its own: what comes is then not handed from one thread to another.
     let (ended, end) = oneshot::channel::<()>();
     runtime::spawn_on_event_loop(receive(events, me).map(|()| drop(ended)));
-    while runtime::block_on(node.status()).is_ok_and(|status| status.links.len() < others) {
+    while runtime::block_on(node.status()).is_ok_and(|status| direct_links(&status) < others) {
         thread::sleep(look);
     }
     println!("{}", Report::Ready);
@@ -43,6 +43,11 @@ pub fn run(place: Place) -> Result<(), String> {
     // Dropped, not sent: the task has come to its end.
     let _ = runtime::block_on(end);
     Ok(())
+}
+
+/// Counts a member's own links. Its status also lists the members that it reaches only through others.
+fn direct_links(status: &Status) -> usize {
+    status.links.iter().filter(|link| link.through.is_none()).count()
 }
 
 fn config(place: Place) -> Result<Config, String> {
