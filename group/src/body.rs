@@ -94,9 +94,7 @@ pub struct Line {
 /// Returns the program's own entry, if it is one.
 pub fn own_entry(index: Index, say: &Say) -> Option<event::Entry> {
     match Body::read(say) {
-        Some((from, Body::Entry { kind, bytes })) => {
-            Some(event::Entry { index, id: say.id, from, kind, bytes: Bytes::copy_from_slice(&bytes) })
-        }
+        Some((from, Body::Entry { kind, bytes })) => Some(event::Entry { index, id: say.id, from, kind, bytes }),
         _ => None,
     }
 }

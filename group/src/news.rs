@@ -2,7 +2,7 @@
 //! together. They become single events when somebody takes them.
 
 use std::ops::Range;
-use std::vec;
+use std::{slice, vec};
 
 use bytes::Bytes;
 use history::{Batch, Bodies, Index, MessageId};
@@ -11,7 +11,7 @@ use serde::Deserialize;
 use tracing::warn;
 
 use crate::body::Body;
-use crate::event::{Event, Message};
+use crate::event::{Entry, Event, Message};
 use crate::name::Name;
 use crate::text;
 use crate::timestamp::Timestamp;
@@ -25,6 +25,7 @@ enum Kind {
     Event(Option<Event>),
     Casts(PeerId, vec::IntoIter<Bytes>),
     Messages(Messages),
+    Entries(vec::IntoIter<Entry>),
     /// The next confirmed line, its place, and the number of lines left.
     Confirmed(MessageId, Index, u64),
 }
@@ -52,6 +53,24 @@ impl News {
     /// Returns the confirmations of a batch of messages, from the place `index` on.
     pub(crate) fn confirmed(index: Index, lines: &Batch) -> Option<Self> {
         Some(Self(Kind::Confirmed(lines.ids().next()?, index, lines.count())))
+    }
+
+    /// Returns the news of a program's own entries, or `None` if there are none.
+    pub(crate) fn of_entries(mut entries: Vec<Entry>) -> Option<Self> {
+        if entries.len() > 1 {
+            return Some(Self(Kind::Entries(entries.into_iter())));
+        }
+        entries.pop().map(|entry| Event::Entry(entry).into())
+    }
+
+    /// Returns the program's own entries among the events that are left.
+    #[doc(hidden)]
+    pub fn entries(&self) -> &[Entry] {
+        match &self.0 {
+            Kind::Event(Some(Event::Entry(entry))) => slice::from_ref(entry),
+            Kind::Entries(entries) => entries.as_slice(),
+            _ => &[],
+        }
     }
 
     /// Copies casts out of the buffer in which they came, which may be much larger.
@@ -98,6 +117,7 @@ impl News {
         match &self.0 {
             Kind::Event(event) => event.iter().len(),
             Kind::Casts(_, casts) => casts.len(),
+            Kind::Entries(entries) => entries.len(),
             Kind::Messages(Messages { left, .. }) | Kind::Confirmed(_, _, left) => *left as usize,
         }
     }
@@ -108,6 +128,7 @@ impl News {
             Kind::Event(event) => event.as_ref().map_or(0, Event::bytes),
             Kind::Casts(_, casts) => casts.as_slice().iter().map(Bytes::len).sum(),
             Kind::Messages(messages) => messages.bodies.bytes(),
+            Kind::Entries(entries) => entries.as_slice().iter().map(|entry| entry.bytes.len()).sum(),
             Kind::Confirmed(..) => 0,
         }
     }
@@ -122,6 +143,7 @@ impl Iterator for News {
             Kind::Event(event) => event.take(),
             Kind::Casts(from, casts) => casts.next().map(|bytes| Event::Cast { from: *from, bytes }),
             Kind::Messages(messages) => messages.next().map(Event::Message),
+            Kind::Entries(entries) => entries.next().map(Event::Entry),
             Kind::Confirmed(_, _, 0) => None,
             Kind::Confirmed(next, place, left) => {
                 let (id, index) = (*next, *place);

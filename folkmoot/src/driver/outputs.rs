@@ -146,9 +146,7 @@ impl Outputs {
             Output::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
             Output::Bar(peers) => self.mesh.set_barred(peers.into_iter().collect()),
             Output::News(news) => {
-                if let Some(event) = news.event() {
-                    self.replies.handle_event(event);
-                }
+                self.replies.handle_entries(news.entries());
                 self.readers.push(news);
             }
             Output::Admitted(members) => self.replies.handle_start(Ok(members)),

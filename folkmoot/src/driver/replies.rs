@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chat::Kept;
 use futures::channel::oneshot;
-use group::{AppendError, BacklogFull, Delivery, Ended, Event, Member, SayError};
+use group::{AppendError, BacklogFull, Delivery, Ended, Entry, Member, SayError};
 use history::{Fate, Index, MessageId};
 
 use super::callers::{Caller, Kind};
@@ -165,12 +165,12 @@ impl Replies {
         callers.into_iter().filter_map(|caller| caller.send(kept.clone()).ok()).count() > 0
     }
 
-    /// Answers the caller whose entry is confirmed.
-    pub(super) fn handle_event(&mut self, event: &Event) {
-        if let Event::Entry(entry) = event
-            && let Some(reply) = self.entries.remove(&entry.id)
-        {
-            let _ = reply.send(Ok(entry.index));
+    /// Answers the callers whose entries are confirmed.
+    pub(super) fn handle_entries(&mut self, entries: &[Entry]) {
+        for entry in entries {
+            if let Some(reply) = self.entries.remove(&entry.id) {
+                let _ = reply.send(Ok(entry.index));
+            }
         }
     }
 

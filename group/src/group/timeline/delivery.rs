@@ -11,7 +11,7 @@ use super::query::{Lookup, message_of};
 use super::recent::Recent;
 use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
-use crate::event::Event;
+use crate::event::{self, Event};
 use crate::extension::{self, Extension};
 use crate::fold::is_step;
 use crate::group::outbox::Outbox;
@@ -137,15 +137,19 @@ impl Delivery {
             return News::confirmed(*index, lines).into_iter().for_each(|news| outbox.emit_all(news));
         }
         let places = (index.number()..).filter_map(Index::new);
+        // A program's entries in a row travel to the application as one output, as the messages of a batch do.
+        let mut entries = Vec::new();
         for (index, say) in places.zip(lines.lines()) {
             let waited = self.waiting.remove(&say.id);
             outbox.annotate(say.id, &say.body);
             if !Body::is_line(&say.body) {
-                own_entry(index, &say).into_iter().for_each(|entry| outbox.emit(Event::Entry(entry)));
+                entries.extend(own_entry(index, &say));
             } else if waited || !is_earlier {
+                emit_entries(std::mem::take(&mut entries), outbox);
                 outbox.emit(Event::Confirmed { id: say.id, index });
             }
         }
+        emit_entries(entries, outbox);
     }
 
     /// Takes back all lines that have no place any more, now that the log has reached a place. The application knows
@@ -248,6 +252,12 @@ impl Delivery {
         let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
         history.take_back(lines.clone(), now);
         Batch::gather(lines).into_iter().for_each(|lines| self.keep(lines, outbox));
+    }
+}
+
+fn emit_entries(entries: Vec<event::Entry>, outbox: &mut Outbox) {
+    if let Some(news) = News::of_entries(entries) {
+        outbox.emit_all(news);
     }
 }
 
