@@ -179,7 +179,7 @@ impl Overlay {
         self.settle(now);
         if self.is_reachable(peer) {
             // The other end may have reported the end of the link first. What went over the link since is lost too.
-            self.detours.begin(peer, now);
+            self.detours.begin(peer, self.table.len(), now);
         }
     }
 
@@ -442,7 +442,7 @@ impl Overlay {
         for number in self.paths.reached().intersection(before.reached()) {
             let peer = self.table.id(number);
             match (before.is_direct(number), self.paths.is_direct(number)) {
-                (true, false) => self.detours.begin(peer, now),
+                (true, false) => self.detours.begin(peer, self.table.len(), now),
                 (false, true) => {
                     let lost = self.detours.end(peer).then_some(false);
                     self.events.extend(lost.into_iter().chain([true]).map(|direct| Event::Path { peer, direct }));

@@ -40,11 +40,12 @@ use self::probes::Probes;
 use crate::event::{Event, Unreachable};
 use crate::peer::{Address, Incarnation, PeerId, PeerInfo};
 use crate::refusal::Refusal;
+use crate::scale::stretch;
 
 /// The lead of the lower id, so that two members that hear of each other at the same time don't both dial.
 const COURTESY: Duration = Duration::from_millis(500);
 
-/// The jitter that spreads the dials after a link was lost, because all members dial at once.
+/// The jitter that spreads the dials after a link was lost, for every twelve links. All members would dial at once.
 const REDIAL_JITTER: Duration = Duration::from_millis(20);
 
 /// The time over which expired links are made anew, so that they end one by one and the overlay finds a way around.
@@ -339,8 +340,8 @@ impl Peering {
         self.probes.iter_mut().for_each(|probes| probes.forget(peer));
         // A link that breaks soon after it came up is dialled after a longer pause.
         let is_young = now.saturating_duration_since(link.since) < self.timeout;
-        let spread = if is_young { self.timeout } else { REDIAL_JITTER };
-        // If the peer itself has ended, the others elect a leader first.
+        let spread = if is_young { self.timeout } else { stretch(REDIAL_JITTER, self.links.count()) };
+        // If the peer itself has ended, the others elect a leader first. That takes longer in a large mesh.
         let due = now + spread.mul_f64(self.random.random_range(0.25..1.0));
         for target in self.book.led_to(peer).chain([Target::Member(peer)]).collect::<Vec<_>>() {
             if self.wanted(&target).is_some() {

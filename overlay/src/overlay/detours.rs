@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::PeerId;
+use crate::scale::stretch;
 
-/// The time for which the others may report that their links to the peer ended too.
+/// The time for which the others may report that their links to the peer ended too, for every twelve peers.
 const WAIT: Duration = Duration::from_millis(20);
 
 /// The peers whose new path is not an event yet, each with the time at which it becomes one.
@@ -18,8 +19,8 @@ pub(super) struct Detours {
 }
 
 impl Detours {
-    pub(super) fn begin(&mut self, peer: PeerId, now: Instant) {
-        self.due.insert(peer, now + WAIT);
+    pub(super) fn begin(&mut self, peer: PeerId, known_peers: usize, now: Instant) {
+        self.due.insert(peer, now + stretch(WAIT, known_peers));
     }
 
     /// Ends the wait for a peer. Returns false if there was none.

@@ -274,9 +274,11 @@ impl Overlay {
             if self.untold.len() > FANOUT {
                 audience = self.own_share(&audience, number);
             }
-            match self.table.state(number).filter(|_| self.unannounced.remove(&change.peer)) {
-                Some(state) => self.send_news(vec![(audience, vec![state])]),
-                None => self.send_all(&audience, Message::Changes(vec![change])),
+            let is_first_change = self.unannounced.remove(&change.peer);
+            if is_first_change && let Some(state) = self.table.state(number) {
+                self.send_news(vec![(audience, vec![state])]);
+            } else {
+                self.send_all(&audience, Message::Changes(vec![change]));
             }
         }
         // This comes last, because the same message may say that the collector has lost links too.

@@ -136,6 +136,10 @@ impl Links {
         self.up.len() >= MAX_LINKS
     }
 
+    pub(super) fn count(&self) -> usize {
+        self.up.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.up.is_empty()
     }
