@@ -362,7 +362,7 @@ impl Engine {
                 }
                 // Followers of the former leader may not reach this one yet, or not know of it.
                 MembersEvent::Replaced => {
-                    self.membership.send_versions(&mut self.members, &mut self.cx);
+                    self.membership.gossip_version(&mut self.members, &mut self.cx);
                     self.requests.ask_again();
                 }
                 MembersEvent::Readmitted => self.requests.ask_again(),

@@ -3,7 +3,7 @@
 //! Some seeds are the same each time, some come from the clock and were never played before. `SIM_SEEDS` is how many of
 //! the former are played, and `SIM_FRESH` how many of the latter. `SIM_SEED` is the first of the only ones that are
 //! played, by itself the only one. `SIM_TRACE=1` writes out what happens as it does, `SIM_TRACE=2` what each message
-//! says, too.
+//! says, too. `SIM_PEERS` sets the number of peers, which is otherwise between three and nine.
 
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
@@ -129,7 +129,13 @@ fn played(seed: u64) -> Result<Coverage, String> {
 }
 
 fn play(seed: u64) -> Coverage {
-    let plan = Plan::random(seed);
+    let plan = match std::env::var("SIM_PEERS") {
+        Ok(peers) => {
+            let peers = peers.parse().expect("SIM_PEERS is a number");
+            Plan::random_among(peers..=peers, seed)
+        }
+        Err(_) => Plan::random(seed),
+    };
     let mut world = World::new(seed);
     world.fail_quietly();
     world.play(&plan);

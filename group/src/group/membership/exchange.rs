@@ -235,8 +235,9 @@ impl Exchange {
         }
     }
 
-    /// Prompts the peers of a newcomer to send their versions. In a large mesh, one at random has to do.
-    pub(super) fn solicit_versions(&mut self, members: &mut Members, cx: &mut Context) {
+    /// Sends this peer's version to the others, who answer if theirs is newer. In a large mesh, one at random has to do,
+    /// because many peers may have a reason at the same moment.
+    pub(super) fn gossip_version(&mut self, members: &mut Members, cx: &mut Context) {
         if members.peers().reachable().len() <= FANOUT {
             self.send_versions(members, cx);
         } else if let Some(peer) = self.choose(members.peers().reachable()) {

@@ -177,6 +177,11 @@ impl Membership {
         self.exchange.send_versions(members, cx);
     }
 
+    /// Sends that version to all peers in reach, or to one of them in a large mesh.
+    pub(super) fn gossip_version(&mut self, members: &mut Members, cx: &mut Context) {
+        self.exchange.gossip_version(members, cx);
+    }
+
     /// Sends a peer the whole roster.
     pub(super) fn send_roster(&mut self, to: PeerId) {
         self.exchange.send_roster(to);
@@ -251,7 +256,7 @@ impl Membership {
                     }
                     cx.outbox.send(leader, Message::Join(request(members, as_member)));
                 }
-                self.exchange.solicit_versions(members, cx);
+                self.exchange.gossip_version(members, cx);
             }
             None => {}
         }

@@ -1,6 +1,6 @@
 //! Random schedules, drawn as data before anything runs.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use group::Memory;
@@ -42,8 +42,14 @@ struct Dice {
 impl Plan {
     /// Three to nine peers, and twenty seconds in which anything happens to them.
     pub fn random(seed: u64) -> Self {
+        Self::random_among(3..=9, seed)
+    }
+
+    /// A random schedule for a number of peers in this range.
+    #[doc(hidden)]
+    pub fn random_among(peers: RangeInclusive<usize>, seed: u64) -> Self {
         let mut random = SmallRng::seed_from_u64(seed ^ 0x5eed);
-        let peers = random.random_range(3..=9);
+        let peers = random.random_range(peers);
         let haste = [0.2, 0.5, 0.9][random.random_range(0..3)];
         let mut dice = Dice { random, peers, haste, steps: Vec::new() };
         dice.begin();
