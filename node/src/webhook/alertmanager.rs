@@ -7,6 +7,7 @@ use chat::markup::without_colours;
 use folkmoot::AlertState;
 use serde_json::Value;
 
+use super::calls::replace_calls;
 use super::credentials::{HIDDEN, hide_query_secrets, is_secret, without_logins};
 use super::draft::{Draft, MAX_ALERT_BYTES, labelled, lost_calls, says_more};
 use super::fields::{add_rest, children, discard, list, take, take_link, text};
@@ -147,7 +148,11 @@ fn read(alert: &mut Value, common: &str, has_start: bool) -> Alert {
     let about = on_one_line(prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
     // Such prose would pass for labels, or for the count of the group.
     let is_misleading = about.starts_with('(') || about.contains(" firing, ");
-    let brief = if is_misleading { format!("{header} “{about}”") } else { format!("{header} {about}") };
+    let mut brief = if is_misleading { format!("{header} “{about}”") } else { format!("{header} {about}") };
+    // A label may open one of Slack's tags and the prose close it. Translating that would cut the header.
+    if !replace_calls(&brief).starts_with(&header) {
+        brief.clone_from(&header);
+    }
 
     let mut draft = Draft::default();
     draft.line(&header);

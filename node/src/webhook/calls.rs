@@ -89,6 +89,10 @@ pub(super) fn replace_calls(text: &str) -> String {
 
 /// Translates the content of a tag, if it is a mention.
 pub(super) fn translate_call(tag: &str) -> Option<String> {
+    // A tag that is never closed must not swallow the following lines, which may be other alerts.
+    if tag.contains('\n') {
+        return None;
+    }
     let (target, label) = tag.split_once('|').unwrap_or((tag, ""));
     let name = match target {
         "!channel" | "!everyone" => "all",

@@ -73,7 +73,7 @@ mod tests {
     use rand::{RngExt as _, SeedableRng as _};
 
     const PIECES: &str = "[FIRING] ~[RESOLVED] ~[FIRING:2] ~[OK] ~[FAILED] ~[🔴 Down] ~**[FIRING] A**~**[RESOLVED] A**~\n~\n~\r~ ~\
-        **~*~```~`~(~)~[~]~ (a=b)~db1~@ana~<@ana>~2 firing, 0 resolved~The sender has left out~\x1b[31m~pg://u:p@db~\
+        **~*~```~`~(~)~[~]~ (a=b)~db1~@ana~<@ana>~<!here|~2 firing, 0 resolved~The sender has left out~\x1b[31m~pg://u:p@db~\
         Shortened to the first line of each alert.~http://am/#/alerts?receiver=x~ | ~> ~\
         [firing: since 2030-01-01T00:00:00.000Z]";
 
