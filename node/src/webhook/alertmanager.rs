@@ -7,7 +7,7 @@ use chat::markup::without_colours;
 use folkmoot::AlertState;
 use serde_json::Value;
 
-use super::calls::replace_calls;
+use super::calls::without_open_tag;
 use super::credentials::{HIDDEN, hide_query_secrets, is_secret, without_logins};
 use super::draft::{Draft, MAX_ALERT_BYTES, labelled, lost_calls, says_more};
 use super::fields::{add_rest, children, discard, list, take, take_link, text};
@@ -148,11 +148,7 @@ fn read(alert: &mut Value, common: &str, has_start: bool) -> Alert {
     let about = on_one_line(prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
     // Such prose would pass for labels, or for the count of the group.
     let is_misleading = about.starts_with('(') || about.contains(" firing, ");
-    let mut brief = if is_misleading { format!("{header} “{about}”") } else { format!("{header} {about}") };
-    // A label may open one of Slack's tags and the prose close it. Translating that would cut the header.
-    if !replace_calls(&brief).starts_with(&header) {
-        brief.clone_from(&header);
-    }
+    let brief = if is_misleading { format!("{header} “{about}”") } else { format!("{header} {about}") };
 
     let mut draft = Draft::default();
     draft.line(&header);
@@ -195,7 +191,7 @@ fn take_header(alert: &mut Value, status: &str) -> String {
 
 fn on_one_line(text: &str) -> String {
     let text = without_logins(&without_colours(text)).replace(['\r', '\n'], " ").replace("```", "'''");
-    text.chars().take(MAX_LABEL_CHARS).collect()
+    without_open_tag(text.chars().take(MAX_LABEL_CHARS).collect())
 }
 
 /// In a shortened post, only the parentheses show where the labels end.

@@ -87,6 +87,15 @@ pub(super) fn replace_calls(text: &str) -> String {
     replace_tags(text, translate_call, str::to_owned)
 }
 
+/// Disarms the tags of a text that leaves a mention's tag open. A `>` in the text that follows would close it, and the
+/// translation would then change or drop everything in between.
+pub(super) fn without_open_tag(text: String) -> String {
+    const OPENINGS: [&str; 5] = ["<@", "<!here", "<!channel", "<!everyone", "<!subteam^"];
+    let translated = replace_calls(&text);
+    let is_open = OPENINGS.iter().any(|opening| translated.contains(opening));
+    if is_open { text.replace('<', "‹") } else { text }
+}
+
 /// Translates the content of a tag, if it is a mention.
 pub(super) fn translate_call(tag: &str) -> Option<String> {
     // A tag that is never closed must not swallow the following lines, which may be other alerts.
