@@ -227,16 +227,30 @@ fn read_all(bob: &mut Screen, mut unseen: BTreeSet<String>) {
     bob.until("the screen is cleared", |screen| !screen.contains("/clear") && !screen.contains("unread"));
 }
 
-/// Returns true if a screen shows all of these messages, or has a line that counts them all.
+/// Returns true if a screen shows all of these messages, or has a line that counts them.
 fn accounts_for(screen: &str, unseen: &BTreeSet<String>) -> bool {
-    let count = |kind: &str| unseen.iter().filter(|word| word.starts_with(kind)).count();
-    let is_counted = |row: &str| {
-        let has = |count: usize, noun: &str| {
-            count == 0 || format!(" {row}").replace('*', " ").contains(&format!(" {count} {noun}"))
-        };
-        row.contains("unread: /unread shows") && has(count("psst"), "private message") && has(count("call"), "call")
+    if unseen.iter().all(|word| screen.contains(word)) {
+        return true;
+    }
+    let rows: Vec<_> = screen.lines().collect();
+    for (number, row) in rows.iter().enumerate() {
+        // If Alice pauses, the count comes before her last messages. Those stand below it in full.
+        let below = rows[number + 1..].join("\n");
+        let earlier: BTreeSet<_> = unseen.iter().filter(|word| !below.contains(*word)).cloned().collect();
+        if counts(row, unseen) || counts(row, &earlier) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns true if a row of the screen gives the exact numbers of these private messages and calls.
+fn counts(row: &str, messages: &BTreeSet<String>) -> bool {
+    let count = |kind: &str| messages.iter().filter(|word| word.starts_with(kind)).count();
+    let has = |count: usize, noun: &str| {
+        count == 0 || format!(" {row}").replace('*', " ").contains(&format!(" {count} {noun}"))
     };
-    unseen.iter().all(|word| screen.contains(word)) || screen.lines().any(is_counted)
+    row.contains("unread: /unread shows") && has(count("psst"), "private message") && has(count("call"), "call")
 }
 
 /// Returns a group with Alice. It lacks a quorum for good if Carol, whose vote breaks the tie, is dead.
