@@ -102,6 +102,43 @@ fn a_store_that_began_with_a_snapshot_has_that_for_a_newcomer() {
     assert_eq!(third.applied(), second.applied());
 }
 
+/// The leader sends batches ahead of the fetches, so one may arrive while the newcomer tries another source.
+#[test]
+fn a_newcomer_goes_on_fetching_at_once_if_the_leader_has_overtaken_another_source() {
+    let now = start();
+    let (leader, newcomer, other_source) = (1, 2, 3);
+    let mut source = founded(leader, LogConfig::default(), 9, now);
+    let Some(LogMessage::Learn(whole)) = fetched(&mut source, newcomer, now).pop() else {
+        panic!("it sent no entries")
+    };
+    let first =
+        |count| LogMessage::Learn(Lesson { entries: whole.entries.iter().take(count).collect(), ..whole.clone() });
+    let fetches = |log: &mut Log<u8>| {
+        let mut starts = Vec::new();
+        for message in turn(log, now) {
+            if let LogMessage::Fetch { from, .. } = message {
+                starts.push(from);
+            }
+        }
+        starts
+    };
+
+    let mut log = Log::new(newcomer, LogConfig::default(), now);
+    log.handle_reachable(leader, now);
+    log.handle_reachable(other_source, now);
+    log.handle_leader(Some(leader), now);
+    source.compare(newcomer, now);
+    for status in turn(&mut source, now) {
+        log.handle_message(other_source, status, now);
+    }
+    assert_eq!(fetches(&mut log), [0]);
+
+    log.handle_message(leader, first(6), now);
+    assert_eq!(fetches(&mut log), [], "the other source has not answered yet");
+    log.handle_message(other_source, first(2), now);
+    assert_eq!(fetches(&mut log), [6]);
+}
+
 #[test]
 fn what_a_store_has_after_some_place_is_not_joined_to_the_log_of_another_history() {
     let now = start();

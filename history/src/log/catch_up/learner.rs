@@ -248,7 +248,10 @@ impl<P: Peer> Learner<'_, P> {
             return LearnOutcome::NotAppended;
         }
         let is_last = decided <= after + entries.len();
-        if continues && !is_last {
+        // A batch that the leader has sent ahead may already have brought these entries. It started no fetch, because
+        // this one was under way, so the catch-up would otherwise pause until the next heartbeat.
+        let is_overtaken = is_answer && !entries.is_empty() && after + entries.len() <= before;
+        if (continues && !is_last) || is_overtaken {
             // The next batch travels while this one is written.
             self.fetch_after_writes(from, regime, decided);
         }
