@@ -11,12 +11,12 @@ const NAMES: [&str; 3] = ["ann", "bob", "eve"];
 #[test]
 fn the_documents_show_the_service_that_is_compiled_and_run() {
     let read = |path: &str| fs::read_to_string(program::root().join(path)).unwrap();
-    let readme = read("README.md");
-    let (_, rest) = readme.split_once("```rust\n").expect("the README shows Rust");
-    let (service, _) = rest.split_once("```").unwrap();
+    let guide = read("docs/guide/library.md");
+    let mut blocks = guide.split("```rust\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
+    let service = blocks.find(|block| block.contains("fn take_turns")).expect("the guide shows the service");
     assert!(service.contains(".leading()") && service.contains(".fence()"), "{service}");
-    for path in ["folkmoot/examples/leading.rs", "folkmoot/src/lib.rs", "docs/guide/library.md"] {
-        assert!(read(path).replace("//! ", "").contains(service), "the service in {path} differs from the README's");
+    for path in ["folkmoot/examples/leading.rs", "folkmoot/src/lib.rs"] {
+        assert!(read(path).replace("//! ", "").contains(service), "the service in {path} differs from the guide's");
     }
 }
 
