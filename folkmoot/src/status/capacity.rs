@@ -22,8 +22,8 @@ pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
         kind: FindingKind::NearLimit,
         members: vec![me.clone()],
         problem: format!("{me} has only {} free on the disk of its data directory", chat::file::size(free_bytes)),
-        remedy: "free some space there, discard files that `folkmoot files` lists, or, with --voters, limit the \
-                 history by --keep",
+        remedy: "free some space there, discard files that `folkmoot files` lists, or, in a group with --voters, limit \
+                 the history with --keep",
     })
 }
 
@@ -84,19 +84,24 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::Files => (
             "files",
             "files",
-            "retract or discard some that `folkmoot files` lists, or restart with --file-expiry or a larger --file-quota",
+            "retract or discard some of the files that `folkmoot files` lists, or restart that member with \
+             --file-expiry or a larger --file-quota",
         ),
-        Capacity::Guests => ("guests", "guests", "replace the guest URL with @web new, and hand out the new one"),
+        Capacity::Guests => {
+            ("guests", "guests", "replace the guest URL with `folkmoot web new`, and hand out the new one")
+        }
         Capacity::Waiting => (
             "waiting",
             "waiting private messages",
-            "bring their recipients back, or @remove a guest who sent them; the rest expire after 90 days, or after \
-             seven if they are for a plain guest",
+            "have the recipients come back for their messages, or run `folkmoot remove NAME` for a guest who sent \
+             them; the rest expire after 90 days, or after seven if they are for a guest without an account",
         ),
         Capacity::Unread => {
             ("unread", "guests' unread private messages", "ask the guests to read them, or remove a guest")
         }
-        Capacity::Unseen => ("unseen", "unseen private messages", "open this member's page as its owner"),
+        Capacity::Unseen => {
+            ("unseen", "unseen private messages", "open that member's web page as its owner, and read the messages")
+        }
         Capacity::ReleasedFacts => (
             "released_facts",
             "retractions and files at members of version 0.1.1",
@@ -111,12 +116,13 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::Sessions => (
             "sessions",
             "sessions and named locks",
-            "stop the waiters that `folkmoot locks` lists, or destroy unused sessions from /v1/session/list",
+            "stop the waiting commands that `folkmoot locks` lists, or destroy unused Consul sessions, which \
+             /v1/session/list shows",
         ),
         Capacity::OnceKeys => (
             "once_keys",
             "the group's once-keys of one hour",
-            "claim fewer keys, or run frequent work as a job; at the limit, `run --once` refuses new keys",
+            "use `run --once` less often, or run frequent work as a job; at the limit, `run --once` refuses new keys",
         ),
         Capacity::Unconfirmed => (
             "unconfirmed",

@@ -83,10 +83,10 @@ fn gap(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Option<Finding> {
 fn silent(host: &Name, has_quorum: bool) -> HostFinding {
     // Without a quorum, the silent hosts may be the group that still works.
     let remedy = if has_quorum {
-        "if it is gone for good or a takeover has given it up, run `folkmoot remove NAME`, or wait ten minutes if it \
-         had no data directory; otherwise check that it runs and is not hung"
+        "if that member is gone for good or a takeover has given it up, run `folkmoot remove NAME` (if it had no data \
+         directory, you can wait ten minutes instead); otherwise check that it runs and is not hung"
     } else {
-        "this member has no quorum, so follow the first remedy"
+        "the member that you asked has no quorum, so follow the first remedy above"
     };
     HostFinding {
         kind: "no_answer".into(),

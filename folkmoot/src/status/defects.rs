@@ -28,7 +28,9 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
     }
     for (peer, count) in group.stranded() {
         let name = group.name_of(peer);
-        let problem = format!("{name} has messages outside the log ({count}), which no other member can fetch");
+        let problem = format!(
+            "{name} has messages outside the log that the group shares ({count}), so no other member can fetch them"
+        );
         findings.push(Finding::new(FindingKind::StrandedMessages, vec![name], problem));
     }
 }
@@ -40,11 +42,13 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
     let log = group.history().log();
     if log.fixed_voters().is_some() && log.voters() == [peer] && !log.spares().is_empty() {
-        found.remedy = "run `folkmoot step-down` to a ready spare, and restart it cleanly, which passes its seat on; \
-                        if no quorum follows, run `folkmoot takeover` with its name";
+        found.remedy = "that member is the only voter: run `folkmoot step-down NAME` with the name of a ready spare, \
+                        then restart the damaged member cleanly, which passes its vote on to a spare; if no quorum \
+                        follows, run `folkmoot takeover` with the damaged member's name";
     } else if log.voters().len() < 3 {
-        found.remedy = "if it is the table of facts, restart it; otherwise a restart may lose its history, so first read \
-                        out what you need, then restore a backup or join another member with an empty directory";
+        found.remedy = "if `folkmoot doctor` on that host names the table of facts, restart the member; otherwise a \
+                        restart may lose its history, so first read out the data that you need, then restore a backup \
+                        or join another member with an empty data directory";
     }
     found
 }
@@ -52,7 +56,10 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
 pub(crate) fn diagnose_withheld(group: &Group) -> Option<Finding> {
     let withheld = Some(group.history().withholding().count()).filter(|count| *count > 0)?;
     let name = group.name().clone();
-    let problem = format!("{name} has withheld writes of a history that the group has left (at least {withheld})");
+    let problem = format!(
+        "{name} has withheld writes (at least {withheld}) from the group, because they belong to a history that a \
+         takeover gave up"
+    );
     Some(Finding::new(FindingKind::WithheldWrites, vec![name], problem))
 }
 
@@ -71,7 +78,8 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
     }
     for folder in report.lost_facts {
         let problem = format!(
-            "{name} has given up its guests, hooks, takedowns and topic, whose damaged records are in {}",
+            "{name} has given up its guests, hooks, takedowns and topic, because their records were damaged; the \
+             damaged copy is in {}",
             folder.display()
         );
         findings.push(finding(FindingKind::LostFacts, problem));
@@ -82,7 +90,8 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
         if group.history().log().voters().len() > 1 || group.charter().is_some() {
             findings.push(finding(FindingKind::Quarantined, problem));
         } else {
-            let remedy = "that folder may be the only copy of the history, so keep it elsewhere, and restore a backup";
+            let remedy = "that folder may be the only copy of the history, so keep it in a safe place elsewhere, and \
+                          then restore a backup";
             findings.push(Finding { remedy, ..finding(FindingKind::DamagedStore, problem) });
         }
     }

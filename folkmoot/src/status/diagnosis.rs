@@ -108,8 +108,8 @@ pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Addres
     let found = findings.iter_mut().find(|found| is_about_voters(found.kind) && !found.members.is_empty());
     if let Some(found) = found.filter(|_| !refusing.is_empty()) {
         found.problem += &format!("; {}", describe_refusing(refusing));
-        found.remedy = "check that every member has the group's current secret, which a laptop gets by `open --rejoin`; \
-             never take over from voters that still run";
+        found.remedy = "check that every member has the group's current secret, which a laptop gets by `folkmoot open \
+                        GROUP --rejoin`; never take over from voters that still run";
     }
 }
 
@@ -119,8 +119,9 @@ pub(crate) fn missed_secret(refusing: &BTreeSet<Address>) -> Option<Finding> {
         kind: FindingKind::ForeignMembers,
         members: Vec::new(),
         problem: format!("{}, where a member used to be", describe_refusing(refusing)),
-        remedy: "if they have changed the secret, run `open --rejoin` with their invitation; if they have missed a \
-                 change and still belong, they must rejoin with yours",
+        remedy: "if the people at that address have changed the secret, run `folkmoot open GROUP --rejoin` with their \
+                 invitation; if they have missed a change and still belong to the group, they must rejoin with your \
+                 invitation",
     })
 }
 

@@ -210,110 +210,159 @@ impl FindingKind {
     pub fn remedy(self) -> &'static str {
         match self {
             Self::NoQuorum => {
-                "bring the missing voters back; if they are gone for good, run `folkmoot takeover` with their names, which \
-                 loses what only they had"
+                "bring the missing voters back; if they are gone for good, run `folkmoot takeover` with their names, \
+                 which loses the writes that only they had"
             }
-            Self::AddressLost => "restart it with --bind 0.0.0.0, which follows changes of address",
+            Self::AddressLost => "restart that member with --bind 0.0.0.0, which follows changes of address",
             Self::MtuBlackHole => {
                 "lower the tunnel's MTU, clamp the MSS, or set net.ipv4.tcp_mtu_probing=1 on both hosts"
             }
             Self::SinglePointOfFailure => "run a second member that everybody can dial, or connect the hosts by a VPN",
             Self::QuorumAtRisk => "run at least three members on separate hosts, and bring back any that are missing",
-            Self::Undialable | Self::CannotDial => "open or forward its TCP port, and check its --bind and --advertise",
+            Self::Undialable | Self::CannotDial => {
+                "open or forward the TCP port of that address, and check --bind and --advertise of the member there"
+            }
             Self::LossyLink => "check the Wi-Fi, VPN or load on both hosts, and raise --timeout if members drop out",
-            Self::TimeoutTooShort => "raise --timeout to four round trips, or /leader may answer no everywhere",
-            Self::SlowDisk => "check its free space and its load, or move its --data-dir to a local SSD",
+            Self::TimeoutTooShort => {
+                "raise --timeout to four round trips; otherwise the leader may fail to renew its lease in time, and \
+                 /leader may answer no on every member"
+            }
+            Self::SlowDisk => {
+                "check the free space and the load of that disk, or move the member's --data-dir to a local SSD"
+            }
             Self::MixedVersions => "upgrade the older members, one at a time",
             Self::MixedTimeouts => "restart the members one at a time with the same --timeout",
-            Self::WorkStalled => "repair or restart a member that has the work; `status` shows the state of each",
-            Self::WorkUnproved => "look at the job and its --job-check on the leader, or upgrade that member",
+            Self::WorkStalled => {
+                "repair or restart a member that has the job or other work; `folkmoot status` shows the state of each \
+                 member"
+            }
+            Self::WorkUnproved => {
+                "check the job and its --job-check on the leader; if the leader's version is too old to report on the \
+                 job, upgrade it"
+            }
             Self::Barred => {
-                "repair that host, or raise --check-interval if its check is only slow; it then takes its turn again"
+                "repair that host, or raise --check-interval if its check is only slow; the member runs no job until \
+                 then, and becomes available again by itself"
             }
             Self::Resting => {
-                "repair its work, then run `step-down` with its name; it displaces healthy work only a few times by itself"
+                "repair the job on that member, then run `folkmoot step-down NAME` with its name to move the job \
+                 there; without that command, the member takes the job back from a healthy member only a few times"
             }
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to an earlier version",
             Self::OutdatedVoters => {
-                "update --voters, and list all voters and spares in --leader; that can wait for the next restart"
+                "set that member's --voters to the group's number, and list all voters and spares in its --leader; \
+                 this can wait for its next restart"
             }
-            Self::ResizeStalled => "start them, or call the change off by `folkmoot voters` with the present number",
-            Self::LacksLocks => "start or restart them with --locks, one at a time",
-            Self::CatchingUp => "if this lasts, read its warnings, give it a faster link, or write less for a while",
-            Self::DamagedSnapshot => "check its disk, and do not restart it until `doctor` no longer reports this",
+            Self::ResizeStalled => {
+                "start the spares that are lacking, or cancel the change by running `folkmoot voters N` with the \
+                 present number of voters"
+            }
+            Self::LacksLocks => "start or restart those members with --locks, one at a time",
+            Self::CatchingUp => {
+                "if this lasts, read that member's warnings, give it a faster link, or write less to the group for a \
+                 while"
+            }
+            Self::DamagedSnapshot => {
+                "check the member's disk, and do not restart the member until `folkmoot doctor` no longer reports this"
+            }
             Self::SlowLink => "check the bandwidth and load of both hosts, or write less",
             Self::HistoryDiverged => {
-                "either side may hold acknowledged writes, so back up each side, choose one, stop all members of the other, \
-                 and start them with empty data directories and a remaining member in --leader"
+                "either side may hold acknowledged writes that the other lacks, so run `folkmoot backup` on each side \
+                 and choose the side to keep; then stop all members of the other side, and start them with empty data \
+                 directories and a remaining member in --leader"
             }
             Self::DamagedStore => {
-                "check its disk, and do not restart it; it exits by itself once the other voters have a quorum without it, \
-                 and its next start fetches a new copy"
+                "check the member's disk, but do not restart the member yourself: it exits by itself once the other \
+                 voters have a quorum without it, and fetches a new copy of the data when it is started again"
             }
             Self::VoterInDoubt => {
-                "bring back the missing voters; a takeover would give up the writes that only they have"
+                "bring back the missing voters; going on without them by `folkmoot takeover` would lose the writes \
+                 that only they have"
             }
-            Self::LostFacts => "check its disk, set those up again, repeat any lost retraction, and delete that folder",
+            Self::LostFacts => {
+                "check the member's disk, set up the guests, hooks, takedowns and topic again, retract again any \
+                 message that has reappeared, and then delete that folder"
+            }
             Self::MissingFiles => {
-                "wait for the copies before you retire another host, and check its file space if this lasts"
+                "wait until that member has fetched the files before you retire another host; if this lasts, check its \
+                 --file-quota and free disk space"
             }
-            Self::FilesAtRisk => "retire no host until the copies are made, and raise its --file-quota if this lasts",
-            Self::RefusedFiles => "raise its --file-quota before you retire a host that holds them",
+            Self::FilesAtRisk => {
+                "retire no host until that member has copied the files, and raise its --file-quota if this lasts"
+            }
+            Self::RefusedFiles => "raise that member's --file-quota before you retire a host that holds those files",
             Self::WithheldWrites => {
-                "check the keys and jobs that its clients used around the takeover; a restart clears this advice"
+                "the group does not have those writes, so check the keys and jobs that the member's clients used \
+                 around the takeover; restarting that member clears this advice"
             }
             Self::StrandedMessages => {
-                "before you retire that host, move its data directory to the new one, or back it up with --files"
+                "before you retire that host, move its data directory to the new host, or save it with `folkmoot \
+                 backup PATH --files DIR`"
             }
             Self::AwaitingVoters => "none is needed; if a laptop is gone for good, run `folkmoot remove NAME --lost`",
-            Self::FilesElsewhere => "none is needed; they can be fetched whenever a laptop that holds them is here",
+            Self::FilesElsewhere => {
+                "none is needed; the files can be fetched whenever a laptop that holds them is online"
+            }
             Self::LeftBehind | Self::SecondGroup | Self::ForeignMembers => {
-                "stop the members of the group that should not go on, and start them with empty data directories and a \
-                 member of the other in --leader; if both should go on, give each its own secret"
+                "decide which group should go on, stop the members of the other, and start them with empty data \
+                 directories and a member of the remaining group in --leader; if both groups should go on, give each \
+                 its own secret"
             }
             Self::HistoryGap => {
-                "back up a member that has them before you retire it; to fetch them, start this one with an empty data \
-                 directory while all others run; if it does not need them, give it --keep"
+                "back up a member that has the older messages before you retire it; to fetch them, start the member \
+                 that lacks them with an empty data directory while all others run; if it does not need them, give it \
+                 --keep"
             }
             Self::UnfinishedRotation => {
-                "finish the rotation: run `secret promote` on every host, take any step that `doctor` then names for \
-                 accounts, and only then run `secret drop` on every host"
+                "finish the change of the secret: run `folkmoot secret promote` on every host, take any step that \
+                 `folkmoot doctor` then names for accounts, and only then run `folkmoot secret drop` on every host"
             }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
-            Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
+            Self::Quarantined => "check the member's disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {
-                "check its disk, and bring back a member that holds the file, send it again, or run `folkmoot discard ID`"
+                "check the member's disk; then bring back a member that holds the file, send the file again, or delete \
+                 the damaged copy with `folkmoot discard ID`"
             }
             Self::RestoredHooks => {
-                "run `folkmoot hook confirm NAME` or `folkmoot hook revoke NAME` for each, and test every sender: \
-                 URLs made after the backup no longer work"
+                "for each hook, run `folkmoot hook confirm NAME` to keep it or `folkmoot hook revoke NAME` to end it; \
+                 then test every sender, because hook URLs made after the backup no longer work"
             }
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::LapsedAccounts => {
-                "run `folkmoot person remove NAME` for those who have left, and then `folkmoot person confirm --all` to \
-                 keep the others' links, or `folkmoot person renew NAME` for a new one"
+                "run `folkmoot person remove NAME` for people who have left; then run `folkmoot person confirm --all` \
+                 to keep the others' sign-in links, or `folkmoot person renew NAME` to give somebody a new link"
             }
             Self::DuplicateAccounts => {
                 "run `folkmoot person renew NAME` for each, which merges both under a new link; if they are different \
                  people, remove one by the id in `folkmoot person list` instead"
             }
             Self::UnconfirmedAccounts => {
-                "run `folkmoot web close` and `folkmoot person confirm --all` before `secret drop`"
+                "to keep them signed in, run `folkmoot web close` and `folkmoot person confirm --all` before `folkmoot \
+                 secret drop`"
             }
             Self::UnknownCallee => "correct the name where it is configured, or run `folkmoot person add NAME`",
-            Self::SolePager => "give another host the same --notify-person, or nobody is paged while this one is down",
+            Self::SolePager => {
+                "give another host the same --notify-person, or nobody is paged while the only such host is down"
+            }
             Self::SoleKeeper => "give another host a --data-dir, and a --web page that people can reach",
             Self::NoKeeper => "give a host a --data-dir, and a --web page that people can reach",
-            Self::MixedPaging => "restart them with the same options, or repeats and resolutions may page nobody",
-            Self::AlertsFull => "have their senders resolve alerts, or run `folkmoot alerts close ID`",
+            Self::MixedPaging => {
+                "restart those members with the same value, or the repeat of an alert and the news of its end may page \
+                 nobody"
+            }
+            Self::AlertsFull => {
+                "have your monitoring resolve the alerts that are over, or close them with `folkmoot alerts close ID`"
+            }
             Self::SoleWorker => "start the member of another host with the same `run --on-leader` command",
             Self::ClockSkew => {
-                "set the clocks right, as with NTP; a once-key that is built from a wrong date runs twice, and uses up \
-                 the key of a later run"
+                "set the clocks right, for example with NTP; if a key of `run --once` contains the date, a wrong clock \
+                 runs the command twice, and uses up the key of a later run"
             }
-            Self::FailedRuns => "`folkmoot runs` lists them; check what each has done before you run it again",
+            Self::FailedRuns => {
+                "`folkmoot runs` lists the runs that went wrong; check what each has done before you run it again"
+            }
             Self::NotifyFailed | Self::PagingFailed => {
                 "check the command, and read the chat for the calls that it missed"
             }

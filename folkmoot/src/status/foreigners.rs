@@ -7,17 +7,19 @@ use group::service::{ForeignGroup, Relation};
 
 use super::finding::{Finding, FindingKind};
 
-const AT_ORIGINAL: &str = "if the restore replaces that group, stop them all, and start them with empty data \
-    directories and this member in --leader; on a laptop, add --rejoin to `folkmoot open` and paste a new invitation; \
-    if that group should go on instead, stop this member, which can join it with an empty data directory";
+const AT_ORIGINAL: &str = "if the restored group replaces the old one, stop all members of the old group, and start \
+    them with empty data directories and this member in --leader; on a laptop, add --rejoin to `folkmoot open` and \
+    paste a new invitation; if the old group should go on instead, stop this member, which can join it with an empty \
+    data directory";
 
-const AT_RESTORED: &str = "if that is a drill or a mistake, stop it: a host needs no backup to join this group, \
-    only an empty data directory; to give up everything since the backup instead, stop all members of this group, and \
-    start them with empty data directories and a restored member in --leader";
+const AT_RESTORED: &str = "if the restore is a drill or a mistake, stop the restored members: a host needs no backup \
+    to join this group, only an empty data directory; to give up everything since the backup instead, stop all members \
+    of this group, and start them with empty data directories and a restored member in --leader";
 
 const AT_LAPTOP: &str = "nothing needs doing on this laptop, but tell whoever runs the group";
 
-const REJOIN: &str = "get an invitation from one of them and quit first; your history is set aside, not deleted";
+const REJOIN: &str = "first get an invitation from a member of the restored group, and quit this member; your history \
+    is set aside, not deleted";
 
 /// Adds a finding for each other group in reach. `name` is that of this member's group.
 pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, now: Instant) {
@@ -26,7 +28,7 @@ pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, n
         // The work has most likely moved to the restored group.
         findings.retain(|found| found.kind != FindingKind::WorkStalled);
         for found in findings.iter_mut().filter(|found| found.kind == FindingKind::NoQuorum) {
-            found.remedy = "join the restored group, or bring the missing voters back if that is only a drill";
+            found.remedy = "join the restored group, or bring the missing voters back if the restore is only a drill";
         }
     }
 }

@@ -29,7 +29,8 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
 pub(crate) fn diagnose_fallback(member: &Member) -> Option<Finding> {
     if let Some(name) = member.paging().removed_fallback() {
         let problem = format!("--notify-fallback names {name}, whose account was removed");
-        let remedy = "restart it with another fallback, or run `folkmoot person add NAME`";
+        let remedy = "restart that member with another name in --notify-fallback, or add the account with `folkmoot \
+                      person add NAME`";
         return Some(Finding { remedy, ..Finding::new(FindingKind::PagingFailed, Vec::new(), problem) });
     }
     // This is only advice, because a new group gets its options before its accounts.

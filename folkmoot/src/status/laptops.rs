@@ -4,7 +4,7 @@ use group::{Awaited, Group};
 
 use super::finding::{Finding, FindingKind};
 
-const GIVE_UP: &str = "run `folkmoot remove NAME --lost` for each of those laptops that is gone for good";
+const GIVE_UP: &str = "run `folkmoot remove NAME --lost` for each missing laptop that is gone for good";
 
 /// Drops or softens the findings that presume members which are always on.
 pub(crate) fn excuse_absence(findings: &mut Vec<Finding>, group: &Group) {

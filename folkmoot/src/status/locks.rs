@@ -23,9 +23,10 @@ pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Lev
         (false, false) => {
             (format!("locks do not work yet, because these voters are absent or lack --locks: {names}"), kind.remedy())
         }
-        (true, false) => {
-            (format!("these members lack --locks, so they serve no locks and replace no voter: {names}"), kind.remedy())
-        }
+        (true, false) => (
+            format!("these members lack --locks, so they serve no locks and cannot replace a lost voter: {names}"),
+            kind.remedy(),
+        ),
     };
     Some(Finding { kind, members: lacking, problem, remedy })
 }
@@ -40,7 +41,8 @@ pub(crate) fn diagnose_queues(keyspace: &Keyspace) -> impl Iterator<Item = Findi
             quote(&lock.terms.name),
             lock.terms.member
         ),
-        remedy: "if its command hangs, stop it with `folkmoot unlock`, and give it --max-time and --wait",
+        remedy: "if the holder's command hangs, stop it with `folkmoot unlock NAME`; give `folkmoot lock` --max-time \
+                 and --wait, so that callers do not pile up again",
     })
 }
 

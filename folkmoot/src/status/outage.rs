@@ -17,14 +17,14 @@ const MAYBE_CUT_OFF_AND_TOO_FEW: &str = "to find out, run `folkmoot status` on t
     directories and run `folkmoot takeover` with the missing names, which loses the writes that only they had, and can \
     run a job or a once-key twice";
 
-const REPLACED: &str = "if their old data directories are gone for good, run `folkmoot takeover` with these names, which \
-    loses the writes that only they had, and can run a job or a once-key twice";
+const REPLACED: &str = "if the old data directories of the missing voters are gone for good, run `folkmoot takeover` \
+    with these names, which loses the writes that only they had, and can run a job or a once-key twice";
 
 /// An empty member fetches the first history that it meets, so the hosts of the old one have to stop first.
 const CHOOSE_A_HISTORY: &str = "to keep the old history, stop the hosts of the new one, and start them again only with \
-    empty data directories; to keep the new one, start its missing voters, or else stop all hosts of the old one, start \
-    them with empty data directories and a host of the new one in --leader, and repeat `folkmoot takeover` with the \
-    voters that `status` then misses";
+    empty data directories; to keep the new history, start its missing voters; if those are gone, stop all hosts of \
+    the old one, start them with empty data directories and a host of the new one in --leader, and repeat `folkmoot \
+    takeover` with the voters that `folkmoot status` then lists as missing";
 
 const REMOVED: &str = "if the group has gone on without this host, stop it, and start it again only with an empty data \
     directory, which loses the writes that only it had; if the removal was a mistake, run `folkmoot allow` with this \

@@ -16,12 +16,13 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
         // After a takeover, the missing voter may be one that was given up and must not come back as it was.
         if group.charter().is_some() {
             found.problem += &outage::removed_voters(group);
-            found.remedy = "start a member with an empty data directory and the same options, which takes the missing \
-                            voter's seat; if that voter is only down, and no takeover has given it up, start it instead";
+            found.remedy = "start a member with an empty data directory and the same options, which replaces the \
+                            missing voter; if that voter is only down, and no takeover has given it up, start that \
+                            voter instead";
         }
         if missing.iter().any(|name| found.members.contains(name)) {
             found.problem +=
-                " (a former member keeps its seat until a spare takes it, even if its name is in use again)";
+                " (a former member remains a voter until a spare replaces it, even if a new member has its name)";
         }
     }
 }
@@ -52,7 +53,10 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
         (
             FindingKind::ResizeStalled,
             Vec::new(),
-            format!("the change to {goal} voters waits for spares, and lacks {lacking}"),
+            format!(
+                "the change to {goal} voters waits for spares (members with a data directory that do not vote yet), \
+                 and lacks {lacking}"
+            ),
         )
     };
     Some(Finding { kind, members, problem, remedy: kind.remedy() })
@@ -69,6 +73,6 @@ pub(crate) fn diagnose_lone_founder(group: &Group, has_seed: bool) -> Option<Fin
     }
     let name = group.name().clone();
     let problem = format!("{name} would found an empty group if it lost its disk, because it lists no other member");
-    let remedy = "list the voter and its spares in --leader there";
+    let remedy = "list the voter and its spares in --leader on that host";
     Some(Finding { kind: FindingKind::OutdatedVoters, members: vec![name], problem, remedy })
 }

@@ -27,9 +27,10 @@ pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Findi
     };
     let old_level = old_level.map(|level| {
         let problem = if level == Level::ONE {
-            "the group is at level 1, where a wrong clock or a quiet month can repeat a once-key"
+            "the group is at level 1, where a wrong clock or a month without runs can make `run --once` run a key again"
         } else {
-            "the group is at level 2, which lacks `unlock`, and where frequent once-keys can make a daily one run twice"
+            "the group is at level 2, which lacks `folkmoot unlock`, and where frequent keys of `run --once` can make \
+             a daily key run twice"
         };
         Finding::new(FindingKind::OldLevel, Vec::new(), problem.into())
     });
