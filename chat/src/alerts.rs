@@ -49,7 +49,7 @@ pub struct Alert {
 #[non_exhaustive]
 pub enum AlertError {
     /// The hook is revoked, or never existed.
-    #[error("there is no such hook: a member makes one with @hook new NAME")]
+    #[error("there is no such hook: a member makes one with `folkmoot hook new NAME` (@hook new NAME in the chat)")]
     Unknown,
     /// The text is empty or too long.
     #[error("the text is empty, or longer than a message may be")]

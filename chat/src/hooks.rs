@@ -53,7 +53,7 @@ pub enum HookError {
     #[error("the group has {MAX_HOOKS} hooks already: revoke some")]
     TooMany,
     /// No hook has the name.
-    #[error("there is no hook `{}`: @hook lists them", text::quote(.0))]
+    #[error("there is no hook `{}`: `folkmoot hook` (@hook in the chat) lists the hooks", text::quote(.0))]
     Unknown(String),
     /// The member has left.
     #[error(transparent)]

@@ -71,7 +71,7 @@ pub enum RemoveError {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum AllowError {
     /// No peer with this id is barred.
-    #[error("no removed member has the id {0}: @status lists them")]
+    #[error("no removed member has the id {0}: `folkmoot status` (@status in the chat) lists the removed members")]
     NotBarred(PeerId),
     /// See [`LeaderError`].
     #[error(transparent)]

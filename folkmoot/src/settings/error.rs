@@ -50,7 +50,10 @@ pub enum StartError {
         attempts: Vec<(Address, Option<DialError>)>,
     },
     /// A group that has removed this member.
-    #[error("somebody removed this member from the group: a member there can let it back in with @allow")]
+    #[error(
+        "somebody removed this member from the group: a member there can let it back in with `folkmoot allow ID` \
+         (@allow in the chat)"
+    )]
     Removed,
     /// Members with a list of allowed ids, which lacks this member.
     #[error("the members of this group have a list of allowed ids, which lacks {0}: ask them to add it")]

@@ -86,7 +86,7 @@ impl Guest {
                 Err(error) => Err(error),
             });
         shown.await.map_err(|failure| match is_not_let_in(&failure) {
-            true => Failure::Ticket("nobody at its addresses knows this invitation any more".into()),
+            true => Failure::Ticket("nobody at the invitation's addresses knows this invitation any more".into()),
             false => failure,
         })
     }

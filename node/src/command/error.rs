@@ -44,7 +44,7 @@ pub(crate) enum CommandError {
     Unanswered,
     #[error("there is no proposal #{0}")]
     NoProposal(u64),
-    #[error("{0}: @history shows the messages with their numbers")]
+    #[error("{0}: `folkmoot history` (@history in the chat) shows the messages with their numbers")]
     NoMessage(String),
     #[error("{0}: `alerts` lists them")]
     NoAlert(String),
@@ -60,7 +60,9 @@ pub(crate) enum CommandError {
     NoPage,
     #[error("no member in reach could take a hook's alerts: start one of this version with --web PORT")]
     NoReceiver,
-    #[error("this member has no copy of the file {0}: @files lists those that it has")]
+    #[error(
+        "this member has no copy of the file {0}: `folkmoot files` (@files in the chat) lists the files that it has"
+    )]
     NoCopy(FileId),
     #[error("no file's id begins with {0}: `history` and `files` show the ids")]
     NoFile(String),

@@ -19,7 +19,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let (hooks, ways_back) = removal::ways_back(node).await?;
     match verdict {
         Ok(()) => {
-            let notice = format!("messages get their numbers without it; {ways_back}");
+            let notice = format!("messages get their numbers without its vote; {ways_back}");
             Ok(Reply::Removed { id, notice, hooks, name, warnings: Vec::new() })
         }
         Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {ways_back}"))),

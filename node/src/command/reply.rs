@@ -309,7 +309,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
         Ok(Reply::Removed { id, notice, name, .. }) => {
-            format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
+            format!(
+                "{} is removed (`folkmoot allow {id}` lets it back in, as does @allow in the chat); {notice}",
+                escape(name)
+            )
         }
         Ok(Reply::Diagnosis(reply)) => reply.text(),
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),

@@ -79,9 +79,10 @@ fn allow(given: &mut dyn Arguments) -> Result<Command, String> {
     let id = given.name("id")?;
     match id.parse() {
         Ok(peer) => Ok(Command::Allow { peer }),
-        Err(_) => {
-            Err(format!("`{}` is not an id: @status lists those of removed members", folkmoot::text::escape(&id)))
-        }
+        Err(_) => Err(format!(
+            "`{}` is not an id: `folkmoot status` (@status in the chat) lists the ids of removed members",
+            folkmoot::text::escape(&id)
+        )),
     }
 }
 

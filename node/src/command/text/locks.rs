@@ -41,8 +41,8 @@ pub(crate) fn revoked(name: &str, holder: &str, wait_ms: u64) -> String {
     let unit = if wait_ms < 3_600_000 { 1_000 } else { 60_000 };
     let wait = span(Duration::from_millis(wait_ms.next_multiple_of(unit)));
     format!(
-        "{}'s hold on `{}` is revoked. The lock passes on once its command has stopped, or in at most {wait}, which \
-         begins again if the leader fails",
+        "{}'s hold on `{}` is revoked. The lock passes on once its command has stopped, or in at most {wait}; that \
+         wait begins again if the leader fails",
         escape(holder),
         escape(name)
     )
