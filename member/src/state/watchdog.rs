@@ -44,9 +44,12 @@ impl Watchdog {
         let was_blocked = group.is_machine_blocked();
         let margin = if group.believes_to_lead() && !was_blocked { LEADER_MARGIN } else { Duration::ZERO };
         let is_overdue = self.limit.is_some_and(|limit| *self.since.get_or_insert(now) + limit + margin <= now);
-        let is_blocked = is_overdue && group.machine_fault().is_none();
+        let has_failed = group.machine_fault().is_some();
+        let is_blocked = is_overdue && !has_failed;
         match (was_blocked, is_blocked) {
             (false, true) => warn!("the state machine is blocked, so this member leaves the lead to the others"),
+            // A machine that has failed has not recovered. Its fault is reported instead.
+            (true, false) if has_failed => {}
             (true, false) => info!("the state machine is no longer blocked"),
             _ => return,
         }
