@@ -78,8 +78,8 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
     }
     for folder in report.lost_facts {
         let problem = format!(
-            "{name} has given up its guests, hooks, takedowns and topic, because their records were damaged; the \
-             damaged copy is in {}",
+            "{name} has given up its guests, accounts, hooks, rooms, takedowns and topics, because their records were \
+             damaged; the damaged copy is in {}",
             folder.display()
         );
         findings.push(finding(FindingKind::LostFacts, problem));

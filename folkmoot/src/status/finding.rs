@@ -281,8 +281,8 @@ impl FindingKind {
                  that only they have"
             }
             Self::LostFacts => {
-                "check the member's disk, set up the guests, hooks, takedowns and topic again, retract again any \
-                 message that has reappeared, and then delete that folder"
+                "check the member's disk, set up the guests, accounts, hooks, rooms and topics again, retract again \
+                 any message that has reappeared, and then delete that folder"
             }
             Self::MissingFiles => {
                 "wait until that member has fetched the files before you retire another host; if this lasts, check its \
