@@ -142,11 +142,15 @@ impl<P: Peer> Lag<P> {
             _ if is_close => Position::InStep,
             unchanged => unchanged,
         };
-        if std::mem::replace(&mut self.position, position) != position {
+        let former = std::mem::replace(&mut self.position, position);
+        if former != position {
             debug!(?position, ?lag, "the position behind the leader changed");
             let is_relapse = self.caught_up_at.is_some_and(|at| now < at + RELAPSE);
             self.relapsed_at = is_relapse.then_some(now);
-            self.caught_up_at = (position == Position::InStep).then_some(now);
+            // A quick switch of histories ends before the lag shows, with most entries still to be fetched. That is no
+            // catch-up, so falling behind next is no relapse.
+            let has_caught_up = former == Position::Behind && position == Position::InStep;
+            self.caught_up_at = has_caught_up.then_some(now);
         }
     }
 

@@ -231,6 +231,31 @@ fn a_merge_sends_each_history_once_while_the_winner_is_heard() {
     }
 }
 
+/// The switch to the winner's history is over at once, and fetching the rest of it takes seconds. If that counts as
+/// falling behind a second time, the loser holds back its displaced messages for a minute while anybody is chatting.
+#[test]
+fn the_losers_messages_return_soon_after_a_merge_although_the_chat_goes_on() {
+    let mut world = World::new(1);
+    world.give_disks(1.0);
+    let winner = world.group_of(2)[0];
+    let loser = join(&mut world, &[]);
+    world.run(secs(3));
+    write(&mut world, winner, 1_100, 2_000);
+    write(&mut world, loser, 50, 100);
+    join(&mut world, &[winner, loser]);
+    let regime = |world: &World, host| world.group(host).expect("it runs").history().log().regime();
+    let has_switched = |world: &World| regime(world, loser) == regime(world, winner);
+    world.run_until(secs(10), Duration::from_millis(1), has_switched).expect("the loser switches");
+    world.thin(loser, 8 * MBIT);
+    for _ in 0..80 {
+        world.say(winner, 10).expect("the author has room");
+        world.run(Duration::from_millis(250));
+    }
+    let group = world.group(loser).expect("the loser runs");
+    assert!(!group.history().is_behind() && !group.is_salvaging());
+    must_end_well(&mut world);
+}
+
 #[test]
 fn a_newcomer_hears_people_while_it_catches_up_beside_a_heavy_writer() {
     let (mut world, hosts) = three_voters(1);
