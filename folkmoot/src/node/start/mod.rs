@@ -132,8 +132,11 @@ async fn start_holding(
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
     let readers = gateway_reader.into_iter().chain([reader]).collect();
 
-    if let Some(saved) = saved.as_ref().filter(|_| extras.is_roaming) {
-        seeds::dial_for_anybody(&mesh, saved);
+    if let Some(saved) = &saved {
+        seeds::bar_removed(&mesh, saved);
+        if extras.is_roaming {
+            seeds::dial_for_anybody(&mesh, saved);
+        }
     }
     let member = new_member(config, &mesh, seeds, setup, saved);
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {

@@ -32,6 +32,14 @@ pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) 
     Ok((mesh, events))
 }
 
+/// Tells the mesh which members were removed in earlier runs. The driver does that too, but a dial can finish before its
+/// first turn. If a removed member then refused this one, this member would believe it and exit.
+pub(super) fn bar_removed(mesh: &Mesh, saved: &Saved) {
+    let me = mesh.me().id;
+    let removed = saved.restored.register.barred().map(|barred| barred.id);
+    mesh.set_barred(removed.filter(|peer| *peer != me).collect());
+}
+
 pub(crate) fn dial(mesh: &Mesh, seeds: &[Address], remembered: Vec<(PeerId, Address)>) {
     seeds.iter().for_each(|address| mesh.add_seed(address.clone()));
     for (peer, address) in remembered.into_iter().filter(|(_, address)| !seeds.contains(address)) {
