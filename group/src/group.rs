@@ -241,6 +241,13 @@ impl Group {
         cx.timeline.replay_annotations(&mut cx.outbox);
     }
 
+    /// Lets one [`News`](crate::News) hold several of a program's entries, which is faster. This is not the default,
+    /// because a driver that only calls [`News::event`](crate::News::event) would miss them.
+    #[doc(hidden)]
+    pub fn enable_entry_batches(&mut self) {
+        self.engine.cx.outbox.enable_entry_batches();
+    }
+
     /// Announces that no person sits at this member, before any input from the network.
     pub fn announce_headless(&mut self) {
         self.engine.layers.versions.is_headless = true;

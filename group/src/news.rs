@@ -55,12 +55,9 @@ impl News {
         Some(Self(Kind::Confirmed(lines.ids().next()?, index, lines.count())))
     }
 
-    /// Returns the news of a program's own entries, or `None` if there are none.
-    pub(crate) fn of_entries(mut entries: Vec<Entry>) -> Option<Self> {
-        if entries.len() > 1 {
-            return Some(Self(Kind::Entries(entries.into_iter())));
-        }
-        entries.pop().map(|entry| Event::Entry(entry).into())
+    /// Returns the news of several of a program's own entries.
+    pub(crate) fn of_entries(entries: Vec<Entry>) -> Self {
+        Self(Kind::Entries(entries.into_iter()))
     }
 
     /// Returns the program's own entries among the events that are left.

@@ -7,7 +7,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::output::Output;
-use crate::event::{Event, Member};
+use crate::event::{Entry, Event, Member};
 use crate::extension::{self, Extension};
 use crate::message::Message;
 use crate::news::News;
@@ -20,6 +20,8 @@ pub(super) struct Outbox {
     is_member: bool,
     /// The inputs for the layers above, if the driver runs any.
     extensions: Option<VecDeque<Extension>>,
+    /// True if the driver has asked for a program's entries in batches.
+    batches_entries: bool,
 }
 
 impl Outbox {
@@ -48,6 +50,21 @@ impl Outbox {
     pub(super) fn emit_all(&mut self, news: News) {
         if self.is_member {
             self.push(Output::News(news));
+        }
+    }
+
+    pub(super) fn enable_entry_batches(&mut self) {
+        self.batches_entries = true;
+    }
+
+    /// Adds the events for a program's own entries, which were confirmed together.
+    pub(super) fn emit_entries(&mut self, entries: Vec<Entry>) {
+        if self.batches_entries && entries.len() > 1 {
+            self.emit_all(News::of_entries(entries));
+        } else {
+            for entry in entries {
+                self.emit(Event::Entry(entry));
+            }
         }
     }
 

@@ -37,6 +37,7 @@ impl Driver {
         let id = settings.me.id;
         let timeout = settings.timeout;
         let mut member = Member::new(settings, setup, now);
+        member.group_mut().enable_entry_batches();
         member.handle_secrets(vec![chat::SecretTag::default()], now);
         Self {
             index,

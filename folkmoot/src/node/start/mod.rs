@@ -235,6 +235,7 @@ fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setu
     setup.repairs_files = true;
     setup.audits = true;
     let mut member = Member::new(settings, setup, now());
+    member.group_mut().enable_entry_batches();
     follow_secrets(&mut member, mesh, now());
     seeds::dial(mesh, &config.leaders, remembered);
     member

@@ -1,6 +1,7 @@
 //! Whole group state machines on a simulated network: no socket, no clock. The schedule decides everything.
 
 mod cases;
+mod entries;
 mod homes;
 mod names;
 mod races;

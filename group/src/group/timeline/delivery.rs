@@ -11,7 +11,7 @@ use super::query::{Lookup, message_of};
 use super::recent::Recent;
 use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
-use crate::event::{self, Event};
+use crate::event::Event;
 use crate::extension::{self, Extension};
 use crate::fold::is_step;
 use crate::group::outbox::Outbox;
@@ -145,11 +145,11 @@ impl Delivery {
             if !Body::is_line(&say.body) {
                 entries.extend(own_entry(index, &say));
             } else if waited || !is_earlier {
-                emit_entries(std::mem::take(&mut entries), outbox);
+                outbox.emit_entries(std::mem::take(&mut entries));
                 outbox.emit(Event::Confirmed { id: say.id, index });
             }
         }
-        emit_entries(entries, outbox);
+        outbox.emit_entries(entries);
     }
 
     /// Takes back all lines that have no place any more, now that the log has reached a place. The application knows
@@ -252,12 +252,6 @@ impl Delivery {
         let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
         history.take_back(lines.clone(), now);
         Batch::gather(lines).into_iter().for_each(|lines| self.keep(lines, outbox));
-    }
-}
-
-fn emit_entries(entries: Vec<event::Entry>, outbox: &mut Outbox) {
-    if let Some(news) = News::of_entries(entries) {
-        outbox.emit_all(news);
     }
 }
 

@@ -262,6 +262,7 @@ impl Processes {
             }
         }
         let mut member = Member::new(settings, setup, now);
+        member.group_mut().enable_entry_batches();
         member.handle_secrets(self.secrets(), now);
         if self.founders.is_some() && workload.program != Program::None {
             member.request_guard();
