@@ -310,7 +310,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
         Ok(Reply::Removed { id, notice, name, .. }) => {
             format!(
-                "{} is removed (`folkmoot allow {id}` lets it back in, as does @allow in the chat); {notice}",
+                "{} is removed (@allow {id} lets it back in, or `folkmoot allow` with that id); {notice}",
                 escape(name)
             )
         }

@@ -173,12 +173,9 @@ pub(crate) fn status(
     rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status, details));
-    rows.extend(status.barred.iter().map(|barred| {
-        [
-            "removed".to_owned(),
-            format!("{}: to let it back in, use `folkmoot allow` or @allow {}", barred.name, barred.id),
-        ]
-    }));
+    rows.extend(
+        status.barred.iter().map(|barred| ["removed".to_owned(), format!("{}: @allow {}", barred.name, barred.id)]),
+    );
     rows.extend(gateway.map(|address| ["gateway".to_owned(), address.to_string()]));
     let direct = status.links.iter().filter(|link| link.through.is_none()).count();
     rows.push(["links".to_owned(), format!("{direct} of {}", status.links.len())]);

@@ -204,7 +204,7 @@ voters     3
 quorum     yes
 secret     aaaa-aaaa, which all members accept
 secret     aeaq-caib, which 3 of 4 members accept
-removed    Eve: to let it back in, use `folkmoot allow` or @allow 01890a5d-ac96-774b-bcce-b302099a8059
+removed    Eve: @allow 01890a5d-ac96-774b-bcce-b302099a8059
 gateway    127.0.0.1:9000
 links      2 of 3
   Carol    0.212 ms
