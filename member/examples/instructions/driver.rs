@@ -37,7 +37,6 @@ impl Driver {
         let id = settings.me.id;
         let timeout = settings.timeout;
         let mut member = Member::new(settings, setup, now);
-        member.group_mut().enable_entry_batches();
         member.handle_secrets(vec![chat::SecretTag::default()], now);
         Self {
             index,

@@ -234,8 +234,8 @@ fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setu
     let settings = Settings { me, name, seeds, join_timeout, heartbeat, timeout, seed, memory, disk };
     setup.repairs_files = true;
     setup.audits = true;
+    setup.batches_entries = true;
     let mut member = Member::new(settings, setup, now());
-    member.group_mut().enable_entry_batches();
     follow_secrets(&mut member, mesh, now());
     seeds::dial(mesh, &config.leaders, remembered);
     member
