@@ -70,7 +70,7 @@ class Contents(PackagesCase):
 
     def test_the_python_readmes_first_example_runs_alone(self):
         network, programs = self.namespace(), self.work / "venv/bin"
-        self.follow_recipe("venv")
+        self.follow_recipe("python3 -m venv")
         example = examples("clients/python/README.md", "python")[0]
         bot = self.start(network, programs / "python", "-c", example, stdout=subprocess.PIPE, text=True)
         self.assertTrue(select.select([bot.stdout], [], [], PATIENCE)[0])
