@@ -67,11 +67,15 @@ fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
     place_of(alice, &alice.say("oops"));
     alice.ask(json!({"do": "retract", "message": password}));
     let bob = mesh.join("bob");
+    // The leader's welcome shows bob the latest messages before his snapshot arrives, so wait for the snapshot first.
+    eventually_within(6 * PATIENCE, "bob gets a snapshot", || {
+        let reply = bob.ask(json!({"do": "history", "from": 1, "limit": 1}));
+        reply["first"].as_u64() > Some(2)
+    });
     eventually_within(6 * PATIENCE, "bob lacks the password", || {
         let entries = &bob.ask(json!({"do": "history", "last": 2}))["entries"];
         entries[0]["text"] == "hello" && entries[1]["text"] == "oops"
     });
-    assert!(bob.ask(json!({"do": "history", "from": 1, "limit": 1}))["first"].as_u64() > Some(2), "it had a snapshot");
 }
 
 /// Appends more entries than a member keeps in memory. They are a program's own, which nobody has to print or parse.
