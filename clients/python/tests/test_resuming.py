@@ -90,6 +90,20 @@ class ResumingTest(GroupCase):
         self.assertEqual([event["id"] for event in log.of("confirmed")], list(said))
         self.assertEqual([event for event in log.events if event.get("earlier")] + log.of("bye") + log.of("error"), [])
 
+    async def test_no_missed_message_is_skipped_while_the_member_is_still_catching_up(self):
+        # The program asks again at once, so that it reaches the member before that has caught up.
+        self.enterContext(mock.patch("folkmoot._restarts.RETRY_SECONDS", 0.001))
+        log = await self.listen()
+        await log.confirms(await self.alice.say("live"))
+        # A returning member gets the latest messages at once. These are so long that the older ones take a while.
+        missed = [f"missed {number} {'.' * 4000}" for number in range(2000)]
+        async with self.away(signal.SIGTERM):
+            for text in missed:
+                await self.alice.say(text)
+        await log.confirms(await self.alice.say("the end"))
+        self.assertEqual(len(log.texts()), len(missed) + 2)
+        self.assertEqual(log.texts(), ["live", *missed, "the end"])
+
     async def test_a_missed_message_has_the_fields_of_a_live_one(self):
         await self.alice.create_room("db")
         log = await self.listen()

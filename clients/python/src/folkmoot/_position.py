@@ -16,6 +16,9 @@ MAX_LANDMARKS = 10
 # The most messages that are read at once. The program can handle each page while the next is read.
 PAGE_MESSAGES = 500
 
+# An index that no history reaches. Asking for what comes before it leaves out only the unconfirmed messages.
+BEYOND_THE_END = 2**53
+
 # The fields that an entry of the history has, but an event does not.
 ENTRY_FIELDS = ("index", "original", "mention")
 
@@ -76,6 +79,8 @@ class Position:
 
         Raises `Gap` if the member cannot supply it, and `Ended` if it may be able to once it has caught up.
         """
+        if await is_catching_up(member):
+            raise Ended("the member has not caught up yet")
         start = await self._find_start(member, status["confirmed"])
         async for entry in read_history(member, start):
             event = {"event": "message", "at": status["at"]}
@@ -112,6 +117,18 @@ class Position:
         self._messages[name] = message
         if len(self._messages) > MAX_REMEMBERED:
             self._messages.popitem(last=False)
+
+
+async def is_catching_up(member: Connection) -> bool:
+    """Returns True while the member's history has a hole.
+
+    A member that rejoins gets the latest messages first, and then fetches those in between. Until it has them, it
+    shows messages beyond the index that it has confirmed itself, and a reader would skip the others without noticing.
+    """
+    latest = await member.ask("history", before=BEYOND_THE_END, last=1)
+    # The status comes second, so that a message which has only just been confirmed does not look like a hole.
+    status = await member.ask("status")
+    return any(entry["index"] and entry["index"] > status["confirmed"] for entry in latest["entries"])
 
 
 async def read_history(member: Connection, start: int) -> AsyncIterator[Event]:
