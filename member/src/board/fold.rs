@@ -122,22 +122,21 @@ impl Input {
 
         let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
         let newer_resolutions = self.newer_resolutions(&firing, table);
-        let mut is_outdated = false;
+        let mut may_be_outdated = false;
         for alert in firing {
             // Only a resolution can have more than one identity.
             let identity = &alert.identities[0];
             let mut row = self.row_for(identity, table);
-            if row.is_late_retry(&self.stamp, alert.started_at, chat) {
-                // The row keeps the message, so that a pager can see that it has opened nothing.
-                row.insert_in_order(self.stamp, Effect::Ends);
-                is_outdated = true;
-            } else {
-                self.fire(alert, room, &mut row);
-                // These would have ended the alert if this message had come in time.
-                for resolution in &newer_resolutions {
-                    if resolution.identity.overlaps(identity) {
-                        row.insert_in_order(resolution.stamp, Effect::Ends);
-                    }
+            if row.may_be_late_retry(&self.stamp, alert.started_at) {
+                may_be_outdated = true;
+            }
+            // Even a possible retry opens the alert. If the alert has really come back, the sender will not mention it
+            // again for hours, so one page too many is the safer mistake.
+            self.fire(alert, room, &mut row);
+            // These would have ended the alert if this message had come in time.
+            for resolution in &newer_resolutions {
+                if resolution.identity.overlaps(identity) {
+                    row.insert_in_order(resolution.stamp, Effect::Ends);
                 }
             }
             table.put(row, chat);
@@ -151,7 +150,7 @@ impl Input {
         }
         // Some messages list all that fires in their scope, and so end the alerts that they omit. An outdated one also
         // omits the alerts that have begun since, which says nothing about them.
-        if !is_outdated {
+        if !may_be_outdated {
             for identity in &report.superseded {
                 self.resolve(identity, None, table, chat);
             }

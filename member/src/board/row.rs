@@ -38,7 +38,7 @@ pub(crate) const FRESH_FOR: Duration = Duration::from_secs(24 * 3600);
 /// the same outage up to one evaluation apart, which is a minute by default.
 const CLEARLY_LATER: Duration = Duration::from_secs(90);
 
-/// How long after the sender's resolution a firing of the same outage is taken for a retry that has come late.
+/// How long after the sender's resolution a firing of the same outage may be a retry that has come late.
 const LATE_RETRY: Duration = Duration::from_secs(60);
 
 /// An alert's scope and id. The scope comes first, so that the alerts that can affect each other are neighbours in a
@@ -211,24 +211,20 @@ impl Row {
         started_at.saturating_since(known_start) > CLEARLY_LATER
     }
 
-    /// Returns true if the sender has resolved this very outage a moment before its firing arrives.
-    pub(super) fn is_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>, chat: &Chat) -> bool {
-        // Only the sender's time of the start can tell a retry from a new outage.
+    /// Returns true if the sender has resolved this very outage a moment before its firing arrives. The firing is then
+    /// either a late retry of an older post, or the alert has really come back. Nothing in the post tells which.
+    pub(super) fn may_be_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>) -> bool {
+        // Without the sender's time of the start, nothing suggests that it is the same outage.
         if started_at.is_none() {
             return false;
         }
+        // The resolution need not be the last post, because the sender retries at each member separately.
         let earlier = &self.posts[..self.position_for(firing)];
-        for end in earlier.iter().rev().take_while(|post| !post.fires()) {
-            let resolves_same_outage = end.effect == Effect::Resolves && end.started_at == started_at;
-            // If the resolution seems to be the later one, two members' clocks disagree, and nobody knows how much time
-            // has passed.
-            let is_recent =
-                end.stamp.sent_at <= firing.sent_at && firing.sent_at.saturating_since(end.stamp.sent_at) <= LATE_RETRY;
-            if resolves_same_outage && is_recent && !end.stamp.is_retracted(chat) {
-                return true;
-            }
-        }
-        false
+        earlier.iter().any(|post| {
+            let resolves_same_outage = post.effect == Effect::Resolves && post.started_at == started_at;
+            let is_recent = firing.sent_at.saturating_since(post.stamp.sent_at) <= LATE_RETRY;
+            resolves_same_outage && is_recent
+        })
     }
 
     /// Returns true if its last post fires, and nobody has retracted that message.

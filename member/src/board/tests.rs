@@ -139,21 +139,18 @@ fn a_post_without_a_start_continues_the_outage() {
 }
 
 #[test]
-fn a_firing_is_ignored_only_just_after_the_sender_has_resolved_the_same_start() {
+fn a_firing_after_a_resolution_opens_an_untaken_alert_even_with_the_same_start() {
     let omission = "**[RESOLVED] B**";
-    for (end, minute, start, is_open) in [
-        (&*since(Resolved, 0), 3, 0, false),
-        (&*since(Resolved, 0), 4, 0, true),
-        (&*since(Resolved, 0), 3, 1, true),
-        ("**[RESOLVED] A**", 3, 0, true),
-        (omission, 3, 0, true),
-    ] {
-        let mut log = Log::new();
-        log.post(1, "group", &since(Firing, 0));
-        log.post(2, "group", end);
-        assert_eq!(log.open(), [""; 0], "{end}");
-        log.post(minute, "group", &since(Firing, start));
-        assert_eq!(log.open() == ["A"], is_open, "{end}, then at minute {minute} with a start {start} s later");
+    for end in [&*since(Resolved, 0), "**[RESOLVED] A**", omission] {
+        for minute in [2, 3, 4] {
+            let mut log = Log::new();
+            let first = log.post(1, "group", &since(Firing, 0));
+            log.reply(1, "ana", first, "[+] ack");
+            log.post(2, "group", end);
+            assert_eq!(log.open(), [""; 0], "{end}");
+            log.post(minute, "group", &since(Firing, 0));
+            assert_eq!(log.open(), ["A"], "{end}, then a firing at minute {minute}");
+        }
     }
 }
 
@@ -173,8 +170,14 @@ fn a_late_retry_ends_no_alert_that_has_begun_since() {
     let mut log = Log::new();
     log.post(1, "group", &since(Firing, 0));
     log.post(2, "group", &format!("**1 firing, 1 resolved**\n**[FIRING] B**\n{}", since(Resolved, 0)));
-    log.post(3, "group", &since(Firing, 0));
-    assert_eq!(log.open(), ["B"]);
+    // The sender retries at each member.
+    for _member in 0..2 {
+        log.post(3, "group", &since(Firing, 0));
+        assert_eq!(log.open(), ["A", "B"]);
+    }
+    // This is too late for a retry, so the omission counts.
+    log.post(4, "group", &since(Firing, 0));
+    assert_eq!(log.open(), ["A"]);
 }
 
 #[test]

@@ -110,7 +110,7 @@ impl<'a> NewsFilter<'a> {
         }
         if self.rounds.is_none() {
             // Without repeats, every message pages, unless it would mislead.
-            !posts.any(|post| self.would_mislead(alert, post))
+            !posts.any(|post| self.would_mislead(post))
         } else if alert.is_open() {
             posts.any(|post| self.is_unheard_outage(post))
         } else {
@@ -120,13 +120,9 @@ impl<'a> NewsFilter<'a> {
     }
 
     /// Returns true if a page about a post would give the person a state that is known to be over.
-    fn would_mislead(&self, alert: &Reported, post: PostInRow<'_>) -> bool {
+    fn would_mislead(&self, post: PostInRow<'_>) -> bool {
         let PostInRow { row, index } = post;
         let fires = row.posts[index].fires();
-        // The table does not count a firing that is only the sender's late retry, after its own resolution.
-        if alert.is_open() && !fires {
-            return true;
-        }
         // The person may already have had a later message, in which the alert has the other state.
         row.posts[index..].iter().any(|later| later.fires() != fires && self.is_closed(later.stamp.id))
     }
