@@ -67,13 +67,10 @@ pub(super) fn add(group: &mut Value, has_starts: bool, draft: &mut Draft) -> Vec
     }
     draft.line(&message);
     if let Ok(count @ 1..) = take(group, "truncatedAlerts").parse::<u64>() {
-        // A group has this status only if none of its alerts fires, so the post may end those that it omits.
-        if common.eq_ignore_ascii_case("resolved") && alerts.iter().all(|alert| alert.is_resolved) {
-            draft.line(&format!("The sender lists only some, and {count} more are resolved too."));
-        } else {
-            draft.line(&format!("{LEFT_OUT} {count} more."));
-            structure.push(draft.last_line());
-        }
+        // This line keeps the post from ending the alerts that it omits. They may fire even if the group's status is
+        // `resolved`, because the sender cuts the list first, and works out the status from what remains.
+        draft.line(&format!("{LEFT_OUT} {count} more."));
+        structure.push(draft.last_line());
     }
     let mut details = Draft::default();
     alerts.iter().for_each(|alert| details.line(&alert.detailed));

@@ -70,13 +70,17 @@ fn only_a_post_with_a_group_key_says_when_its_outages_began() {
 }
 
 #[test]
-fn a_truncated_post_ends_the_alerts_that_it_omits_only_if_its_group_is_resolved() {
-    for (status, ends_the_others) in [("resolved", true), ("firing", false)] {
-        let mut body = group("resolved", &["db1"]);
-        body["status"] = json!(status);
-        body["truncatedAlerts"] = json!(2);
-        let superseded = report(&post(Hints::default(), &body.to_string())).superseded;
-        assert_eq!(!superseded.is_empty(), ends_the_others, "{status}");
+fn a_truncated_post_ends_only_the_alerts_that_it_names() {
+    for hosts in [&["db1"][..], &["db1", "db2"]] {
+        for status in ["resolved", "firing"] {
+            for left_out in [0, 2] {
+                let mut body = group(status, hosts);
+                body["truncatedAlerts"] = json!(left_out);
+                let report = report(&post(Hints::default(), &body.to_string()));
+                assert_eq!(report.alerts.len(), hosts.len(), "{body}");
+                assert_eq!(report.superseded.is_empty(), left_out > 0, "{body}");
+            }
+        }
     }
 }
 
