@@ -9,8 +9,11 @@ import { make } from './dom.js';
 import { keepMarks } from './emphasis.js';
 import { prose } from './syntax.js';
 
-/** The indentation and the sign with which a line of a list or a quote begins. */
-const MARKER = /^( {0,12})([-*•>]|\d{1,9}[.)])(?: |(?=\r?\n))/;
+/**
+ * The indentation and the sign with which a line of a list or a quote begins. Markdown's other signs stay text: `* ` also
+ * begins an action from `/me` or a line of a crontab, and a list would change `1)` or `01.` to `1.`.
+ */
+const MARKER = /^( {0,12})([->]|[1-9]\d{0,8}\.)(?: |(?=\r?\n))/;
 
 /** A line that shows a text to be a diff, in which a minus is no bullet. */
 const DIFF = /^(\+ |@@ )/;

@@ -25,6 +25,17 @@ fn lists_quotes_and_named_links_are_shown_as_such() {
 }
 
 #[test]
+fn a_line_with_any_other_sign_of_a_list_stays_as_it_was_written() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open(alice, DESK) else { return };
+    for text in ["* alice is getting coffee", "* * * * * /usr/bin/job", "*/5 * * * * job", "1) first", "007. Bond"] {
+        alice.say(text);
+        browser.shows(text);
+    }
+}
+
+#[test]
 fn hostile_markdown_stays_text_and_a_link_reveals_its_host() {
     let mesh = mesh(&["alice"]);
     let alice = mesh.peer("alice");
