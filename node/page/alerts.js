@@ -7,7 +7,7 @@
 import { authorOf } from './calls.js';
 import { sleep } from './clock.js';
 import { $, ask, entitle, make } from './dom.js';
-import { gistText } from './gist.js';
+import { shortFormOf } from './gist.js';
 import { excerpt } from './markup.js';
 import { askPermission, canNotify, notify, obstacle } from './notifications.js';
 import { bodyOf, roomOf } from './rooms.js';
@@ -37,15 +37,6 @@ const isOn = setting => localStorage.getItem(setting) === 'on';
 const turn = (setting, on) => localStorage.setItem(setting, on ? 'on' : '');
 
 /**
- * Returns the beginning of a message or, for an alert with labels, its meaning.
- * @param {Message} message
- */
-function essenceOf(message) {
-  const gist = message.alert?.alerts?.[0];
-  return excerpt(gist ? `[${gist.state.toUpperCase()}] ${gistText(gist)}` : bodyOf(message));
-}
-
-/**
  * Alerts the person to a call.
  * @param {Message} message
  * @param {boolean} [silent] true if it only takes the place of an earlier notification
@@ -54,7 +45,7 @@ export async function raise(message, silent) {
   if (isOn('sound') && !silent) check('sound').then(chime);
   if (!isOn('notify')) return;
   // A locked screen shows notifications, so they leave out private text. No person's name has a space.
-  const body = message.to ? 'A private message' : essenceOf(message);
+  const body = message.to ? 'A private message' : excerpt(shortFormOf(message) ?? bodyOf(message));
   const title = `${authorOf(message)}${message.hook ? ' (hook)' : ''}${message.room ? ` in #${message.room}` : ''}`;
   broken.notify = !(await notify(title, { body, tag: message.id, data: message.to ? null : roomOf(message), ...(silent && { silent }) }));
   display();

@@ -71,10 +71,10 @@ async function refresh() {
 }
 
 /**
- * Names an alert by its headline, unless that is so full of labels that it was cut.
+ * Names an alert by its short form. One without labels has only a headline.
  * @param {ListedAlert} alert
  */
-const nameOf = alert => (alert.name && alert.headline.endsWith('…') ? gistText({ ...alert, summary: '' }) : visible(alert.headline));
+const nameOf = alert => (alert.name ? gistText(alert) : visible(alert.headline));
 
 /** @param {string} id */
 function describe(id) {

@@ -95,7 +95,7 @@ async function run(command) {
   const { shown, room } = await runInTurn(command);
   // A late reply must not take somebody out of a private conversation.
   const switches = room !== undefined && /^\s*[@/]room\s+(?!archive\s)\S/i.test(command.line) && !tab.draft.to;
-  if (!switches) return shown && answer(shown);
+  if (!switches) return shown && answer(shown, false, command.line);
   if (room && !exists(room.name)) updateRoom(room);
   return open(null, room?.name ?? MAIN);
 }
@@ -162,7 +162,7 @@ function giveBack(draft, error) {
   const isOpen = keyOf(draft.to) === keyOf(tab.draft.to) && draft.room === tab.draft.room;
   const readers = isOpen ? '' : `To ${draft.to?.name ?? audienceOf(roomOf(draft))}: `;
   if (draft.editing) toEnd();
-  answer(readers + reason(error), true);
+  answer(readers + reason(error), true, draft.text);
   if (!isBack && !(tab.unverified && isPrivate(draft))) answer(`You wrote:\n${draft.text}`, true);
   if (error instanceof Withheld) error.next?.();
   return isBack;
@@ -223,8 +223,8 @@ function remember({ text: line, to }) {
  * @param {string} yes
  */
 async function retract(id, question, yes) {
-  const what = 'It leaves the page, the history, search and export at every current member. Disks, log files, terminals and ' +
-    'members of version 0.1.0 keep the text, so change any password in it.';
+  const what = 'It leaves the page, the history, search and export at every current member. Phones, terminals, log files, ' +
+    'members of version 0.1.0 and the disks of present and later members can still have the text, so change any password in it.';
   if (!(await ask(question, [quote(make('p', { className: 'quote' }), id), make('p', {}, what)], yes))) return;
   const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);

@@ -9,7 +9,7 @@ import { isOwn } from './calls.js';
 import { sleep } from './clock.js';
 import { $, make, warn } from './dom.js';
 import {
-  arrive, away, crown, endVisit, hostOf, isMe, look, me, members, noteRenewals, personOf, recall, reset, see, showPeople, visits,
+  arrive, away, crown, endVisit, hostOf, isMe, look, me, members, noteRenewals, personOf, recall, reset, see, showPeople, site, visits,
 } from './group.js';
 import { confirm, lineIds, lineOf } from './lines.js';
 import { amend, announce, answer, catchUp, hear, refresh, retract } from './log.js';
@@ -142,10 +142,13 @@ const handlers = {
   },
   /**
    * @param {{ person: string, guest: boolean, away: string[], account?: string | null, moderator?: boolean, devices?: boolean,
-   *   successors?: Record<string, string> }} event
+   *   successors?: Record<string, string>, public_url?: string | null }} event
    */
-  you({ person, guest, away: absent, account, moderator = false, devices = false, successors = {} }) {
+  you({ person, guest, away: absent, account, moderator = false, devices = false, successors = {}, public_url }) {
     noteRenewals(successors);
+    site.publicUrl = public_url ?? '';
+    // The owner's token stays in its tab, so a link to a page that nobody else can reach would work nowhere.
+    document.body.classList.toggle('unshared', !guest && !public_url);
     Object.assign(me, { person, account: account ?? '', isOwner: !guest, isModerator: moderator, hasRecord: devices });
     openReading(person);
     review();

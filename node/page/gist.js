@@ -1,6 +1,6 @@
 // What an alert with labels means: its severity, name, place and summary. The member chooses these parts.
 
-/** @import { Alert, Gist } from './api.js' */
+/** @import { Alert, Gist, Message } from './api.js' */
 /** @import { Child } from './dom.js' */
 import { make } from './dom.js';
 import { written } from './markup.js';
@@ -18,12 +18,26 @@ const URGENCIES = ['high', 'unknown', 'medium', 'low'];
 export const rankOf = ({ urgency = 'unknown' }) => URGENCIES.indexOf(urgency);
 
 /**
- * Returns a gist as one line of text, for a notification or a screen reader.
+ * Returns an alert's short form as one line of text, in the words of the console and of a page on a phone.
  * @param {Partial<Gist>} gist
  */
-export function gistText({ severity, name = '', place, summary, labels = [] }) {
-  const title = [severity, name, place && `on ${place}`].filter(Boolean).join(' ');
-  return visible([summary ? `${title}: ${summary}` : title, ...labels].join(' · '));
+export function gistText({ severity, name = '', place_label, place, summary, labels = [] }) {
+  let text = severity ? `${severity} ${name}` : name;
+  if (place) text += ` (${place_label}=${place})`;
+  if (summary) text += `: ${summary}`;
+  if (labels.length) text += ` · ${labels.join(', ')}`;
+  return visible(text);
+}
+
+/**
+ * Returns the short form of a message's most urgent alert, or undefined if it has no alerts with labels.
+ * @param {Message} message
+ */
+export function shortFormOf({ alert }) {
+  if (!alert?.alerts) return undefined;
+  const [first] = alert.alerts;
+  const heading = alert.alerts.length > 1 && alert.heading ? `${visible(alert.heading)}: ` : '';
+  return `[${first.state.toUpperCase()}] ${heading}${gistText(first)}`;
 }
 
 /**

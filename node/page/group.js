@@ -25,6 +25,9 @@ export const away = new Set();
 /** This page's person. `account` is their reserved name, and `hasRecord` is true if the member keeps their devices in step. */
 export const me = { person: '', name: '', account: '', isOwner: false, isModerator: false, hasRecord: false };
 
+/** The address at which other machines open this member's page. It is empty if they cannot. */
+export const site = { publicUrl: '' };
+
 export const mayModerate = () => me.isOwner || me.isModerator;
 
 /** @type {(() => void)[]} */

@@ -23,6 +23,12 @@ const STEP = 100;
 /** The distance from an end of the window at which more is loaded, in pixels. */
 const NEAR = 600;
 
+/** Finds what shows a text to be a table or a QR code, which line breaks would destroy. */
+const COLUMNS = /\S {2,}\S|[▀▄█]/;
+
+/** The commands whose answers name alerts. */
+const ALERT_COMMAND = /^\s*[@/](ack|alerts)(\s|$)/i;
+
 const log = $('#log'), scroll = $('#scroll');
 
 /** @type {(element: HTMLElement) => boolean} */
@@ -126,9 +132,13 @@ export function announce(...content) {
 /**
  * Shows the answer to a command, or a complaint.
  * @param {string} text
+ * @param {boolean} [isWrong]
+ * @param {string} [typed] the line that it answers
  */
-export function answer(text, isWrong = false) {
+export function answer(text, isWrong = false, typed = '') {
   const element = make('li', { className: isWrong ? 'answer wrong' : 'answer' }, make('pre', { tabIndex: 0 }, visible(text)));
+  element.classList.toggle('columns', COLUMNS.test(text));
+  element.classList.toggle('about-alerts', ALERT_COMMAND.test(typed));
   if (divert(element)) return;
   addNote({ at: memberTime(), element }, [openRoom]);
   append({ at: memberTime(), element });
@@ -148,6 +158,10 @@ export function clearAnswers() {
  * @param {string} [by] the member who took down somebody else's message
  */
 export function retract(id, by) {
+  // An answer may name an alert of any room, even one whose message is not loaded.
+  const message = lineOf(id)?.message;
+  const mayBeAlert = !message || message.hook;
+  if (mayBeAlert && dropAnswers('.about-alerts')) arrange();
   drop(id);
   erase(id, by);
   const gap = gapOf(id);

@@ -5,7 +5,7 @@ import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
 import { authorOf, callingLines, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
-import { gistsOf, titleOf } from './gist.js';
+import { gistsOf, shortFormOf, titleOf } from './gist.js';
 import { mayModerate, members, personOf } from './group.js';
 import { excerpt, formatted } from './markup.js';
 import { ACK, reactionRow } from './reactions.js';
@@ -91,7 +91,7 @@ function actionsOn({ to, file, alert }, own) {
   if (to) return [];
   const buttons = [action('reply', 'Reply'), action('react', 'React')];
   // A firing alert has this button in plain sight.
-  if (alert && !alert.state) buttons.push(action('toggle', 'Ack', ACK));
+  if (alert && !alert.state) buttons.push(action('toggle', 'Take', ACK));
   buttons.push(action('link', 'Copy link'));
   if (own && !file) buttons.push(action('edit', 'Edit'));
   if (own) buttons.push(action('retract', 'Retract'));
@@ -247,8 +247,9 @@ export function quote(element, id) {
     if (element.dataset.quote !== id) return;
     if (!quoted) return element.replaceChildren(absence(id));
     element.dataset.quote = quoted.id;
+    element.classList.toggle('short-form', Boolean(quoted.alert?.alerts));
     if (isOwn(quoted)) element.closest('.line:not(.own)')?.classList.add('calls');
-    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(bodyOf(quoted))}`);
+    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(shortFormOf(quoted) ?? bodyOf(quoted))}`);
   });
   return element;
 }

@@ -1,6 +1,7 @@
 // The link to a message. It holds no credential, so it opens the message only in a browser that is signed in.
 
 import { ask } from './dom.js';
+import { me, site } from './group.js';
 import { THIS_PAGE } from './identity.js';
 import { copyableLink } from './links.js';
 import { answer } from './log.js';
@@ -19,6 +20,9 @@ const CONFIRMING = 1500;
  */
 export const messageIn = ({ search }) => new URLSearchParams(search).get('message')?.slice(0, MAX_ID);
 
+/** Returns the address at which others are signed in. The owner comes by one that works only on the member's machine. */
+const sharedPage = () => (me.isOwner && site.publicUrl ? site.publicUrl : THIS_PAGE);
+
 /** @param {string} id */
 async function open(id) {
   if (await lookUp(id)) await leaveFor(id);
@@ -35,7 +39,7 @@ export async function openLinkedMessage() {
 }
 
 onAction('link', async ({ id }, pressed) => {
-  const url = `${THIS_PAGE}?message=${id}`;
+  const url = `${sharedPage()}?message=${id}`;
   // Pages on plain HTTP have no clipboard object.
   const isCopied = await navigator.clipboard?.writeText(url).then(() => true, () => false);
   if (!isCopied) return ask('The link to this message', [copyableLink(url)]);
@@ -46,7 +50,8 @@ onAction('link', async ({ id }, pressed) => {
 // A new tab would not have the owner's token.
 document.addEventListener('click', event => {
   const link = event.target instanceof Element && event.target.closest('a');
-  const id = link && link.href.startsWith(`${THIS_PAGE}?`) && !link.hash && messageIn(link);
+  const isForThisChat = link && [THIS_PAGE, sharedPage()].some(page => link.href.startsWith(`${page}?`));
+  const id = isForThisChat && !link.hash && messageIn(link);
   if (!id || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   link.closest('dialog')?.close();

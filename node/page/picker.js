@@ -75,7 +75,7 @@ function pick(message, opener) {
   /** @param {string} emoji */
   const choose = emoji => toggle(message, emoji).then(() => picker.close(), error => ($('#picker .wrong').textContent = reason(error)));
   $('#picker div').replaceChildren(...[...COMMON, ACK].map(value =>
-    Object.assign(button(value === ACK ? 'Ack' : value, () => choose(value)), { value, ariaPressed: String(hasGiven(message, value)) })));
+    Object.assign(button(value === ACK ? 'Take' : value, () => choose(value)), { value, ariaPressed: String(hasGiven(message, value)) })));
   // A touch screen has no tooltips that would tell who has reacted.
   $('#picker ul').replaceChildren(...[...reactionsTo(message)].flatMap(rowsOf));
   $('#picker .wrong').textContent = '';

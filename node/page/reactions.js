@@ -143,10 +143,21 @@ function fillRow(row, message) {
   const before = [...row.querySelectorAll('button')];
   const hadFocus = row.contains(document.activeElement);
   const shown = [...reactionsTo(message)].filter(([emoji, given]) => given.length || (emoji === ACK && message.alert?.state === 'firing'));
-  const verb = message.firing && !row.matches('.taken') ? 'Ack' : 'Taken';
+  const verb = takenWords(message, row);
   setChildren(row, shown.map(([value, given]) =>
     describe(before.find(chip => chip.value === value) ?? make('button', { name: 'toggle', value }), given, message, verb)));
   if (hadFocus && !row.contains(document.activeElement)) row.closest('li')?.focus({ preventScroll: true });
+}
+
+/**
+ * Returns what stands before "by ana". That is plain "Taken" only if no alert of the message may still need somebody.
+ * @param {Message} message
+ * @param {Element} row
+ */
+function takenWords({ firing }, row) {
+  if (!firing || row.matches('.taken')) return 'Taken';
+  // A single alert that was taken is open again if it has gone on firing for hours.
+  return firing.length > 1 ? 'Partly taken' : 'Was taken';
 }
 
 /**
@@ -168,7 +179,7 @@ function describe(chip, given, message, verb) {
   chip.dataset.verb = verb;
   chip.title = title;
   if (chip.value === ACK) {
-    chip.replaceChildren(...(people ? [`${verb} by ${people} `, when(given[0].sent_at)] : ['Ack']));
+    chip.replaceChildren(...(people ? [`${verb} by ${people} `, when(given[0].sent_at)] : ['Take']));
   } else {
     chip.textContent = `${chip.value} ${given.length}`;
     chip.setAttribute('aria-label', `${chip.textContent}: ${people}`);

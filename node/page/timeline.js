@@ -57,7 +57,12 @@ export function addNote(item, rooms) {
   if (notes.length > MAX_NOTES) notes.shift()?.element.remove();
 }
 
-export const dropAnswers = () => (notes = notes.filter(({ element }) => !element.matches('.answer')));
+/** Forgets the answers that match a selector, and returns true if there were any. */
+export function dropAnswers(selector = '.answer') {
+  const countBefore = notes.length;
+  notes = notes.filter(({ element }) => !element.matches(selector));
+  return notes.length < countBefore;
+}
 
 /** @param {Line} line one that leaves the window for good */
 export function addGap({ at, message }) {

@@ -47,7 +47,7 @@ fn a_message_with_an_untaken_alert_does_not_look_taken() {
     fire(&hook, alice, &[("Disk", "@alice"), ("Lag", "@bob")]);
     click(&browser, ".offer");
     browser.shows("Still open: Lag");
-    browser.shows("Ack by alice");
+    browser.shows("Partly taken by alice");
     fire(&hook, alice, &[("Disk", "@alice"), ("Lag", "@bob"), ("Load", "@bob")]);
     until_count(&browser, "2 open");
     assert_eq!(browser.run("return document.querySelector('#log').innerText.includes('Taken')"), false);

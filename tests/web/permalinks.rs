@@ -66,7 +66,7 @@ fn the_link_of_a_bundle_leads_to_its_most_urgent_alert() {
 
 #[test]
 fn a_copied_link_has_no_credential_and_leads_back_to_its_message() {
-    let mesh = mesh(&["alice"]);
+    let mesh = durable_mesh_with(&["alice"], |launch, _| launch.with("--web-name", "chat.localhost"));
     let alice = mesh.peer("alice");
     create(alice, &["db"]);
     let id = alice.say("the runbook");
@@ -78,7 +78,8 @@ fn a_copied_link_has_no_credential_and_leads_back_to_its_message() {
     );
     browser.until("window.copied");
     let url = browser.run("return copied").as_str().unwrap().to_owned();
-    assert!(url.ends_with(&format!(":{}/?message={id}", Visitor::owner(alice).port())), "{url}");
+    // The owner's own address is `localhost`, where nobody else is signed in.
+    assert_eq!(url, format!("http://chat.localhost:{}/?message={id}", Visitor::owner(alice).port()));
 
     alice.say(&format!("see {url}"));
     click(&browser, "#log .bubble a");

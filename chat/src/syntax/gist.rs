@@ -181,12 +181,16 @@ impl<'a> Neighbours<'a> {
         Self { shared_labels }
     }
 
-    /// Returns one of the alerts with only the labels that tell it from its neighbours, or that name what is broken.
+    /// Returns an alert with only the labels that tell it from its neighbours, or that name what is broken.
     pub fn tell_apart(&self, gist: &Gist) -> Gist {
+        let shared = self.shared_labels.get(&gist.name_and_place());
+        let tells_apart = |label: &String| match shared {
+            Some(shared) => !shared.contains(&label),
+            // It is not among these alerts, and none of them looks like it.
+            None => false,
+        };
         let mut reduced = gist.clone();
-        if let Some(shared) = self.shared_labels.get(&gist.name_and_place()) {
-            reduced.labels.retain(|label| names_broken_object(label) || !shared.contains(&label));
-        }
+        reduced.labels.retain(|label| names_broken_object(label) || tells_apart(label));
         reduced
     }
 }

@@ -58,6 +58,10 @@ pub struct Headline {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heading: Option<String>,
+    /// One line for a person. Unlike `text`, it has an alert's summary, and only the labels that matter.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub short_form: String,
 }
 
 /// One alert of a message, as a card shows it.
@@ -93,9 +97,12 @@ impl Headline {
 
         let text = text_of_untaken(&outline, &annotation.untaken).unwrap_or(overall_text);
         let firing = firing_alerts(&outline).map(|alert| alert.identities[0].id).collect();
-        let alerts = shown_alerts(&outline);
+        let mut alerts = shown_alerts(&outline);
         let heading = if alerts.is_empty() { None } else { heading_of(&outline) };
-        Self { state, text, series, instance, firing, alerts, heading }
+        let short_form =
+            short_form_of(&alerts, heading.as_deref(), &annotation.untaken).unwrap_or_else(|| text.clone());
+        alerts.truncate(MAX_SHOWN);
+        Self { state, text, series, instance, firing, alerts, heading, short_form }
     }
 
     /// Returns true if two messages are about the same alert, so that the later one says whether it still fires.
@@ -195,7 +202,21 @@ fn text_of_untaken(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String>
     Some(shorten(&text, MAX_CHARS))
 }
 
-/// Returns the alerts for a message's card.
+/// Returns the gist of the alert that a person should see first, or `None` if the message has no card.
+fn short_form_of(alerts: &[ShownAlert], heading: Option<&str>, untaken: &[AlertId]) -> Option<String> {
+    // The newest untaken alert is usually the reason for the post, as in `text_of_untaken`.
+    let newest_untaken = untaken.first().map(AlertId::to_string);
+    let alert = match alerts.iter().find(|alert| Some(&alert.id) == newest_untaken.as_ref()) {
+        Some(alert) => alert,
+        None => alerts.first()?,
+    };
+    match heading {
+        Some(heading) if alerts.len() > 1 => Some(format!("{heading}: {}", alert.gist)),
+        _ => Some(alert.gist.to_string()),
+    }
+}
+
+/// Returns all alerts of a message in the order of its card.
 fn shown_alerts(outline: &Outline<'_>) -> Vec<ShownAlert> {
     let mut alerts = Vec::new();
     for (alert, section) in outline.sections() {
@@ -208,7 +229,7 @@ fn shown_alerts(outline: &Outline<'_>) -> Vec<ShownAlert> {
 
     let neighbours = Neighbours::new(alerts.iter().map(|(_, gist)| gist));
     let mut shown = Vec::new();
-    for (alert, gist) in alerts.iter().take(MAX_SHOWN) {
+    for (alert, gist) in &alerts {
         shown.push(ShownAlert {
             id: alert.identities[0].id.to_string(),
             state: alert.state,

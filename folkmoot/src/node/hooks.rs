@@ -140,6 +140,12 @@ impl Hooks<'_> {
         Ok(alerts)
     }
 
+    /// Returns true if nobody has taken some open alert, as far as the member has read its history.
+    #[doc(hidden)]
+    pub async fn has_untaken_alert(self) -> Result<bool, Ended> {
+        self.0.call(|cx| cx.member.open_alerts(cx.now).has_untaken()).await
+    }
+
     /// Returns those of the names whose mention would call nobody.
     #[doc(hidden)]
     pub async fn unknown_names(self, names: Vec<Name>) -> Result<Vec<Name>, Ended> {

@@ -19,9 +19,10 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::fold::taken_by_ack;
+use super::open_alert::{Describer, OpenAlert};
 use super::row::Row;
 use super::table::Table;
-use super::view::{OpenAlert, View};
+use super::view::View;
 
 /// How long after the end of their own alert somebody's `ack` is still understood as the answer to it.
 const LATE_ANSWER: Duration = Duration::from_secs(3600);
@@ -33,8 +34,10 @@ pub enum Choice {
     Message(MessageId),
     /// Take these alerts one by one, because acknowledging their message would take others.
     Alerts(Vec<OpenAlert>),
-    /// Take nothing, because the person's own alert has just ended. This is its headline.
-    Ended(String),
+    /// Take nothing, because the person's own alert has just ended. This is the alert as it last fired.
+    Ended(Box<OpenAlert>),
+    /// Take nothing, because the person's own alert has just ended, and its text is retracted.
+    Retracted,
     /// Take nothing, because no alert is open.
     Nothing,
 }
@@ -118,7 +121,10 @@ impl Chooser<'_> {
         let chosen = if let Some(untaken) = own_untaken(&candidates) {
             untaken
         } else if let Some(ended) = own_just_ended(&candidates, self.now) {
-            return Choice::Ended(ended.row.description.headline.clone());
+            if !ended.row.has_visible_text(self.chat) {
+                return Choice::Retracted;
+            }
+            return Choice::Ended(Box::new(self.describer().describe(ended.row)));
         } else if let Some(taken_or_newer) = own_taken_or_newer(&candidates) {
             taken_or_newer
         } else if let Some(latest) = latest_open(&candidates) {
@@ -139,7 +145,7 @@ impl Chooser<'_> {
             if covered.contains(&chosen.row.key()) {
                 return Choice::Message(message);
             }
-            return Choice::Alerts(vec![OpenAlert::of(chosen.row, &self.names, self.chat)]);
+            return Choice::Alerts(vec![self.describer().describe(chosen.row)]);
         }
 
         // The fallback means the alerts that have paged them. A newer one in the same message must go on paging.
@@ -154,8 +160,13 @@ impl Chooser<'_> {
         if ack_takes_exactly_those {
             Choice::Message(message)
         } else {
-            Choice::Alerts(paged.into_iter().map(|row| OpenAlert::of(row, &self.names, self.chat)).collect())
+            let describer = self.describer();
+            Choice::Alerts(paged.into_iter().map(|row| describer.describe(row)).collect())
         }
+    }
+
+    fn describer(&self) -> Describer<'_> {
+        Describer::new(self.table, self.chat, &self.names, self.now)
     }
 }
 

@@ -234,6 +234,16 @@ impl Row {
         self.latest().fires() && !self.latest().stamp.is_retracted(chat)
     }
 
+    /// Returns true if its [description](Self::description) may be shown. An open alert's always may. After its end,
+    /// somebody may have retracted the firing from which the text comes.
+    pub(crate) fn has_visible_text(&self, chat: &Chat) -> bool {
+        match self.posts.iter().rfind(|post| post.fires()) {
+            Some(newest_firing) => !newest_firing.stamp.is_retracted(chat),
+            // It has never fired, or the row has forgotten that message and cannot look it up.
+            None => false,
+        }
+    }
+
     /// Returns true if it belongs on the list of open alerts.
     pub(crate) fn is_listed(&self, chat: &Chat, now: Timestamp) -> bool {
         if self.has_state {

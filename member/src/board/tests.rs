@@ -337,7 +337,8 @@ impl Log {
                 self.table.iter().find(|row| row.latest().stamp.id == id).unwrap().description.headline.clone()
             }
             Choice::Alerts(alerts) => alerts.iter().fold("only".into(), |text, alert| text + " " + &alert.headline),
-            Choice::Ended(headline) => format!("nothing, because {headline} has ended"),
+            Choice::Ended(alert) => format!("nothing, because {} has ended", alert.headline),
+            Choice::Retracted => "nothing, because it was retracted".into(),
             Choice::Nothing => "nothing".into(),
         }
     }

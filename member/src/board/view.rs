@@ -9,16 +9,16 @@
 //! nobody is called Ben, [`View::misaddressed`] returns `Web`.
 
 use std::cmp::{Ordering, Reverse};
-use std::collections::BTreeSet;
 
-use chat::alerting::{AlertId, Calls, Gist, Neighbours};
+use chat::alerting::{AlertId, Calls, Gist};
 use chat::mention::Audience;
-use chat::{Annotation, Chat, Person, RoomName};
+use chat::{Annotation, Chat, Person};
 use group::{Group, Message, Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::fold::{names_of, taken_by_ack};
+use super::open_alert::{Describer, OpenAlert};
 use super::row::{FRESH_FOR, Row};
 use super::table::Table;
 use crate::identity::absent_owner;
@@ -35,71 +35,12 @@ pub struct View<'a> {
     pub(crate) now: Timestamp,
 }
 
-/// An alert that has not ended.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct OpenAlert {
-    /// Its id.
-    pub id: AlertId,
-    /// The name under which its hook posts.
-    pub hook: Name,
-    /// The room of its latest message, or `None` for the main room.
-    pub room: Option<RoomName>,
-    /// One line of plain text.
-    pub headline: String,
-    /// What it says beyond its headline.
-    pub detail: String,
-    /// Its meaning, if it has a header. In a [list](View::list), it has only the labels that tell it from the others.
-    #[doc(hidden)]
-    pub gist: Option<Gist>,
-    /// Its latest message.
-    pub message: MessageId,
-    /// When it began to fire.
-    pub since: Timestamp,
-    /// The names that it mentions.
-    pub calls: BTreeSet<String>,
-    /// Those who have taken it.
-    pub taken_by: Vec<Name>,
-}
-
-impl OpenAlert {
-    /// Describes a row. `audience` has the names against which its mentions are matched.
-    pub(super) fn of(row: &Row, audience: &Audience, chat: &Chat) -> Self {
-        // An alert with a state dates from its first firing. For a plain notice, the latest message stands in for that.
-        let first = match row.firings().first() {
-            Some(first) if row.has_state => first,
-            _ => row.latest(),
-        };
-        Self {
-            id: row.identity.id,
-            hook: row.hook.clone(),
-            room: row.room.clone(),
-            headline: row.description.headline.clone(),
-            detail: row.description.detail.clone(),
-            gist: row.description.gist.clone(),
-            message: row.latest().stamp.id,
-            // The outage may have begun with a message that the row has forgotten.
-            since: first.stamp.sent_at.min(first.episode),
-            calls: row.description.calls.names(audience),
-            taken_by: row.takers(chat).map(|taker| taker.name.clone()).collect(),
-        }
-    }
-}
-
 impl<'a> View<'a> {
     /// Returns the untaken alerts and then the taken ones, each the newest first.
     pub fn list(self) -> Vec<OpenAlert> {
         let everybody = self.everybody();
-        let neighbours = Neighbours::new(self.gists());
-        let mut alerts = Vec::new();
-        for row in self.listed() {
-            let mut alert = OpenAlert::of(row, &everybody, self.chat);
-            // A list shows only the labels that tell an alert from the others.
-            if let Some(gist) = &mut alert.gist {
-                *gist = neighbours.tell_apart(gist);
-            }
-            alerts.push(alert);
-        }
+        let describer = self.describer(&everybody);
+        let mut alerts: Vec<_> = self.listed().map(|row| describer.describe(row)).collect();
         alerts.sort_by(|a, b| untaken_first(a, b).then_with(|| newest_first(a, b)));
         alerts
     }
@@ -107,12 +48,13 @@ impl<'a> View<'a> {
     /// Returns the alerts that somebody takes by acknowledging a message, the newest first.
     pub fn taken_with(self, message: MessageId, taker: PeerId) -> Vec<OpenAlert> {
         let names = self.names_of(taker);
+        let describer = self.describer(&names);
         let mut alerts = Vec::new();
         for key in taken_by_ack(self.table, message, &names) {
             if let Some(row) = self.table.get(key)
                 && row.is_open(self.chat)
             {
-                alerts.push(OpenAlert::of(row, &names, self.chat));
+                alerts.push(describer.describe(row));
             }
         }
         alerts.sort_by_key(|alert| Reverse(alert.since));
@@ -131,12 +73,13 @@ impl<'a> View<'a> {
             firing.partition(|alert| !alert.description.calls.among(&names).is_empty());
         let meant = if calling.is_empty() { others } else { calling };
 
+        let describer = self.describer(&names);
         let mut missed = Vec::new();
         for alert in meant {
             let Some(row) = self.table.find(&alert.identities[0]) else { continue };
             let needs_taker = row.is_listed(self.chat, self.now) && !row.is_taken(self.chat);
             if needs_taker && !row.is_firing_since(message.id) {
-                missed.push(OpenAlert::of(row, &names, self.chat));
+                missed.push(describer.describe(row));
             }
         }
         missed
@@ -164,13 +107,19 @@ impl<'a> View<'a> {
         untaken.iter().take(MAX_NAMED).map(|row| row.identity.id).collect()
     }
 
+    /// Returns true if the list has an alert that nobody has taken.
+    pub fn has_untaken(self) -> bool {
+        self.listed().any(|row| !row.is_taken(self.chat))
+    }
+
     /// Returns the untaken alerts whose mentions all match nobody.
     pub fn misaddressed(self) -> Vec<OpenAlert> {
         let everybody = self.everybody();
+        let describer = self.describer(&everybody);
         let mut alerts = Vec::new();
         for row in self.listed() {
             if !row.is_taken(self.chat) && self.reach_nobody(&row.description.calls, &everybody) {
-                alerts.push(OpenAlert::of(row, &everybody, self.chat));
+                alerts.push(describer.describe(row));
             }
         }
         alerts
@@ -233,6 +182,10 @@ impl<'a> View<'a> {
     pub(super) fn names_of(self, taker: PeerId) -> Audience {
         let name = self.group.user_name(taker).unwrap_or(self.group.name());
         names_of(Person::of(taker), name, self.chat)
+    }
+
+    fn describer(self, audience: &'a Audience) -> Describer<'a> {
+        Describer::new(self.table, self.chat, audience, self.now)
     }
 
     fn listed(self) -> impl Iterator<Item = &'a Row> {

@@ -1,13 +1,16 @@
 //! The command `ack`, which takes the alerts of a message. Without a message, the member chooses an alert by the rules in
 //! [`member::board`].
 
-use folkmoot::text::{self, escape};
+use chat::alerting::strip_label;
+use folkmoot::text;
 use folkmoot::{MessageId, MessageKey, Node, Post, PostError, Reaction, Speaker};
 use member::board::{Choice, OpenAlert};
 
+use super::Command;
 use super::alerts::{in_room, room_filter, take_one};
 use super::error::CommandError;
-use super::text::alerts::{Acked, ids_and_headlines};
+use super::reply::{Outcome, Reply};
+use super::text::alerts::{Acked, AlertName, NothingToTake, OwnAlert, WORD_TOOK_NOTHING};
 
 /// The member or user who gives the command, and the room in which they give it.
 #[derive(Clone, Copy)]
@@ -70,18 +73,10 @@ impl Taker<'_> {
             take_one(self.node, self.speaker, &alert).await?;
             taken.push(alert);
         }
-        let own_headline = post.map(|post| headline_of_post(&post)).unwrap_or_default();
-        let headline = headline_of(&taken).unwrap_or_else(|| own_headline.clone());
-        let is_whole = headline == own_headline && refired.is_empty();
-        Ok(Acked {
-            message,
-            target,
-            headline,
-            taken: ids(&taken),
-            refired: ids(&refired),
-            untaken: Vec::new(),
-            is_whole,
-        })
+        let name_of_message = post.map(|post| name_of_post(&post)).unwrap_or_default();
+        let name = name_of(&taken).unwrap_or_else(|| name_of_message.clone());
+        let is_whole = name.short_form == name_of_message.short_form && refired.is_empty();
+        Ok(Acked { message, target, name, taken: ids(&taken), refired: ids(&refired), untaken: Vec::new(), is_whole })
     }
 
     /// Takes some alerts of one message, each with a reply of its own.
@@ -98,11 +93,10 @@ impl Taker<'_> {
             take_one(self.node, self.speaker, &alert).await?;
             taken.push(alert);
         }
-        let headline = headline_of(&taken).unwrap_or_default();
         Ok(Acked {
             message,
             target,
-            headline,
+            name: name_of(&taken).unwrap_or_default(),
             taken: ids(&taken),
             refired: Vec::new(),
             untaken: Vec::new(),
@@ -113,23 +107,17 @@ impl Taker<'_> {
     /// Returns what a plain `ack` takes, or the error that says why it takes nothing.
     async fn choose(self) -> Result<Subject, CommandError> {
         let is_wanted = room_filter(self.node, self.room).await?;
-        let place = if self.room.is_some() { " in this room" } else { "" };
-        let none_open = format!("there is no open alert{place}");
-        match self.node.hooks().alert_to_take(self.speaker.id(), is_wanted).await? {
-            Choice::Message(id) => Ok(Subject::Message(id)),
-            Choice::Alerts(mut alerts) if !alerts.is_empty() => Ok(Subject::Alerts(Box::new(alerts.remove(0)), alerts)),
-            Choice::Alerts(_) | Choice::Nothing => Err(CommandError::NothingToTake(none_open)),
-            Choice::Ended(headline) => {
-                let (open, _) = in_room(self.node, self.room).await?;
-                let remedy = if open.is_empty() {
-                    none_open
-                } else {
-                    format!("to take another, use `alerts take ID`: {}", ids_and_headlines(&open))
-                };
-                let why = format!("nothing was taken, because your alert has ended ({}); {remedy}", escape(&headline));
-                Err(CommandError::NothingToTake(why))
+        let own = match self.node.hooks().alert_to_take(self.speaker.id(), is_wanted).await? {
+            Choice::Message(id) => return Ok(Subject::Message(id)),
+            Choice::Alerts(mut alerts) if !alerts.is_empty() => {
+                return Ok(Subject::Alerts(Box::new(alerts.remove(0)), alerts));
             }
-        }
+            Choice::Alerts(_) | Choice::Nothing => None,
+            Choice::Ended(alert) => Some(OwnAlert::Ended(AlertName::of(&alert))),
+            Choice::Retracted => Some(OwnAlert::Retracted),
+        };
+        let (open, _) = in_room(self.node, self.room).await?;
+        Err(CommandError::NothingToTake(NothingToTake { own, open, is_in_room: self.room.is_some() }))
     }
 
     /// Returns the alerts of an old message that a reaction to it would miss: those whose outage has gone on since, and
@@ -142,21 +130,45 @@ impl Taker<'_> {
     }
 }
 
-/// Returns the headline of the first alert, and counts the others.
-fn headline_of(alerts: &[OpenAlert]) -> Option<String> {
-    match alerts {
-        [] => None,
-        [only] => Some(only.headline.clone()),
-        [first, others @ ..] => Some(format!("{}, and {} more", first.headline, others.len())),
+/// Returns true if a command sends the single word `ack`, which its author has probably meant as `/ack`.
+pub(crate) fn is_bare_word(command: &Command) -> bool {
+    let (Command::Say { text } | Command::Post { text, .. }) = command.inner() else { return false };
+    // The page puts the label of a room in front, and a phone's keyboard may add a capital and a full stop.
+    let word = strip_label(text).trim().trim_end_matches(['.', '!']);
+    word.eq_ignore_ascii_case(Reaction::ACK)
+}
+
+/// Returns the notice for the author of a [bare word](is_bare_word), if it was sent while an alert needs somebody.
+pub(crate) async fn notice_of_bare_word(outcome: &Outcome, node: &Node) -> Option<&'static str> {
+    let was_sent_in_public = matches!(outcome, Ok(Reply::Said { .. }));
+    if was_sent_in_public && node.hooks().has_untaken_alert().await == Ok(true) {
+        Some(WORD_TOOK_NOTHING)
+    } else {
+        None
     }
 }
 
-/// Returns the headline of a hook's message, or the beginning of any other.
-fn headline_of_post(post: &Post) -> String {
+/// Names the first alert, and counts the others.
+fn name_of(alerts: &[OpenAlert]) -> Option<AlertName> {
+    let (first, others) = alerts.split_first()?;
+    let mut name = AlertName::of(first);
+    if !others.is_empty() {
+        let count = format!(", and {} more", others.len());
+        name.headline += &count;
+        name.short_form += &count;
+    }
+    Some(name)
+}
+
+/// Names a hook's message by its alert, and any other by its beginning.
+fn name_of_post(post: &Post) -> AlertName {
     let parts = post.parts();
     match parts.alert {
-        Some(alert) => alert.text,
-        None => text::quote(parts.body).into(),
+        Some(alert) => AlertName { headline: alert.text, short_form: alert.short_form },
+        None => {
+            let beginning = text::quote(parts.body);
+            AlertName { headline: beginning.to_string(), short_form: beginning.to_string() }
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use member::board::{OpenAlert, closing_text, taking_text};
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::text::alerts::AlertReply;
+use super::text::alerts::{AlertName, AlertReply};
 
 /// The fewest digits by which a person can name an alert.
 const MIN_DIGITS: usize = 4;
@@ -30,13 +30,13 @@ pub(super) async fn close(node: &Node, user: Option<&User>, given: &str) -> Outc
     }
     let alert = find(node, given).await?;
     speaker(node, user).answer_alert(&alert, &closing_text(alert.id, &alert.headline)).await?;
-    Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), headline: alert.headline }))
+    Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), name: AlertName::of(&alert) }))
 }
 
 pub(super) async fn take(node: &Node, user: Option<&User>, given: &str) -> Outcome {
     let alert = find(node, given).await?;
     take_one(node, speaker(node, user), &alert).await?;
-    Ok(Reply::Alerts(AlertReply::Taken { taken: alert.id.to_string(), headline: alert.headline }))
+    Ok(Reply::Alerts(AlertReply::Taken { taken: alert.id.to_string(), name: AlertName::of(&alert) }))
 }
 
 /// Takes this alert and no other. A reaction is enough if it would cover just that.

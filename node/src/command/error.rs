@@ -12,6 +12,9 @@ use folkmoot::{
 use member::takeovers::NotLost;
 use thiserror::Error;
 
+use super::text::alerts::NothingToTake;
+use super::text::wording::Wording;
+
 /// The reasons why a request is not a command. Each has a sentence for people.
 #[derive(PartialEq, Eq, Debug, Error)]
 pub(crate) enum BadCommand {
@@ -50,7 +53,7 @@ pub(crate) enum CommandError {
     NoAlert(String),
     /// A plain `ack` has taken nothing.
     #[error("{0}")]
-    NothingToTake(String),
+    NothingToTake(NothingToTake),
     #[error("{0}")]
     PagingFailed(String),
     /// A handle names no message, or several. The text says what to type instead.
@@ -228,6 +231,14 @@ impl From<FileError> for CommandError {
 }
 
 impl CommandError {
+    /// Returns its message. Only one that names alerts depends on the reader.
+    pub(crate) fn text(&self, wording: Wording) -> String {
+        match self {
+            Self::NothingToTake(reason) => reason.text(wording),
+            _ => self.to_string(),
+        }
+    }
+
     /// Returns the error of somebody who does not get a name.
     pub(crate) fn of_name(name: String, refusal: UserRefusal) -> Self {
         match refusal {

@@ -5,6 +5,7 @@ use folkmoot::{MessageId, Node};
 
 use super::error::CommandError;
 use super::text::message::{Quote, Row};
+use super::text::wording::Wording;
 
 /// The most messages that the error about an ambiguous handle lists.
 const MAX_CANDIDATES: usize = 10;
@@ -35,6 +36,6 @@ async fn describe(id: MessageId, node: &Node) -> Result<String, CommandError> {
     let Some(post) = node.archive().find(id).await? else { return Ok(format!("{id} (retracted)")) };
     // A shell would take `#12` for a comment.
     let name = post.line.index.map_or_else(|| post.line.message.id.to_string(), |index| index.to_string());
-    let Quote { author, text } = Row::from(&post).quote();
+    let Quote { author, text, .. } = Row::from(&post).quote(Wording::ForScripts);
     Ok(format!("{name} ({author}: {})", folkmoot::text::escape(&text)))
 }

@@ -4,7 +4,7 @@
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
-mod ack;
+pub(crate) mod ack;
 mod aftermath;
 mod alerts;
 mod arguments;

@@ -20,6 +20,7 @@ use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
 use super::text::takeover::{self, TakeoverReport};
+use super::text::wording::Wording;
 use super::text::{files, format, history, locks, notices, phrases, proposals, runs};
 use super::wire::{Fetched, KeyedRun, MissedRun};
 use crate::display::qr;
@@ -252,7 +253,13 @@ fn invited(invitation: &Invitation, lifetime: Option<u64>) -> Shown {
 }
 
 /// Formats the outcome of a command. Returns `None` if the person needs no answer.
-pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Timestamp) -> Option<Shown> {
+pub(crate) fn shown(
+    outcome: &Outcome,
+    node: &Node,
+    ids: format::Ids,
+    wording: Wording,
+    now: Timestamp,
+) -> Option<Shown> {
     let answer = match outcome {
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
@@ -317,20 +324,22 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Diagnosis(reply)) => reply.text(),
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Room(reply)) => reply.text(),
-        Ok(Reply::Alerts(reply)) => reply.text(now),
+        Ok(Reply::Alerts(reply)) => reply.text(wording, now),
         Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local, now)),
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost, report }) => takeover::text(lost, report.as_ref(), now),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
             format::status(status, work, details.as_deref(), group, node.gateway(), inquired.remark(now))
         }
-        Err(error) => return complaint(failure(error)),
+        Err(error) => return complaint(failure(error, wording)),
     };
     Some(Shown::Answer(answer))
 }
 
-fn failure(error: &CommandError) -> String {
+fn failure(error: &CommandError, wording: Wording) -> String {
     match error {
+        // This has escaped the alerts' names itself, and may have several lines.
+        CommandError::NothingToTake(reason) if wording == Wording::ForPeople => reason.text(wording),
         CommandError::NoProposal(_) => format!("{error}: @proposals lists them"),
         CommandError::Takeover(_)
         | CommandError::TooFewDisks(_)

@@ -14,8 +14,9 @@ use crate::command::text::alerts::AlertReply;
 use crate::command::text::format::Ids;
 use crate::command::text::message::{Row, View};
 use crate::command::text::shown::Shown;
+use crate::command::text::wording::Wording;
 use crate::command::text::{files, history, notices};
-use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, reply};
+use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, ack, reply};
 use crate::display::clock::{Clock, now};
 use crate::process::exit::ExitReason;
 use crate::session::tasks::{Answer, Tasks};
@@ -54,10 +55,14 @@ impl Answers {
                 | Command::Topic(Some(_))
                 | Command::Room(_)
         );
+        let is_bare_ack = ack::is_bare_word(&command);
         let (report, refused) = oneshot::channel();
         let answers = self.clone();
         let prepare = move |outcome: Outcome| async move {
             let mut lines = answers.lines(&outcome, is_answer).await;
+            if is_bare_ack && let Some(notice) = ack::notice_of_bare_word(&outcome, &answers.node).await {
+                lines.push(Shown::Complaint(notice.into()));
+            }
             if outcome.is_err() && has_draft && report.send(()).is_err() {
                 lines.push(Shown::Answer("the Up key brings back what you typed".into()));
             }
@@ -106,7 +111,7 @@ impl Answers {
                 vec![Shown::Answer(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
             }
             _ => {
-                let mut shown = reply::shown(outcome, &self.node, Ids::Short, now());
+                let mut shown = reply::shown(outcome, &self.node, Ids::Short, Wording::ForPeople, now());
                 if let Some(Shown::Answer(text)) = &mut shown
                     && outcome.as_ref().is_ok_and(has_times)
                 {

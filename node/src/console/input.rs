@@ -13,6 +13,7 @@ use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
 use crate::command::text::phrases::list;
 use crate::command::text::shown::Shown;
+use crate::command::text::wording::Wording;
 use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::{Command, Outcome, RoomCommand, reply};
 use crate::display::clock::now;
@@ -157,7 +158,9 @@ impl Console {
             return attendant.answers(printer).carry_out(command, tasks).await;
         }
         let answer = move |outcome: &Outcome| {
-            reply::shown(outcome, &node, Ids::Whole, now()).iter().for_each(|shown| printer.show(shown));
+            reply::shown(outcome, &node, Ids::Whole, Wording::ForScripts, now())
+                .iter()
+                .for_each(|shown| printer.show(shown));
         };
         tasks.carry_out(command, &self.node, self.printer.waiting(), answer).await.map_or(Next::Prompt, Next::Leave)
     }

@@ -7,6 +7,7 @@ use super::printer::Printer;
 use super::question::Question;
 use super::takeover::VALID;
 use crate::command::text::format::Ids;
+use crate::command::text::wording::Wording;
 use crate::command::{Command, CommandError, Outcome, Reply, reply};
 use crate::display::clock::now;
 
@@ -50,7 +51,7 @@ fn pose(member: PeerId, name: &str, printer: &Printer) -> Question {
 }
 
 fn show(outcome: &Outcome, node: &Node, printer: &Printer) {
-    if let Some(shown) = reply::shown(outcome, node, Ids::Short, now()) {
+    if let Some(shown) = reply::shown(outcome, node, Ids::Short, Wording::ForPeople, now()) {
         printer.show(&shown);
     }
 }

@@ -66,7 +66,7 @@ impl Recent {
         let correction = self.0.iter_mut().find(|known| known.id == id && known.replaces.is_empty())?;
         correction.original = *replaces.first()?;
         correction.replaces = replaces.to_vec();
-        let Quote { author, text } = &correction.quote;
+        let Quote { author, text, .. } = &correction.quote;
         Some(Shown::News(format!("**{author} edited a message to: {}**", escape(text))))
     }
 
@@ -169,6 +169,11 @@ mod tests {
         };
         let mut annotation = Annotation::default();
         annotation.replaces = replaces.to_vec();
-        recent.add(&message, &annotation, Quote { author: "al".into(), text: text.into() }, text.contains("@me"))
+        recent.add(
+            &message,
+            &annotation,
+            Quote { author: "al".into(), text: text.into(), is_short_form: false },
+            text.contains("@me"),
+        )
     }
 }

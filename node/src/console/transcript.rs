@@ -25,6 +25,7 @@ use super::recent::Recent;
 use crate::command::text::message::{Quote, Row};
 use crate::command::text::notices;
 use crate::command::text::shown::{Body, Said, Shown};
+use crate::command::text::wording::Wording::ForPeople;
 
 /// The most reactions that wait for the history to name their message. Further ones are shown without that.
 const MAX_LOOKUPS: usize = 64;
@@ -39,7 +40,7 @@ pub(super) struct Transcript {
     /// The lines of reactions that wait for the history to return their message.
     lookups: FuturesOrdered<LocalBoxFuture<'static, Option<Shown>>>,
     orphans: Vec<Orphan>,
-    /// The latest alert of which only the headline was printed.
+    /// The latest alert of which only the short form was printed.
     last_folded: Option<MessageId>,
 }
 
@@ -107,7 +108,7 @@ impl Transcript {
 
         let replies_to_reader = self.replies_to_reader(message, annotation);
         let is_for_reader = replies_to_reader || callee.is_addressed(message);
-        let earlier_version_has_called = self.recent.add(message, annotation, row.quote(), is_for_reader);
+        let earlier_version_has_called = self.recent.add(message, annotation, row.quote(ForPeople), is_for_reader);
         let calls = match said {
             // An old message rings no bell, and neither does the correction of one that has rung it.
             Some(said) => (said.calls || replies_to_reader) && !message.earlier && !earlier_version_has_called,
@@ -118,10 +119,10 @@ impl Transcript {
 
         // If this is a correction, reactions to its earlier versions may have waited for it.
         for orphan in self.orphans.extract_if(.., |orphan| annotation.replaces.contains(&orphan.target)) {
-            lines.extend(reaction_line(&orphan.reaction, Some(row.quote()), true));
+            lines.extend(reaction_line(&orphan.reaction, Some(row.quote(ForPeople)), true));
         }
 
-        if row.has_details() {
+        if row.has_details(ForPeople) {
             // The hint is printed only below the first folded alert.
             if self.last_folded.is_none() {
                 lines.push(Shown::News("**/show unfolds the latest alert, and /show #N any other**".into()));
@@ -134,7 +135,7 @@ impl Transcript {
     /// Notes a message that gets no line, so that replies and reactions can still quote it.
     pub(super) fn remember(&mut self, message: &Message, annotation: &Annotation) {
         if Reaction::of(&message.text, annotation).is_none() {
-            let quote = self.row_of(message, annotation).quote();
+            let quote = self.row_of(message, annotation).quote(ForPeople);
             self.recent.add(message, annotation, quote, false);
         }
     }
@@ -147,7 +148,7 @@ impl Transcript {
         }
     }
 
-    /// Returns the latest alert of which only the headline was printed. A bare `/show` unfolds it.
+    /// Returns the latest alert of which only the short form was printed. A bare `/show` unfolds it.
     pub(super) fn last_folded(&self) -> Option<MessageId> {
         self.last_folded
     }
@@ -156,7 +157,7 @@ impl Transcript {
     fn handle_piped(&mut self, message: &Message, annotation: &Annotation, said: Option<Said>) -> Option<Shown> {
         // A pipe quotes nothing, so only the author is remembered, for the line about a retraction. Without the
         // annotation, an edit shows as a message and a retraction.
-        let quote = Quote { author: message.from.to_string(), text: String::new() };
+        let quote = Quote { author: message.from.to_string(), text: String::new(), is_short_form: false };
         self.recent.add(message, &Annotation::default(), quote, false);
 
         let mut said = said?;
@@ -185,7 +186,7 @@ impl Transcript {
         let node = self.node.clone();
         let lookup = async move {
             let quote = match node.archive().find(target).await {
-                Ok(Some(post)) => Some(Row::from(&post).quote()),
+                Ok(Some(post)) => Some(Row::from(&post).quote(ForPeople)),
                 Ok(None) | Err(_) => None,
             };
             reaction_line(&reaction, quote, is_earlier)
@@ -208,7 +209,7 @@ impl Transcript {
     fn reply_line(&self, parent: MessageId, reply: &Message) -> Shown {
         let by = &reply.from;
         let line = match self.recent.quote(parent) {
-            Some(Quote { author, text }) => format!("**{by} replies to {author}: {}**", escape(&text)),
+            Some(Quote { author, text, .. }) => format!("**{by} replies to {author}: {}**", escape(&text)),
             None => format!("**{by} replies to an earlier message**"),
         };
         Shown::News(line)
@@ -222,7 +223,7 @@ impl Transcript {
 
 /// Returns the line of a reaction. `target` is the message that it is about, if that is known.
 fn reaction_line(reaction: &Row, target: Option<Quote>, is_earlier: bool) -> Option<Shown> {
-    let line = reaction.as_reaction(|| target)?;
+    let line = reaction.as_reaction(ForPeople, || target)?;
     let text = escape(&line).into();
     // News gets the present time, which would misdate an earlier acknowledgement.
     if is_earlier { Some(Shown::Answer(text)) } else { Some(Shown::News(text)) }

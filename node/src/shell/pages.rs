@@ -17,6 +17,7 @@ use crate::command::text::history::{self, Row};
 use crate::command::text::message::View;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
+use crate::command::text::wording::Wording;
 use crate::command::wire::{Page, Status};
 use crate::display::clock::{self, Clock};
 use crate::options::allows_colours;
@@ -67,7 +68,8 @@ pub(super) fn shown(
         return Ok(format(entries, more).to_string());
     }
     // A file's whole id spares `folkmoot fetch` a search of the history.
-    let has_folded = history::condense(&mut entries, &[], View { folds_alerts, ids: Ids::Whole });
+    let has_folded =
+        history::condense(&mut entries, &[], View { folds_alerts, ids: Ids::Whole, wording: Wording::ForScripts });
     let has_colours = allows_colours() && env::var_os("TERM").is_some_and(|term| term != "dumb");
     let text =
         Paint::new(has_colours.then(Clock::local)).lines(&format(entries, more), stdout::columns(), clock::now());

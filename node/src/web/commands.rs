@@ -33,9 +33,10 @@ use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::command::text::format;
+use crate::command::text::wording::Wording;
 use crate::command::typed::Typed;
 use crate::command::wire::{Kind, Text};
-use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, plain, reports};
+use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, ack, plain, reports};
 
 /// The most questions of guests that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
@@ -105,6 +106,7 @@ impl Commands {
             }
             (_, Some(Own::Type(draft))) if draft.to.is_none() => {
                 wishes.shown = true;
+                wishes.wording = Wording::ForPeople;
                 let shown = |text| answer(Kind::Reply, &wishes, Text { shown: Some(text) });
                 parsed =
                     match plain::read(&draft.line, draft.command, &plain::known_names(&draft.line, &self.node).await) {
@@ -121,6 +123,7 @@ impl Commands {
             _ => {}
         }
         pass.is_leaving.set(matches!(parsed, Ok(Command::Leave)));
+        let is_bare_ack = wishes.wording == Wording::ForPeople && parsed.as_ref().is_ok_and(ack::is_bare_word);
         let done = match (parsed, caller) {
             (Ok(command), Caller::Guest(guest)) => match self.act_as(guest, command, from, line).await {
                 Either::Left(done) => done,
@@ -129,6 +132,13 @@ impl Commands {
             (Ok(command), _) => self.run(caller, command, from).await,
             (Err(bad), _) => Err(bad.into()),
         };
+        if is_bare_ack
+            && let Some(notice) = ack::notice_of_bare_word(&done, &self.node).await
+            && let Ok(Reply::Said { message }) = &done
+        {
+            let fields = [("message", json!(message.to_string())), ("shown", json!(notice))];
+            return answer(Kind::Reply, &wishes, Object(fields));
+        }
         outcome_with_mentions(&wishes, &done, &self.node).await
     }
 

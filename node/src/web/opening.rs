@@ -21,6 +21,7 @@ use super::tally::Tally;
 use crate::command::CommandError;
 use crate::command::json::{Object, Ways, line, ready};
 use crate::command::paging::MAX_PAGE_BYTES;
+use crate::display::permalink;
 
 /// The most bytes of beginnings of streams that users have not taken yet. A class that opens the page at once has room.
 const MAX_OPENING_BYTES: usize = 64 << 20;
@@ -129,6 +130,7 @@ impl Opener<'_> {
             ("moderator", json!(guests.moderator(person).is_some())),
             ("successors", successors(&guests)),
             ("devices", json!(self.reader != Reader::Owner)),
+            ("public_url", json!(permalink::to(None))),
         ];
         Ok(line("you", Object(fields)))
     }

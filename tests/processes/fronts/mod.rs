@@ -13,6 +13,7 @@ pub(crate) mod screen;
 mod script;
 mod streams;
 mod terminal;
+mod terminal_alerts;
 mod terminal_habits;
 mod terminal_messages;
 mod terminal_rooms;

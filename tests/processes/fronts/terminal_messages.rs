@@ -39,9 +39,9 @@ fn a_reaction_is_one_line_that_neither_rings_nor_is_missed() {
     expect(&mut bob, &["missed 1 call:"]);
     // The message is neither on the screen nor on the page of the history.
     alice.ask(json!({"do": "ack", "message": message}));
-    expect(&mut bob, &["**Alice acknowledged Bob: deployed**"]);
+    expect(&mut bob, &["**Alice took Bob: deployed**"]);
     bob.send_line("/history 1").unwrap();
-    expect(&mut bob, &["  **Alice acknowledged Bob: deployed**"]);
+    expect(&mut bob, &["  **Alice took Bob: deployed**"]);
 }
 
 #[test]
@@ -95,21 +95,21 @@ fn a_plain_ack_names_the_alerts_that_are_still_untaken() {
 }
 
 #[test]
-fn an_alert_folds_to_its_state_and_headline_until_it_is_shown() {
+fn an_alert_folds_to_its_state_and_short_form_until_it_is_shown() {
     let mesh = with_page();
     let alice = mesh.peer("Alice");
     let hook = Hook::create(alice, "am");
     let mut bob = open(&mesh.through_first("Bob"));
     hook.post(alice, FIRING);
-    expect(&mut bob, &["[am[hook]] ▲ FIRING DiskFull [+2 lines]"]);
+    expect(&mut bob, &["[am[hook]] ▲ FIRING DiskFull: only 2 % left [+2 lines]"]);
     assert!(!so_far(alice, &mut bob).contains("runbook"));
     bob.send_line("/ack").unwrap();
-    expect(&mut bob, &["**Bob acknowledged am[hook]: DiskFull**"]);
+    expect(&mut bob, &["**Bob took am[hook]: DiskFull: only 2 % left**"]);
     hook.post(alice, "**[RESOLVED] DiskFull**\n40 % left");
-    expect(&mut bob, &["✓ RESOLVED DiskFull [+1 line]"]);
+    expect(&mut bob, &["✓ RESOLVED DiskFull: 40 % left [+1 line]"]);
     let index = place_of(alice, &alice.hears(FIRING).text("id"));
     for (line, answer) in [
-        ("/history", "  [am[hook]] ▲ FIRING DiskFull [+2 lines]"),
+        ("/history", "  [am[hook]] ▲ FIRING DiskFull: only 2 % left [+2 lines]"),
         ("/show", "40 % left"),
         (&format!("/show #{index}"), "see the runbook"),
         ("/search runbook", "see the runbook"),
@@ -128,7 +128,7 @@ fn a_folded_alert_shows_its_call_and_ack_stays_in_the_chosen_room() {
     Hook::create(alice, "am").post(alice, &format!("{FIRING}\nplease look, @bob"));
     expect(&mut bob, &["[+3 lines]", "\n  please look, @bob"]);
     bob.send_line("/room new db\n/room db\n/ack\n/ack #main").unwrap();
-    expect(&mut bob, &["no open alert in this room", "Bob acknowledged"]);
+    expect(&mut bob, &["no open alert in this room", "Bob took"]);
 }
 
 #[test]
@@ -140,8 +140,8 @@ fn reactions_from_before_joining_follow_an_edit_and_go_with_a_retraction() {
         alice.ask(json!({"do": "ack", "message": change["message"]}));
         alice.ask(change);
     }
-    let before = in_colour(&mesh).exp_string("Alice acknowledged Alice: db2").unwrap();
-    assert!(!before.contains("acknowledged"), "{before:?}");
+    let before = in_colour(&mesh).exp_string("Alice took Alice: db2").unwrap();
+    assert!(!before.contains("took"), "{before:?}");
 }
 
 #[test]

@@ -63,8 +63,8 @@ fn a_handle_works_everywhere_and_outlasts_a_restart_and_the_confirmation() {
     let own = shown(&mut bob, "I have it");
     assert_eq!(alice.hears("I have it")["reply_to"], question);
     for (line, answer) in [
-        (format!("/ack {theirs}"), "Bob acknowledged Alice: who has"),
-        (format!("/unreact {theirs} ack"), "Bob withdrew ack from Alice: who has"),
+        (format!("/ack {theirs}"), "Bob took Alice: who has"),
+        (format!("/unreact {theirs} ack"), "Bob gave back Alice: who has"),
         (format!("/show {own}"), "  [Bob] I have it"),
         ("/retract %bbbbbb".into(), "there is no message %bbbbbb"),
         (format!("/retract {}", &own[..6]), "is no message: give"),

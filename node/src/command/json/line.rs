@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use crate::command::error::CommandError;
 use crate::command::reply::{self, Outcome};
 use crate::command::text::format::Ids;
+use crate::command::text::wording::Wording;
 use crate::command::wire::{Failed, Kind, Text};
 use crate::display::clock::now;
 
@@ -20,6 +21,8 @@ pub(crate) struct Wishes {
     pub(crate) reference: Option<Box<RawValue>>,
     /// True if the program shows the answer to a person, and wants the text of the console as well.
     pub(crate) shown: bool,
+    /// How that text and the message of an error speak of alerts. Only a typed line from the page changes this.
+    pub(crate) wording: Wording,
     /// True if the entries of a history should say whether they mention this member.
     pub(crate) mention: bool,
 }
@@ -39,7 +42,7 @@ pub(crate) fn outcome(wishes: &Wishes, outcome: &Outcome, node: &Node) -> String
 
 /// Returns the `reply` line with these fields, and with the console's text for the outcome if that is wanted.
 pub(super) fn success(wishes: &Wishes, fields: impl Serialize, outcome: &Outcome, node: &Node) -> String {
-    let shown = if wishes.shown { reply::shown(outcome, node, Ids::Short, now()) } else { None };
+    let shown = if wishes.shown { reply::shown(outcome, node, Ids::Short, wishes.wording, now()) } else { None };
     let text = Text { shown: shown.map(|shown| shown.to_string()) };
     answer(Kind::Reply, wishes, Told { fields, text })
 }
@@ -49,7 +52,7 @@ pub(crate) fn failure(wishes: &Wishes, failed: &CommandError) -> String {
     answer(
         Kind::Error,
         wishes,
-        Failed { code: failed.code().into(), message: failed.to_string(), cause: failed.cause() },
+        Failed { code: failed.code().into(), message: failed.text(wishes.wording), cause: failed.cause() },
     )
 }
 

@@ -42,8 +42,12 @@ impl Request {
             }
         };
         let reference = fields.0.remove("ref");
-        let wishes =
-            Wishes { reference, shown: fields.get("shown") == Ok(true), mention: fields.get("mention") == Ok(true) };
+        let wishes = Wishes {
+            reference,
+            shown: fields.get("shown") == Ok(true),
+            mention: fields.get("mention") == Ok(true),
+            ..Wishes::default()
+        };
         let command = fields.get::<String>("do").map_err(BadCommand::Invalid).and_then(|name| {
             let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
             if has_recipient && ["say", "reply", "propose", "type", "edit", "react", "unreact", "ack"].contains(&&*name)

@@ -24,7 +24,9 @@ pub(crate) fn rows(page: &Posts) -> Vec<Row> {
 pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
     let mut by_id = BTreeMap::new();
     by_id.extend(rows.iter().chain(targets).flat_map(|row| row.ids().map(move |id| (id, row))));
-    let cells = |row: &Row| match row.as_reaction(|| Some(by_id.get(row.reply_to.as_ref()?)?.quote())) {
+    let cells = |row: &Row| match row
+        .as_reaction(view.wording, || Some(by_id.get(row.reply_to.as_ref()?)?.quote(view.wording)))
+    {
         Some(line) => Cells { author: String::new(), body: Body::verbatim(line) },
         None => row.for_terminal(view),
     };
@@ -32,7 +34,7 @@ pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
     for (row, cells) in rows.iter_mut().zip(condensed) {
         row.condensed = Some(cells);
     }
-    view.folds_alerts && rows.iter().any(Row::has_details)
+    view.folds_alerts && rows.iter().any(|row| row.has_details(view.wording))
 }
 
 /// Gives rows the times of the reader's clock, which the conversation around them has too.

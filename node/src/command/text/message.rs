@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer};
 
 use super::format::Ids;
 use super::shown::{Body, Said};
+use super::wording::Wording;
 use super::{emphasis, notices};
 use crate::command::wire::File;
 
@@ -30,6 +31,7 @@ const MAX_PARSED: usize = 200;
 pub(crate) struct View {
     pub(crate) folds_alerts: bool,
     pub(crate) ids: Ids,
+    pub(crate) wording: Wording,
 }
 
 /// The fields of a message that people read, named as in JSON. Older members lack the optional ones.
@@ -71,6 +73,8 @@ pub(super) struct Cells {
 pub(crate) struct Quote {
     pub(crate) author: String,
     pub(crate) text: String,
+    /// True for the short form of an alert, which must not be cut.
+    pub(crate) is_short_form: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -86,11 +90,18 @@ struct Alert {
     headline: String,
     #[serde(default)]
     alerts: Vec<Gist>,
+    /// JSON does not have this, so only the member's own console knows it.
+    #[serde(skip)]
+    short_form: String,
 }
 
 impl Alert {
-    /// Returns the line to which the alert folds. If labels have crowded out its meaning, that is the most urgent gist.
-    fn folded(&self) -> String {
+    /// Returns the line to which the alert folds.
+    fn folded(&self, wording: Wording) -> String {
+        if wording == Wording::ForPeople {
+            return self.short_form.clone();
+        }
+        // The shell shows the headline, unless labels have crowded out its meaning.
         match self.alerts.as_slice() {
             [only] if self.headline.ends_with('…') => only.to_string(),
             [first, ..] if self.headline.ends_with('…') => format!("{first} (and more)"),
@@ -100,8 +111,8 @@ impl Alert {
 }
 
 impl View {
-    pub(crate) const BRIEF: Self = Self { folds_alerts: true, ids: Ids::Short };
-    pub(crate) const WHOLE: Self = Self { folds_alerts: false, ids: Ids::Whole };
+    pub(crate) const BRIEF: Self = Self { folds_alerts: true, ids: Ids::Short, wording: Wording::ForPeople };
+    pub(crate) const WHOLE: Self = Self { folds_alerts: false, ids: Ids::Whole, wording: Wording::ForPeople };
 }
 
 impl Row {
@@ -121,6 +132,7 @@ impl Row {
             alert: parts.alert.map(|alert| Alert {
                 state: alert.state,
                 headline: alert.text,
+                short_form: alert.short_form,
                 alerts: alert.alerts.into_iter().map(|shown| shown.gist).collect(),
             }),
             condensed: None,
@@ -157,43 +169,58 @@ impl Row {
 
     pub(crate) fn body(&self, view: View) -> Body {
         match &self.alert {
-            Some(alert) if view.folds_alerts && (alert.state.is_some() || self.has_details()) => {
+            Some(alert) if view.folds_alerts && (alert.state.is_some() || self.has_details(view.wording)) => {
                 let more = match self.further_lines() {
                     0 => String::new(),
                     1 => " [+1 line]".into(),
                     count => format!(" [+{count} lines]"),
                 };
-                let call =
-                    self.folded_calls(alert).fold(String::new(), |calls, line| calls + "\n" + &cut(line, MAX_CALL));
-                Body { state: alert.state, ..Body::new(format!("{}{more}{call}", alert.folded())) }
+                let mut text = alert.folded(view.wording) + &more;
+                for line in self.folded_calls(alert, view.wording) {
+                    text += "\n";
+                    text += &cut(line, MAX_CALL);
+                }
+                Body { state: alert.state, ..Body::new(text) }
             }
             _ => self.with_file(self.unlabelled(), view.ids),
         }
     }
 
-    /// Returns true for an alert that says more than its headline.
-    pub(crate) fn has_details(&self) -> bool {
-        self.alert.as_ref().is_some_and(|alert| self.further_lines() > 0 || alert.headline.ends_with('…'))
+    /// Returns true for an alert that says more than the line to which it folds.
+    pub(crate) fn has_details(&self, wording: Wording) -> bool {
+        let Some(alert) = &self.alert else { return false };
+        self.further_lines() > 0 || alert.headline.ends_with('…') || alert.folded(wording) != alert.headline
     }
 
-    pub(crate) fn quote(&self) -> Quote {
+    pub(crate) fn quote(&self, wording: Wording) -> Quote {
+        if let Some(alert) = &self.alert
+            && wording == Wording::ForPeople
+        {
+            return Quote { author: self.from.clone(), text: alert.short_form.clone(), is_short_form: true };
+        }
         let start = cut(self.alert.as_ref().map_or(self.unlabelled(), |alert| &alert.headline), MAX_PARSED);
         let plain =
             if self.file.is_some() { start } else { emphasis::runs(&start).iter().map(|run| run.text).collect() };
         let line = plain.split_whitespace().collect::<Vec<_>>().join(" ");
-        Quote { author: self.from.clone(), text: cut(&line, MAX_QUOTED) }
+        Quote { author: self.from.clone(), text: cut(&line, MAX_QUOTED), is_short_form: false }
     }
 
     /// If this is a reaction, returns a line that says who reacted to what. It is not escaped.
-    pub(crate) fn as_reaction(&self, target: impl FnOnce() -> Option<Quote>) -> Option<String> {
+    pub(crate) fn as_reaction(&self, wording: Wording, target: impl FnOnce() -> Option<Quote>) -> Option<String> {
         let Reaction { with, on } = self.reaction.as_ref()?;
-        let action = match (with.as_str(), on) {
-            (folkmoot::Reaction::ACK, true) => "acknowledged".into(),
-            (_, true) => format!("reacted {with} to"),
-            (_, false) => format!("withdrew {with} from"),
+        let action = match (with.as_str(), on, wording) {
+            (folkmoot::Reaction::ACK, true, Wording::ForPeople) => "took".into(),
+            (folkmoot::Reaction::ACK, false, Wording::ForPeople) => "gave back".into(),
+            (folkmoot::Reaction::ACK, true, Wording::ForScripts) => "acknowledged".into(),
+            (_, true, _) => format!("reacted {with} to"),
+            (_, false, _) => format!("withdrew {with} from"),
         };
-        let target = target().map(|Quote { author, text }| format!("{author}: {}", cut(&text, MAX_REACTED_TO)));
-        Some(format!("**{} {action} {}**", self.from, target.as_deref().unwrap_or("an earlier message")))
+        let target = match target() {
+            Some(Quote { author, text, is_short_form: true }) => format!("{author}: {text}"),
+            Some(Quote { author, text, .. }) => format!("{author}: {}", cut(&text, MAX_REACTED_TO)),
+            None => "an earlier message".into(),
+        };
+        Some(format!("**{} {action} {target}**", self.from))
     }
 
     /// Returns its handle, if it is shown on a terminal.
@@ -239,15 +266,22 @@ impl Row {
         self.text.strip_prefix(&self.label).filter(|body| !body.is_empty()).unwrap_or(&self.text)
     }
 
-    /// Returns the first line for each mention below an alert's headline. Whoever it calls should see why their terminal rings.
-    fn folded_calls(&self, alert: &Alert) -> impl Iterator<Item = &str> {
-        let mut shown = mention::calling_words(&alert.folded());
-        let calls_another = move |line: &&str| {
-            let before = shown.len();
-            shown.extend(mention::calling_words(line));
-            shown.len() > before
-        };
-        self.unlabelled().trim().lines().skip(1).filter(|line| mention::may_mention(line)).filter(calls_another)
+    /// Returns the first line for each mention that folding hides. Whoever it calls should see why their terminal rings.
+    fn folded_calls(&self, alert: &Alert, wording: Wording) -> Vec<&str> {
+        // A headline is made from the first line, whereas a short form can leave out a title that calls somebody.
+        let hides_first_line = wording == Wording::ForPeople && !alert.alerts.is_empty();
+        let hidden_lines = self.unlabelled().trim().lines().skip(if hides_first_line { 0 } else { 1 });
+
+        let mut shown_mentions = mention::calling_words(&alert.folded(wording));
+        let mut calls = Vec::new();
+        for line in hidden_lines.filter(|line| mention::may_mention(line)) {
+            let count_before = shown_mentions.len();
+            shown_mentions.extend(mention::calling_words(line));
+            if shown_mentions.len() > count_before {
+                calls.push(line);
+            }
+        }
+        calls
     }
 
     fn further_lines(&self) -> usize {

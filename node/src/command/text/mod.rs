@@ -21,4 +21,5 @@ pub(crate) mod runs;
 pub(crate) mod shown;
 pub(crate) mod styled;
 pub(crate) mod takeover;
+pub(crate) mod wording;
 pub(crate) mod wrap;

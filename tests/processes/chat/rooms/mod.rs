@@ -5,6 +5,7 @@
 mod alerts;
 mod calls;
 mod edits;
+mod ended_alerts;
 mod lasting;
 mod open_alerts;
 mod orphaned_alerts;

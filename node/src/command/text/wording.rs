@@ -1,0 +1,12 @@
+//! Chooses between the two ways in which a text can speak of alerts.
+
+/// Who reads a text about alerts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Wording {
+    /// The console on a terminal, and the page. An alert is named by its short form, and somebody "took" it.
+    ForPeople,
+    /// Pipes, JSON and the shell. Scripts may search these texts, so they keep their released form: an alert is named
+    /// by its headline, and somebody "acknowledged" it.
+    #[default]
+    ForScripts,
+}

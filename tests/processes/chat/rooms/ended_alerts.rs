@@ -1,0 +1,73 @@
+//! What becomes of an alert after its end: it can come back, and its retracted text cannot.
+
+use mesh_tests::places::eventually;
+use serde_json::json;
+
+use super::calls::{account, pages};
+use super::done;
+use super::open_alerts::{COMMAND, alone, post, post_with, until_listed};
+
+const PAGES_ONCE: &[(&str, &str)] = &[("--notify", COMMAND)];
+const REPEATS: &[(&str, &str)] = &[("--notify", COMMAND), ("--notify-repeat", "2s")];
+
+#[test]
+fn an_alert_that_returns_with_the_same_start_is_open_and_pages_again() {
+    for options in [PAGES_ONCE, REPEATS] {
+        let (mesh, hook) = alone(options);
+        let alice = mesh.peer("alice");
+        for (step, status) in ["firing", "resolved", "firing"].into_iter().enumerate() {
+            let alert = json!({
+                "status": status, "labels": {"alertname": "HostDown"}, "annotations": {"summary": "@alice look"},
+                "startsAt": "2026-01-01T09:00:00Z",
+            });
+            let body = json!({"version": "4", "groupKey": "hosts", "status": status, "alerts": [alert]});
+            assert_eq!(hook.post_as(alice, "application/json", &body.to_string()).status, 200);
+            eventually(&format!("post {step} pages alice with {options:?}"), || {
+                let first_pages = pages(&mesh, "alice").into_iter().filter(|page| page["repeat"].is_null());
+                first_pages.count() == step + 1
+            });
+        }
+        until_listed(alice, &["open HostDown"]);
+    }
+}
+
+#[test]
+fn a_late_ack_does_not_show_a_retracted_alert() {
+    for is_resolved_first in [false, true] {
+        let (mesh, hook) = alone(&[]);
+        let alice = mesh.peer("alice");
+        let cy = account(alice, "cy");
+        let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@cy");
+        if is_resolved_first {
+            post(alice, &hook, "[RESOLVED] mysqldump -phunter2");
+        }
+        let notice = done(alice, json!({"do": "retract", "message": message})).text("notice");
+        assert!(notice.contains("phones") && notice.contains("later members"), "{notice}");
+
+        for command in [r#"{"do":"ack"}"#, r#"{"do":"type","line":"/ack"}"#] {
+            let refusal = cy.act(command);
+            assert_eq!(refusal["code"], "unknown_message");
+            let wanted = "nothing was taken, because your alert was retracted; there is no open alert";
+            assert_eq!(refusal["message"], wanted);
+        }
+    }
+}
+
+#[test]
+fn the_page_about_a_resolution_does_not_repeat_a_retracted_alert() {
+    for is_retracted in [false, true] {
+        let (mesh, hook) = alone(REPEATS);
+        let alice = mesh.peer("alice");
+        post_with(alice, &hook, "key=backup&state=firing", "mysqldump -phunter2 @alice");
+        eventually("alice is paged", || !pages(&mesh, "alice").is_empty());
+        if is_retracted {
+            done(alice, json!({"do": "retract", "message": pages(&mesh, "alice")[0]["id"]}));
+        }
+
+        post_with(alice, &hook, "key=backup&state=resolved", "");
+        let resolution = || pages(&mesh, "alice").into_iter().find(|page| page["resolved"] == true);
+        eventually("alice hears of the end", || resolution().is_some());
+        let page = resolution().unwrap().to_string();
+        assert_eq!(page.contains("hunter2"), !is_retracted, "{page}");
+    }
+}
