@@ -13,8 +13,9 @@ use super::mentions::Mentions;
 /// The longest key, in bytes. A longer one counts too, but its sender is told.
 const MAX_KEY_BYTES: usize = 256;
 
-/// Values of a field such as `status` that probably mean a recovery, though not surely enough to end an alert.
-const SOUNDS_RESOLVED: [&str; 9] = ["ok", "up", "success", "recovered", "closed", "fixed", "true", "yes", "1"];
+/// Values of a field such as `status` that probably mean a recovery, though not surely enough to end an alert. `1` and
+/// `true` are not among them, because they are just as likely to be the exit status of a failure, or to mean "firing".
+const SOUNDS_RESOLVED: [&str; 6] = ["ok", "up", "success", "recovered", "closed", "fixed"];
 
 /// What a sender says beside the body. Each part may be empty.
 #[derive(Default)]
@@ -57,9 +58,10 @@ impl Hints {
         !self.key.is_empty() && self.state.trim().is_empty() && series.is_empty() && state_of(draft, "").is_none()
     }
 
-    /// Returns a complaint if the sender seems to report a recovery in a way that is not understood.
+    /// Returns a note for the message's readers if the sender seems to report a recovery in a way that is not understood.
     pub(super) fn doubt_status(&self) -> Option<String> {
         let (name, value) = self.status.as_ref()?;
+        let value = value.trim();
         let may_be_resolved = SOUNDS_RESOLVED.iter().any(|word| value.eq_ignore_ascii_case(word));
         may_be_resolved.then(|| {
             format!("`{name}={value}` is unknown, so this counts as firing: give state=resolved to end an alert")
@@ -103,7 +105,7 @@ impl Hints {
 
     /// Alertmanager and Grafana call the state `status`, so people do too.
     fn state_by_status(&self) -> AlertState {
-        let is_resolved = self.status.as_ref().is_some_and(|(_, value)| value.eq_ignore_ascii_case("resolved"));
+        let is_resolved = self.status.as_ref().is_some_and(|(_, value)| value.trim().eq_ignore_ascii_case("resolved"));
         if is_resolved { AlertState::Resolved } else { AlertState::Firing }
     }
 }

@@ -90,15 +90,22 @@ pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Ren
     }
 
     let mut text = draft.finish().ok_or(Unreadable::Empty)?;
-    let doubt = if lacks_state { hints.doubt_status() } else { None };
-    let mut complaints = Vec::from_iter(hints.complaint().into_iter().chain(doubt));
-    // Without a series every word is part of an alert's identity, and this complaint may be gone by its resolution.
-    let noted = complaints.len() + usize::from(!series.is_empty());
-    complaints.extend(hints.mentions.complaint());
-    for complaint in complaints.iter().take(noted) {
-        text += &format!("\nNote: {complaint}");
+    let mut notes = Vec::from_iter(hints.complaint());
+    // This is only a note, and no complaint to the sender. Its `status` may mean anything, and a script that retries
+    // until the answer is `ok` would never stop.
+    if lacks_state {
+        notes.extend(hints.doubt_status());
     }
-    let complaint = (!complaints.is_empty()).then(|| complaints.join("; "));
+    // Without a series every word is part of an alert's identity, and this complaint may be gone by its resolution.
+    if !series.is_empty() {
+        notes.extend(hints.mentions.complaint());
+    }
+    for note in notes {
+        text += &format!("\nNote: {note}");
+    }
+
+    let complaints: Vec<_> = hints.complaint().into_iter().chain(hints.mentions.complaint()).collect();
+    let complaint = if complaints.is_empty() { None } else { Some(complaints.join("; ")) };
     Ok(Rendered { text, series, content, complaint })
 }
 

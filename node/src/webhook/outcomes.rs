@@ -112,13 +112,28 @@ fn a_recovery_from_uptime_kuma_ends_its_alert_whatever_the_monitor_is_called() {
 }
 
 #[test]
-fn a_status_beside_a_key_resolves_or_gives_a_complaint() {
-    for (status, state, is_doubted) in [("Resolved", Resolved, false), ("ok", Firing, true), ("down", Firing, false)] {
-        let in_url = Hints { key: "k".into(), status: Some(("status".into(), status.into())), ..Hints::default() };
-        let in_body = json!({"text": "the disk", "status": status}).to_string();
-        for rendered in [post(in_url, "the disk"), post(Hints { key: "k".into(), ..Hints::default() }, &in_body)] {
-            assert_eq!(report(&rendered).alerts[0].state, Some(state), "{rendered:?}");
-            assert_eq!(rendered.complaint.is_some(), is_doubted, "{rendered:?}");
+fn a_status_beside_a_key_resolves_or_fires_and_never_gives_a_complaint() {
+    let keyed = || Hints { key: "k".into(), ..Hints::default() };
+    for (value, state, has_note) in [
+        (json!("Resolved"), Resolved, false),
+        (json!(" resolved "), Resolved, false),
+        (json!("ok"), Firing, true),
+        (json!("success "), Firing, true),
+        (json!("down"), Firing, false),
+        (json!("yes"), Firing, false),
+        (json!(1), Firing, false),
+        (json!(true), Firing, false),
+    ] {
+        for name in Hints::STATUS_NAMES {
+            let word = super::fields::text(&value);
+            let in_url = post(Hints { status: Some((name.into(), word.clone())), ..keyed() }, "the disk");
+            let in_json = post(keyed(), &json!({"text": "the disk", name: value}).to_string());
+            let in_form = post(keyed(), &format!("text=disk&{name}={}", word.replace(' ', "+")));
+            for rendered in [in_url, in_json, in_form] {
+                assert_eq!(report(&rendered).alerts[0].state, Some(state), "{rendered:?}");
+                assert_eq!(rendered.text.contains("Note: "), has_note, "{rendered:?}");
+                assert_eq!(rendered.complaint, None);
+            }
         }
     }
 }
