@@ -17,7 +17,7 @@ pub enum Query {
     /// The last messages that have all these words, before an index if there is one.
     ///
     /// If unconfirmed results would fill the page, it has all of them and the latest confirmed one, so that an index
-    /// leads to the rest.
+    /// leads to the rest. A page of one is the exception: it has only the latest result.
     Search(String, usize, Option<Index>),
     /// The same for a query, which may also have `"phrases"`, `prefix*` and `from:NAME`.
     Matching(String, usize, Option<Index>),

@@ -89,7 +89,12 @@ impl Archive<'_> {
             page.more = false;
             page.truncated = true;
             let pages_by_id = matches!(query, Query::Beyond(..));
-            if !pages_by_id && let Some(longer) = self.reach_confirmed(room, &query).await? {
+            // Whoever asks for a single result wants the latest match, and takes the first entry for it.
+            let wants_only_latest = query.most() == 1;
+            if !pages_by_id
+                && !wants_only_latest
+                && let Some(longer) = self.reach_confirmed(room, &query).await?
+            {
                 page = longer;
             }
         }

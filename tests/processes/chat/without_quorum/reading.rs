@@ -111,6 +111,24 @@ fn a_search_that_pages_by_index_finds_every_confirmed_match_behind_many_unconfir
 }
 
 #[test]
+fn a_search_for_one_result_gives_only_the_latest_match() {
+    let mesh = minority();
+    let ana = mesh.peer("ana");
+    let latest = format!("{CONFIRMED} again");
+    ana.say(&latest);
+    for field in ["query", "words"] {
+        let page = must(ana, json!({"do": "search", field: CONFIRMED, "last": 1}));
+        assert_eq!(texts(&page), [latest.as_str()]);
+        assert!(page["more"] == false && page["truncated"] == true, "{page}");
+    }
+
+    // Nothing is left out if there is no older match.
+    let page = must(ana, json!({"do": "search", "query": "again", "last": 1}));
+    assert_eq!(texts(&page), [latest.as_str()]);
+    assert!(page["more"] == false && page["truncated"] != true, "{page}");
+}
+
+#[test]
 fn the_shell_reads_more_unconfirmed_messages_than_fit_one_reply() {
     let mut mesh = minority();
     mesh.join("dee");
