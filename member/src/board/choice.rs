@@ -121,10 +121,7 @@ impl Chooser<'_> {
         let chosen = if let Some(untaken) = own_untaken(&candidates) {
             untaken
         } else if let Some(ended) = own_just_ended(&candidates, self.now) {
-            if !ended.row.has_visible_text(self.chat) {
-                return Choice::Retracted;
-            }
-            return Choice::Ended(Box::new(self.describer().describe(ended.row)));
+            return self.after_own_end(ended, &candidates);
         } else if let Some(taken_or_newer) = own_taken_or_newer(&candidates) {
             taken_or_newer
         } else if let Some(latest) = latest_open(&candidates) {
@@ -133,6 +130,23 @@ impl Chooser<'_> {
             return Choice::Nothing;
         };
         self.way_to_take(chosen, &candidates)
+    }
+
+    /// Returns the choice of rule 2, which never goes on to the later rules: they might take a colleague's alert.
+    fn after_own_end(&self, ended: Candidate<'_>, candidates: &[Candidate<'_>]) -> Choice {
+        if let Some(next) = begun_after(ended, candidates) {
+            let message = next.row.latest().stamp.id;
+            let ack_takes_exactly_that = taken_by_ack(self.table, message, &self.names) == [next.row.key()];
+            if ack_takes_exactly_that {
+                return Choice::Message(message);
+            }
+            return Choice::Alerts(vec![self.describer().describe(next.row)]);
+        }
+        if ended.row.has_visible_text(self.chat) {
+            Choice::Ended(Box::new(self.describer().describe(ended.row)))
+        } else {
+            Choice::Retracted
+        }
     }
 
     /// Returns how to take the chosen alert, and no alert that the taker does not mean.
@@ -185,6 +199,17 @@ fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Ca
     let latest = ended.max_by_key(|alert| alert.row.ended_at())?;
     let ended_at = latest.row.ended_at()?;
     if now.saturating_since(ended_at) < LATE_ANSWER { Some(*latest) } else { None }
+}
+
+/// The exception to rule 2: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
+/// the taker's own. Taking it silences no page, because it pages nobody.
+fn begun_after<'a>(ended: Candidate<'a>, candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let firing = candidates.iter().filter(|alert| alert.is_open && alert.row.has_state);
+    let for_nobody = firing.filter(|alert| alert.row.description.calls.is_empty());
+    // Only the newest counts, so that a repeated `ack` takes no other. A sender's repeat does not make an alert newer.
+    let newest = for_nobody.max_by_key(|alert| (alert.row.latest().episode, alert.recency()))?;
+    let began_at = newest.row.latest().episode;
+    if !newest.is_taken && ended.row.ended_at()? < began_at { Some(*newest) } else { None }
 }
 
 /// Rule 3: the taker's latest alert, which somebody has by now, or else a newer untaken one that anybody may take.

@@ -233,6 +233,42 @@ fn a_late_ack_takes_nothing_for_an_hour_however_often_the_resolution_is_repeated
 }
 
 #[test]
+fn after_a_recovery_a_plain_ack_takes_the_newest_alert_that_has_begun_since_and_no_other() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Old");
+    log.post(2, "", "[FIRING] Web\n@all");
+    log.post(3, "", "[RESOLVED] Web");
+    log.post(4, "", "[FIRING] Mail");
+    log.post(5, "", "[FIRING] Shop");
+    log.post(6, "", "[FIRING] Old");
+    assert_eq!(log.ack(7, "ben", &[]), "Shop");
+    log.post(8, "", "[FIRING] Mail");
+    assert_eq!(log.ack(9, "ben", &[]), "nothing, because Web has ended");
+    assert_eq!(log.open(), ["Mail", "Old", "Shop ben"]);
+}
+
+#[test]
+fn after_a_recovery_a_plain_ack_takes_no_earlier_outage_no_notice_and_no_colleagues_alert() {
+    for text in ["[FIRING] Old", "A notice", "A notice\n@all", "[FIRING] Database\n@cy"] {
+        let mut log = Log::new();
+        log.post(1, "", "[FIRING] Web\n@ben");
+        log.post(2, "", "[FIRING] Old");
+        log.post(3, "", "[RESOLVED] Web");
+        log.post(4, "", text);
+        assert_eq!(log.ack(5, "ben", &[]), "nothing, because Web has ended", "{text}");
+    }
+}
+
+#[test]
+fn after_a_recovery_a_plain_ack_leaves_the_other_alerts_of_the_same_message() {
+    let mut log = Log::new();
+    log.post(1, "", "[FIRING] Web\n@cy");
+    log.post(2, "", "[RESOLVED] Web");
+    log.post(3, "group", &format!("**2 firing, 0 resolved**\n**[FIRING] A**\n{ONLY_B}"));
+    assert_eq!(log.ack(4, "cy", &[]), "only A");
+}
+
+#[test]
 fn an_ended_alert_does_not_keep_anybody_from_their_open_one() {
     let mut log = Log::new();
     log.post(1, "", "[FIRING] Disk\n@ben");
