@@ -2,7 +2,7 @@
 """Records data directories and backups of a release from 0.1.3 on.
 
     scripts/compatibility --build
-    scripts/record_features.py target/releases/COMMIT/bin tests/stores/COMMIT [RECORDING...]
+    scripts/record_features.py target/releases/COMMIT/bin tests/stores/VERSION [RECORDING...]
 
 The first folder holds the release's `node` and `kv`. The second gets the named recordings, or all, for each level N:
 
@@ -50,7 +50,7 @@ SAVED_WEB_PORT = 9405
 
 # A new group gets the latest level. For a lower one, the release continues a recording of this earlier release.
 LATEST_LEVEL = 3
-PREDECESSORS = {1: "cfab34b", 2: "cfab34b"}
+PREDECESSORS = {1: "0.1.2", 2: "0.1.2"}
 
 STORES = Path(__file__).resolve().parents[1] / "tests/stores"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records a small data directory of a release, for the tests to open with every later version.
 
-    scripts/record_store.py PROGRAM tests/stores/COMMIT
+    scripts/record_store.py PROGRAM tests/stores/VERSION
 
 Next to the directory goes the release's own account of it: its history and its proposals. A folder whose name ends
 in "-group" gets the directories of three voters that were killed together instead.

@@ -23,7 +23,7 @@ impl Pair {
     /// Starts alice and bob with these versions, at level 1 or 2.
     pub(crate) fn at_level(level: u8, versions: [&Path; 2]) -> Self {
         let mesh = Cluster::empty();
-        let recorded = program::root().join(format!("tests/stores/cfab34b/voters-{level}/alice"));
+        let recorded = program::root().join(format!("tests/stores/0.1.2/voters-{level}/alice"));
         copy_store(&recorded, &mesh.path("alice"));
         let mut pair = Self { mesh, ports: [ports::free(), ports::free()], has_locks: level == 2 };
         pair.start("alice", versions[0]);

@@ -23,12 +23,12 @@ const RESTORES: [fn(&str, Option<u64>) -> Recorded; 2] = [Recorded::restore, Rec
 
 #[test]
 fn a_chat_of_0_1_1_opens_whole() {
-    check_group(&mut Recorded::open("73ed25f/chat", None));
+    check_group(&mut Recorded::open("0.1.1/chat", None));
 }
 
 #[test]
 fn fixed_voters_of_0_1_1_open_whole() {
-    let mut recorded = Recorded::open("73ed25f/voters", Some(1));
+    let mut recorded = Recorded::open("0.1.1/voters", Some(1));
     check_group(&mut recorded);
     check_once_key(&recorded);
 }
@@ -36,24 +36,24 @@ fn fixed_voters_of_0_1_1_open_whole() {
 #[test]
 fn a_backup_of_0_1_1_restores_the_history() {
     for restore in RESTORES {
-        check_history(&mut restore("73ed25f/chat", None));
+        check_history(&mut restore("0.1.1/chat", None));
     }
 }
 
 #[test]
 fn a_state_snapshot_of_0_1_1_opens_whole() {
-    check_state("73ed25f/state", "alice");
-    check_once_key(&Recorded::open("73ed25f/state", Some(1)));
+    check_state("0.1.1/state", "alice");
+    check_once_key(&Recorded::open("0.1.1/state", Some(1)));
 }
 
 #[test]
 fn a_chat_of_0_1_2_and_its_backup_open_whole() {
-    check_directory_and_backup("cfab34b/chat", None, check_hooks_and_topic);
+    check_directory_and_backup("0.1.2/chat", None, check_hooks_and_topic);
 }
 
 #[test]
 fn fixed_voters_of_0_1_2_at_level_1_and_their_backup_open_whole() {
-    check_directory_and_backup("cfab34b/voters-1", Some(1), |recorded| {
+    check_directory_and_backup("0.1.2/voters-1", Some(1), |recorded| {
         check_hooks_and_topic(recorded);
         check_once_key(recorded);
     });
@@ -61,7 +61,7 @@ fn fixed_voters_of_0_1_2_at_level_1_and_their_backup_open_whole() {
 
 #[test]
 fn fixed_voters_of_0_1_2_at_level_2_and_their_backup_open_whole() {
-    check_directory_and_backup("cfab34b/voters-2", Some(2), |recorded| {
+    check_directory_and_backup("0.1.2/voters-2", Some(2), |recorded| {
         check_hooks_and_topic(recorded);
         check_once_key(recorded);
         check_keyspace(recorded);
@@ -70,72 +70,72 @@ fn fixed_voters_of_0_1_2_at_level_2_and_their_backup_open_whole() {
 
 #[test]
 fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
-    check_keyspace(&Recorded::open("cfab34b/keyspace", Some(2)));
+    check_keyspace(&Recorded::open("0.1.2/keyspace", Some(2)));
     for restore in RESTORES {
-        check_keyspace(&restore("cfab34b/keyspace", Some(2)));
+        check_keyspace(&restore("0.1.2/keyspace", Some(2)));
     }
 }
 
 #[test]
 fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
-    side_by_side([1, 2], |level| check_state_recording("cfab34b", level));
+    side_by_side([1, 2], |level| check_state_recording("0.1.2", level));
 }
 
 #[test]
 fn a_chat_of_0_1_3_and_its_backup_open_whole() {
-    check_recording_with_rooms("b3d5b3bc/chat", None);
+    check_recording_with_rooms("0.1.3/chat", None);
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_1_and_their_backup_open_whole() {
-    check_recording_with_rooms("b3d5b3bc/voters-1", Some(1));
+    check_recording_with_rooms("0.1.3/voters-1", Some(1));
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_2_and_their_backup_open_whole() {
-    check_recording_with_rooms("b3d5b3bc/voters-2", Some(2));
+    check_recording_with_rooms("0.1.3/voters-2", Some(2));
 }
 
 #[test]
 fn fixed_voters_of_0_1_3_at_level_3_and_their_backup_open_whole() {
-    check_recording_with_rooms("b3d5b3bc/voters-3", Some(3));
+    check_recording_with_rooms("0.1.3/voters-3", Some(3));
 }
 
 #[test]
 fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
-    check_keyspace_recording("b3d5b3bc/keyspace");
+    check_keyspace_recording("0.1.3/keyspace");
 }
 
 #[test]
 fn state_snapshots_of_0_1_3_and_their_backups_open_whole_at_every_level() {
-    side_by_side([1, 2, 3], |level| check_state_recording("b3d5b3bc", level));
+    side_by_side([1, 2, 3], |level| check_state_recording("0.1.3", level));
 }
 
 #[test]
 fn a_chat_of_0_1_4_and_its_backup_open_whole() {
-    check_recording_with_rooms("d83d7e42/chat", None);
+    check_recording_with_rooms("0.1.4/chat", None);
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn fixed_voters_of_0_1_4_at_the_lower_levels_and_their_backups_open_whole() {
-    side_by_side([1, 2], |level| check_recording_with_rooms(&format!("d83d7e42/voters-{level}"), Some(level)));
+    side_by_side([1, 2], |level| check_recording_with_rooms(&format!("0.1.4/voters-{level}"), Some(level)));
 }
 
 #[test]
 fn fixed_voters_of_0_1_4_at_level_3_and_their_backup_open_whole() {
-    check_recording_with_rooms("d83d7e42/voters-3", Some(3));
+    check_recording_with_rooms("0.1.4/voters-3", Some(3));
 }
 
 #[test]
 fn a_keyspace_snapshot_of_0_1_4_and_its_backup_open_whole() {
-    check_keyspace_recording("d83d7e42/keyspace");
+    check_keyspace_recording("0.1.4/keyspace");
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn state_snapshots_of_0_1_4_and_their_backups_open_whole_at_every_level() {
-    side_by_side([1, 2, 3], |level| check_state_recording("d83d7e42", level));
+    side_by_side([1, 2, 3], |level| check_state_recording("0.1.4", level));
 }
 
 /// Checks a keyspace at level 3, half of whose keys and runs are only in a snapshot.

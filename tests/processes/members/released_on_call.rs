@@ -12,7 +12,7 @@ use super::released_stores::assert_has;
 #[test]
 fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
     for start in [Recorded::open, Recorded::restore_by_command] {
-        let recorded = start("d83d7e42/on-call", Some(3));
+        let recorded = start("0.1.4/on-call", Some(3));
         assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
         assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
 
@@ -26,7 +26,7 @@ fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
 
 #[test]
 fn the_missed_runs_of_0_1_4_stay_listed_until_they_have_run() {
-    let recorded = Recorded::open("d83d7e42/on-call", Some(3));
+    let recorded = Recorded::open("0.1.4/on-call", Some(3));
     let missed = || recorded.alice().ask(json!({"do": "runs"}))["missed"].clone();
     assert_has(&missed(), &recorded.expected["missed"]);
     assert_eq!(recorded.run_once("backup-1").stdout, ["ran"]);
@@ -35,7 +35,7 @@ fn the_missed_runs_of_0_1_4_stay_listed_until_they_have_run() {
 
 #[test]
 fn the_private_messages_that_0_1_4_kept_reach_their_readers_while_the_sender_is_away() {
-    let mut recorded = Recorded::copy("d83d7e42/on-call");
+    let mut recorded = Recorded::copy("0.1.4/on-call");
     let alice = recorded.mesh.start(recorded.launch_alice("alice"));
     assert_eq!(alice.wait("her message", |event| event.is("private"))["text"], "unread by alice");
     let is_private = |event: &Value| event["event"] == "private" && event["from"] == "bob";
@@ -45,7 +45,7 @@ fn the_private_messages_that_0_1_4_kept_reach_their_readers_while_the_sender_is_
 
 #[test]
 fn a_group_that_0_1_4_restored_goes_on_and_keeps_its_old_member_out() {
-    let recorded = Recorded::open("d83d7e42/restored", Some(3));
+    let recorded = Recorded::open("0.1.4/restored", Some(3));
     let alice = recorded.alice();
     assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
 

@@ -12,7 +12,7 @@ use super::released_stores::assert_has;
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_calls_that_a_release_left_open_are_paged() {
-    side_by_side(["b3d5b3bc/chat", "d83d7e42/chat"], check_open_calls);
+    side_by_side(["0.1.3/chat", "0.1.4/chat"], check_open_calls);
 }
 
 fn check_open_calls(name: &str) {

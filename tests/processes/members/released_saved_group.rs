@@ -17,12 +17,12 @@ const OFFLINE: [&str; 2] = ["--bind=127.0.0.1", "--discover=false"];
 
 #[test]
 fn a_saved_group_of_0_1_3_resumes_whole() {
-    check_saved_group("b3d5b3bc/saved");
+    check_saved_group("0.1.3/saved");
 }
 
 #[test]
 fn a_saved_group_of_0_1_4_resumes_whole() {
-    check_saved_group("d83d7e42/saved");
+    check_saved_group("0.1.4/saved");
 }
 
 fn check_saved_group(name: &str) {

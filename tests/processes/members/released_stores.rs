@@ -14,8 +14,8 @@ fn a_store_of_687c3bb_opens_whole() {
 }
 
 #[test]
-fn a_store_of_ccda346_opens_whole_and_keeps_its_identity() {
-    let (released_id, id) = opens_whole("ccda346").unwrap();
+fn a_store_of_0_1_0_opens_whole_and_keeps_its_identity() {
+    let (released_id, id) = opens_whole("0.1.0").unwrap();
     assert_eq!(released_id, id);
 }
 

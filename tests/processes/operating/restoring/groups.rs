@@ -11,11 +11,11 @@ use super::{complains, damage, finding, json_output, kill_all, list, released, t
 #[test]
 fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
     let releases: [(&str, &[&str]); 4] = [
-        ("73ed25f", &["chat"]),
-        ("cfab34b", &["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"]),
-        ("b3d5b3bc", &["chat", "keyspace", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"]),
+        ("0.1.1", &["chat"]),
+        ("0.1.2", &["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"]),
+        ("0.1.3", &["chat", "keyspace", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"]),
         (
-            "d83d7e42",
+            "0.1.4",
             &["chat", "keyspace", "on-call", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"],
         ),
     ];
@@ -34,7 +34,7 @@ fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
 
 #[test]
 fn the_printed_steps_bring_back_fixed_voters() {
-    let mut mesh = with_backup("cfab34b/voters-1");
+    let mut mesh = with_backup("0.1.2/voters-1");
     let report = mesh.home().output("restore backup.db --data-dir carol");
     assert!(report.find("other members join").unwrap() < report.find("takeover").unwrap(), "{report}");
     mesh.start(mesh.on_disk("carol").with("--voters", 1)).ready();
@@ -45,7 +45,7 @@ fn the_printed_steps_bring_back_fixed_voters() {
 
 #[test]
 fn a_clock_that_predates_the_backup_is_reported() {
-    let mesh = with_backup("cfab34b/chat");
+    let mesh = with_backup("0.1.2/chat");
     let report = json_output(&mesh, "restore backup.db --check");
     // Released backups have no checksum over their time, so this moves it to the next millennium.
     damage(&mesh, "backup.db", &report["taken_at"].as_str().unwrap()[..19].replace('T', " "));

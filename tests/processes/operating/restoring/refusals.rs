@@ -10,7 +10,7 @@ use super::{complains, damage, json_output, list, released, run_script, with_bac
 
 #[test]
 fn an_empty_cut_foreign_newer_or_live_file_is_refused() {
-    let mesh = with_backup("cfab34b/chat");
+    let mesh = with_backup("0.1.2/chat");
     let sound = fs::read(mesh.path("backup.db")).unwrap();
     let with_header = |at: usize, byte: u8| [&sound[..at], &[byte], &sound[at + 1..]].concat();
     for (bytes, why) in [
@@ -21,7 +21,7 @@ fn an_empty_cut_foreign_newer_or_live_file_is_refused() {
         (b"some notes".to_vec(), "not a Folkmoot backup"),
         (with_header(68, 0), "not a Folkmoot backup"),
         (with_header(63, 99), "newer version"),
-        (fs::read(released("cfab34b/chat/alice/history.db")).unwrap(), "--from"),
+        (fs::read(released("0.1.2/chat/alice/history.db")).unwrap(), "--from"),
     ] {
         fs::write(mesh.path("backup.db"), bytes).unwrap();
         is_refused(&mesh, why);
@@ -31,7 +31,7 @@ fn an_empty_cut_foreign_newer_or_live_file_is_refused() {
 #[test]
 fn damage_to_the_state_or_to_an_empty_table_is_found() {
     for text in ["folkmoot state 1", "incarnation INTEGER"] {
-        let mesh = with_backup("cfab34b/keyspace");
+        let mesh = with_backup("0.1.2/keyspace");
         damage(&mesh, "backup.db", text);
         is_refused(&mesh, "is damaged");
     }
@@ -54,7 +54,7 @@ fn damage_to_a_message_a_fact_or_the_time_is_found() {
 
 #[test]
 fn a_used_directory_stays_as_it_is_and_a_fresh_mount_point_is_taken() {
-    let mesh = with_backup("cfab34b/chat");
+    let mesh = with_backup("0.1.2/chat");
     fs::create_dir_all(mesh.path("data/lost+found")).unwrap();
     for name in ["history.db", "history.db-wal", "identity", "files"] {
         fs::write(mesh.path("data").join(name), "").unwrap();
@@ -69,7 +69,7 @@ fn a_used_directory_stays_as_it_is_and_a_fresh_mount_point_is_taken() {
 
 #[test]
 fn a_disk_without_room_is_left_clean() {
-    let mesh = with_backup("cfab34b/chat");
+    let mesh = with_backup("0.1.2/chat");
     for blocks in [0, 16] {
         let outcome = run_script(&mesh, &format!("ulimit -f {blocks}; $0 restore backup.db --data-dir data"));
         complains(outcome, 6, "nothing was restored");
@@ -88,7 +88,7 @@ fn a_signal_undoes_a_restore() {
 
 #[test]
 fn a_killed_restore_starts_no_member_and_can_be_repeated() {
-    let mut mesh = with_backup("cfab34b/chat");
+    let mut mesh = with_backup("0.1.2/chat");
     let restore = stalled_restore(&mesh);
     complains(mesh.home().run("restore backup.db --data-dir data"), 6, "in use by process");
     restore.signal(Signal::KILL);
