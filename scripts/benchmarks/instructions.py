@@ -5,7 +5,7 @@ and on an idle second. Fails if a count exceeds that of a release by 2 percent o
 
 The counts cover the state machines, without sockets, encryption or SQLite: see member/examples/instructions.
 
-  --release COMMIT  the release to compare with (b3d5b3bc), which is built and kept below the target folder
+  --release COMMIT  the release to compare with (the latest), which is built and kept below the target folder
   --build PROGRAM   instead compares with another build of that example
 """
 
@@ -18,11 +18,12 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
+import release_list
+
 from . import releases
 from .options import PROGRAMS, require, stop_if_checking
 
 EXAMPLE = "instructions"
-RELEASE = "b3d5b3bc"
 FAILING_RISE_PERCENT = 2
 
 
@@ -46,7 +47,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser("scripts/bench", __doc__)
     parser.add_argument("parts", nargs="*", default=list(WORKLOADS), help=argparse.SUPPRESS)
     other = parser.add_mutually_exclusive_group()
-    other.add_argument("--release", default=RELEASE, help=argparse.SUPPRESS)
+    other.add_argument("--release", default=release_list.latest_commit(), help=argparse.SUPPRESS)
     other.add_argument("--build", type=Path, help=argparse.SUPPRESS)
     given = parser.parse_intermixed_args()
     if unknown := set(given.parts) - set(WORKLOADS):

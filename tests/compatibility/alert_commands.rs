@@ -152,7 +152,8 @@ fn a_group_with_starts_and_mentions_fires_at_one_version_and_ends_at_the_other()
             for (first, second, start) in [(old, new, "2020-01-01T00:00:00Z"), (new, old, "2020-01-02T00:00:00Z")] {
                 post(first, "firing", start, hosts);
                 until_listed(hosts.len());
-                let calls = if first.name() == "new" { json!(["old"]) } else { json!([]) };
+                let knows_mention = first.name() == "new" || release != V0_1_4;
+                let calls = if knows_mention { json!(["old"]) } else { json!([]) };
                 for (at_old, at_new) in alerts(old).iter().zip(&alerts(new)) {
                     assert_eq!((&at_old["id"], &at_old["calls"]), (&at_new["id"], &calls));
                     assert!(!at_old["detail"].to_string().contains("2020"), "{at_old}");

@@ -129,7 +129,7 @@ fn the_release_restores_unconfirmed_chat() {
 fn three_voters_of_every_release_are_restored_by_command_and_by_hand() {
     for release in V0_1_1.and_later() {
         for script in ["\"$0\" restore copy.db --data-dir alice", "mkdir -m 700 alice; cp copy.db alice/history.db"] {
-            restore_three_voters(&release.node(), script, release.level);
+            restore_three_voters(&release.node(), script, release.level());
         }
     }
 }

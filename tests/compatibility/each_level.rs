@@ -33,7 +33,7 @@ fn a_group_at_level_1_rolls_forward_and_back_and_can_be_raised_while_mixed() {
         }
         trio.restart(1, program::node(), Signal::TERM);
         eventually("the upgrade is accepted", || trio.run("bob", "upgrade").code == 0);
-        until_level(&trio, release.level);
+        until_level(&trio, release.level());
         NAMES.iter().for_each(|name| trio.claim_the_used_keys(name));
     }
 }
@@ -46,13 +46,14 @@ fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_lo
 
 #[test]
 fn a_group_at_level_3_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
-    roll_with_locks(V0_1_4);
+    roll_with_locks(Release::latest());
 }
 
 #[test]
 #[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_group_that_0_1_3_has_founded_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
+fn a_group_that_an_earlier_release_has_founded_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
     roll_with_locks(V0_1_3);
+    roll_with_locks(V0_1_4);
 }
 
 /// One voter begins as the `founder`, which gives the group its level.
@@ -83,7 +84,7 @@ fn roll_with_locks(founder: Release) {
             assert!(first["fence"].as_str().unwrap() < second["fence"].as_str().unwrap(), "{first} {second}");
             hooks.check(&trio, at);
             hooks.add(&trio, at);
-            until_level(&trio, founder.level);
+            until_level(&trio, founder.level());
         }
     }
 }

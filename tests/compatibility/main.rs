@@ -7,6 +7,7 @@
 mod access;
 mod account_commands;
 mod alert_commands;
+mod alert_parts;
 mod backups;
 mod chatting;
 mod chosen_level;

@@ -12,7 +12,7 @@ use crate::trio::{Trio, stop};
 fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
     for (release, locks) in V0_1_2.and_later().flat_map(|release| [(release, ""), (release, "--locks")]) {
         let trio = Trio::found_with([&*release.node(); 3], |_| locks.into());
-        eventually("the group has its level", || trio.ask("alice", "status")["level"] == release.level);
+        eventually("the group has its level", || trio.ask("alice", "status")["level"] == release.level());
         let options = "open --headless --data-dir ana --secret-file secret --bind 127.0.0.1 --discover=false";
         let _ana =
             Process::spawn("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));

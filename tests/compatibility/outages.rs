@@ -8,6 +8,7 @@ use crate::release::V0_1_4;
 use crate::trio::{Trio, stop};
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn an_older_leader_is_named_for_the_takeover_and_the_hosts_that_it_removes_do_no_work() {
     let trio = Trio::found([&V0_1_4.node(), program::node(), program::node()]);
     for at in [1, 2] {

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use mesh_tests::{PATIENCE, Process, ports, program};
 
-use crate::release::{Release, V0_1_1, V0_1_3, V0_1_4};
+use crate::release::{Release, V0_1_1, V0_1_3, V0_1_4, V0_1_5};
 
 /// Runs the modules that its arguments name, without the test that compares the wheel's version with its program's.
 ///
@@ -34,6 +34,11 @@ fn the_released_client_passes_its_tests_of_restarts_and_rooms_with_the_current_p
 #[test]
 fn the_released_client_passes_its_tests_of_listeners_with_the_current_program() {
     run_tests(V0_1_4, &["test_listeners"]);
+}
+
+#[test]
+fn the_released_client_passes_its_tests_of_resuming_with_the_current_program() {
+    run_tests(V0_1_5, &["test_resuming"]);
 }
 
 fn run_tests(first: Release, modules: &[&str]) {

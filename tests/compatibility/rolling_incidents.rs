@@ -9,7 +9,7 @@ use rustix::process::Signal;
 use crate::each_level::{steps, until_level};
 use crate::incidents::Incidents;
 use crate::pair::Pair;
-use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3, V0_1_4};
+use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3};
 use crate::trio::{NAMES, Trio, stop};
 
 #[test]
@@ -40,7 +40,7 @@ fn a_chat_keeps_its_incidents() {
 
 #[test]
 fn three_voters_at_level_3_keep_their_incidents() {
-    roll_three_voters(V0_1_4);
+    roll_three_voters(Release::latest());
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn roll_three_voters(founder: Release) {
             incidents.add(&socket);
             trio.restart(at, version, signal);
             incidents.check(&socket);
-            until_level(&trio, founder.level);
+            until_level(&trio, founder.level());
         }
     }
 }

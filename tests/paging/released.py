@@ -1,4 +1,4 @@
-"""Checks that without --notify-repeat and --notify-fallback each call gets one page, as in 0.1.3.
+"""Checks that without --notify-repeat and --notify-fallback each call gets one page, as in every release.
 
 That must hold alone, beside the old program, and through upgrades and rollbacks of a member with --notify. A group of
 old members shows that the expectations are the released behaviour. Run this with PYTHONPATH=scripts.
@@ -112,7 +112,7 @@ def replacements(new: str, old: str, crew: Crew, *, kills: bool) -> None:
 
 def main() -> int:
     parser = command_line(__doc__)
-    parser.add_argument("--old", type=executable, required=True, help="the program of 0.1.3")
+    parser.add_argument("--old", type=executable, required=True, help="the program of the latest release")
     given = parser.parse_args()
     new, old = given.program, given.old
     stories: dict[str, Callable[[Crew], None]] = {

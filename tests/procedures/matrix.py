@@ -28,7 +28,7 @@ CELLS = [controls, *servers.CELLS, *alerts.CELLS, *laptops.CELLS]
 
 def main() -> int:
     parser = command_line(__doc__)
-    parser.add_argument("--old", type=executable, required=True, help="the program of 0.1.3")
+    parser.add_argument("--old", type=executable, required=True, help="the program of the latest release")
     parser.add_argument(
         "--only", nargs="+", default=[""], metavar="TEXT", help="parts of the names of the cells to run"
     )

@@ -7,6 +7,8 @@ from belongings import Belongings
 from recovery.machines import eventually
 from team import Host, Team
 
+import release_list
+
 LAPSED = "You were called in the chat, but your sign-in link has ended: ask a member to confirm or renew it."
 
 
@@ -200,7 +202,8 @@ def rollback_forgot_to_drop_an_option(team: Team, owned: Belongings) -> None:
     steps.install(team.program, gamma)
     steps.install(team.old, team.laptop, alpha, beta)
     gamma.stop()
-    gamma.program = team.old
+    # This is the last release that lacks the option.
+    gamma.program = release_list.program_of("0.1.3")
     gamma.start()
     gamma.await_exit(2)
     owned.dismiss_eli(alpha)

@@ -1,0 +1,26 @@
+"""Reads the list of releases in tests/releases.txt."""
+
+import os
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+
+
+def commits() -> dict[str, str]:
+    """Returns the commit of each version, the latest first."""
+    found = {}
+    for line in (ROOT / "tests/releases.txt").read_text().splitlines():
+        if line and not line.startswith("#"):
+            version, commit, _level = line.split()
+            found[version] = commit
+    return found
+
+
+def latest_commit() -> str:
+    return next(iter(commits().values()))
+
+
+def program_of(version: str) -> str:
+    """Returns the path at which `scripts/compatibility --all --build` leaves the program of a release."""
+    target = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
+    return str(target / "releases" / commits()[version] / "bin/node")
