@@ -12,7 +12,7 @@ The first folder holds the release's `node` and `kv`. The second gets the named 
     state-N/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
     keyspace/   keys, sessions, locks and runs, half of them only in a snapshot
     saved/      two members of `folkmoot open`, with a closed guest URL, a lapsed account and a renewed one
-    on-call/    from 0.1.4 on: open and taken alerts, missed runs, and private messages that nobody has read
+    on-call/    from 0.1.4 on: open and taken alerts, some with labels, missed runs, and unread private messages
     restored/   from 0.1.4 on: a sole voter that was restored from a backup, and the directory of the `old` one
 
 Each has the release's own account in expected.json, and most have a backup. Private messages and once-keys expire, so
@@ -252,7 +252,9 @@ def record_saved(site: Site, programs: Path) -> Json:
 def record_crew_on_call(site: Site, programs: Path) -> Json:
     group = Group(site, programs, LATEST_LEVEL)
     with group.alice() as alice:
-        expected = {"hook_token": record_on_call.raise_alerts(alice), "alerts": alice.ask("alerts")["alerts"]}
+        token = record_on_call.raise_alerts(alice)
+        record_on_call.raise_labelled_alerts(alice, token)
+        expected = {"hook_token": token, "alerts": alice.ask("alerts")["alerts"]}
     with group.alice(in_future=True) as alice:
         expected["missed"] = record_on_call.miss_runs(alice)
         expected["account_token"] = Visitor(alice.ask("person", add="ana")["url"]).token

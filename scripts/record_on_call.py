@@ -27,6 +27,21 @@ def raise_alerts(member: Member) -> str:
     return str(hook["token"])
 
 
+def raise_labelled_alerts(member: Member, token: str) -> None:
+    """Leaves two alerts VolumeFull, one of them taken. From 0.1.5 on, their parts and starts are stored too."""
+    alerts = []
+    for claim in ["orders", "cache"]:
+        labels = {"alertname": "VolumeFull", "claim": claim, "instance": "db1", "severity": "critical"}
+        annotations = {"summary": "It is almost full."}
+        alerts.append({"labels": labels, "annotations": annotations, "startsAt": "2020-01-01T00:00:00Z"})
+    group = {"version": "4", "status": "firing", "groupKey": "volumes", "alerts": alerts}
+    page = member.ask("web")["link"].split("#")[0]
+    build_opener(ProxyHandler({})).open(f"{page}hooks/{token}?mention=ana", json.dumps(group).encode()).close()
+    orders = next(alert for alert in member.ask("alerts")["alerts"] if "orders" in alert["headline"])
+    member.ask("alerts", take=orders["id"])
+    until(lambda: member.ask("status")["unconfirmed"] == 0)
+
+
 def miss_runs(member: Member) -> Json:
     """Records two missed runs, whose keys stay free. Returns the member's own list of them."""
     with connect(member) as ask:

@@ -1,13 +1,16 @@
-//! The alerts, missed runs, private messages and restored groups that 0.1.4 stored under `scripts/record_on_call.py`.
+//! The alerts, missed runs, private messages and restored groups that releases stored under `scripts/record_on_call.py`.
 
 #![cfg(test)]
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history};
+use mesh_tests::side_by_side;
 use serde_json::{Value, json};
 
 use super::released_recording::Recorded;
 use super::released_stores::assert_has;
+
+const ON_CALL: [&str; 2] = ["0.1.4/on-call", "0.1.5/on-call"];
 
 #[test]
 fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
@@ -25,8 +28,40 @@ fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
 }
 
 #[test]
-fn the_missed_runs_of_0_1_4_stay_listed_until_they_have_run() {
-    let recorded = Recorded::open("0.1.4/on-call", Some(3));
+fn the_alerts_of_0_1_5_keep_their_parts_and_starts_and_are_resolved_by_their_senders() {
+    for start in [Recorded::open, Recorded::restore_by_command] {
+        let recorded = start("0.1.5/on-call", Some(3));
+        assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
+        assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
+
+        post(&recorded, "", &volumes("resolved", "2020-01-01T00:00:00Z"));
+        post(&recorded, "?key=backup&state=resolved", "");
+        let mut left: Vec<_> = alerts(&recorded).as_array().unwrap().iter().map(|it| it["name"].to_string()).collect();
+        left.sort();
+        assert_eq!(left, [r#""Disk""#, r#""Mail""#]);
+    }
+}
+
+#[test]
+fn a_start_that_0_1_5_stored_tells_the_next_outage_from_the_taken_one() {
+    let recorded = Recorded::open("0.1.5/on-call", Some(3));
+    let since = || {
+        let listed = alerts(&recorded);
+        let is_cache = |alert: &&Value| alert["labels"] == json!(["claim=cache"]);
+        listed.as_array().unwrap().iter().find(is_cache).unwrap()["since"].clone()
+    };
+    let stored_since = since();
+    post(&recorded, "", &volumes("firing", "2020-01-01T03:00:00Z"));
+    assert_ne!(since(), stored_since);
+}
+
+#[test]
+fn missed_runs_stay_listed_until_they_have_run() {
+    side_by_side(ON_CALL, check_missed_runs);
+}
+
+fn check_missed_runs(recording: &str) {
+    let recorded = Recorded::open(recording, Some(3));
     let missed = || recorded.alice().ask(json!({"do": "runs"}))["missed"].clone();
     assert_has(&missed(), &recorded.expected["missed"]);
     assert_eq!(recorded.run_once("backup-1").stdout, ["ran"]);
@@ -34,8 +69,12 @@ fn the_missed_runs_of_0_1_4_stay_listed_until_they_have_run() {
 }
 
 #[test]
-fn the_private_messages_that_0_1_4_kept_reach_their_readers_while_the_sender_is_away() {
-    let mut recorded = Recorded::copy("0.1.4/on-call");
+fn kept_private_messages_reach_their_readers_while_the_sender_is_away() {
+    side_by_side(ON_CALL, check_private_messages);
+}
+
+fn check_private_messages(recording: &str) {
+    let mut recorded = Recorded::copy(recording);
     let alice = recorded.mesh.start(recorded.launch_alice("alice"));
     assert_eq!(alice.wait("her message", |event| event.is("private"))["text"], "unread by alice");
     let is_private = |event: &Value| event["event"] == "private" && event["from"] == "bob";
@@ -56,6 +95,15 @@ fn a_group_that_0_1_4_restored_goes_on_and_keeps_its_old_member_out() {
     // The restore is still known, so the acknowledgement from the backup covers no further firing.
     post(&recorded, "?key=backup&state=firing", "Backup");
     eventually("every alert is open", || alerts(&recorded).as_array().unwrap().iter().all(|it| it["state"] == "open"));
+}
+
+/// Returns Alertmanager's post about the two alerts with labels in the recording of 0.1.5.
+fn volumes(status: &str, start: &str) -> String {
+    let alerts = ["orders", "cache"].map(|claim| {
+        let labels = json!({"alertname": "VolumeFull", "claim": claim, "instance": "db1", "severity": "critical"});
+        json!({"labels": labels, "startsAt": start})
+    });
+    json!({"version": "4", "status": status, "groupKey": "volumes", "alerts": alerts}).to_string()
 }
 
 fn alerts(recorded: &Recorded) -> Value {

@@ -10,7 +10,7 @@ use super::{complains, damage, finding, json_output, kill_all, list, released, t
 
 #[test]
 fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
-    let releases: [(&str, &[&str]); 4] = [
+    let releases: [(&str, &[&str]); 5] = [
         ("0.1.1", &["chat"]),
         ("0.1.2", &["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"]),
         ("0.1.3", &["chat", "keyspace", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"]),
@@ -18,6 +18,7 @@ fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
             "0.1.4",
             &["chat", "keyspace", "on-call", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"],
         ),
+        ("0.1.5", &["on-call"]),
     ];
     let recordings =
         releases.into_iter().flat_map(|(release, names)| names.iter().map(move |name| format!("{release}/{name}")));
