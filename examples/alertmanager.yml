@@ -21,6 +21,7 @@ route:
 receivers:
   # Alertmanager's own format needs no template: the chat shows the labels, annotations and links.
   # `mention` names the people whom each alert calls. For another team, add a route with a receiver of its own.
+  # Leave `max_alerts` at 0, because an alert whose resolution is cut from a post stays open.
   - name: folkmoot
     webhook_configs:
       - url: http://192.168.1.11:8080/hooks/TOKEN?mention=ben,ana
