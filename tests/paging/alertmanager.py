@@ -1,110 +1,103 @@
-"""Fires and resolves random alerts in a real Alertmanager, while members are killed and restarted.
+"""Lets a real Alertmanager judge the members' lists of alerts, in random stories or in a few fixed ones.
 
-Three hooks get every alert, each grouped in another way. At rest, every member must list exactly Alertmanager's alerts
-for each hook. A seed fixes the story, but not the timing. Run this with PYTHONPATH=scripts.
+In a random story, alerts fire, resolve, expire and return, while members and Alertmanager are killed and restarted.
+Five hooks get every alert, each grouped or truncated in another way. At rest, the lists must obey the rules in
+judge.py. A seed fixes the story, but not the timing. Run this with PYTHONPATH=scripts.
 """
 
-import itertools
-import json
 import random
 import signal
 import sys
 import time
-from collections import Counter
-from datetime import datetime, timedelta, timezone
-from typing import NamedTuple
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
-from crew import Crew, command_line, eventually, listens, play, request
+from crew import Crew, announce, command_line, play
+from fixed_stories import STORIES
+from judge import Judge
+from monitoring import ALERTS, NAMESPACES
 
-from launcher import PATIENCE, Event, Process, free_port
-
-GROUPINGS = {"by-name": "alertname", "by-namespace": "namespace", "ungrouped": "..."}
-CHANGES = 200
-CHANGES_BETWEEN_RESTS = 50
+CHANGES_BETWEEN_RESTS = 48
 CHANGES_BETWEEN_FAULTS = 8
+# Alerts stay cut off for about seven seconds, which is enough for them to expire, and Alertmanager to post that.
+CHANGES_WHILE_DISCONNECTED = 24
 # In seconds. Alertmanager retries an outdated post for ten, so a shorter agreement might not last.
 REST = 12
 
 
-class Alert(NamedTuple):
-    alertname: str
-    instance: str
-    namespace: str
-
-    def headline(self) -> str:
-        return f"{self.alertname} (instance={self.instance}, namespace={self.namespace})"
-
-
-ALERTS = [Alert(*each) for each in itertools.product(["Disk", "DiskFull", "Down"], ["db1", "db10"], ["a", "b", "c"])]
-
-
-class Alertmanager:
-    """A lone Alertmanager that posts to every member, and the Prometheus that would feed it."""
-
-    def __init__(self, crew: Crew) -> None:
-        self.port = free_port()
-        self.firing_since: dict[Alert, datetime] = {}
-        (crew.home / "alertmanager.yml").write_text(json.dumps(configure(crew)))
-        options = ["--config.file=alertmanager.yml", "--storage.path=alertmanager", "--cluster.listen-address="]
-        options += [f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=debug"]
-        with open(crew.home / "alertmanager.log", "w") as log:
-            Process(crew, ["prometheus-alertmanager", *options], log.fileno())
-        eventually("Alertmanager listens", lambda: listens(self.port))
-
-    def toggle(self, alert: Alert) -> None:
-        now = datetime.now(timezone.utc)
-        if alert in self.firing_since:
-            self.report(alert, self.firing_since.pop(alert), now)
-        else:
-            self.firing_since[alert] = now
-        self.refresh()
-
-    def refresh(self) -> None:
-        """Reports all that fires, as Prometheus keeps doing. Alertmanager posts only the changes."""
-        for alert, since in self.firing_since.items():
-            self.report(alert, since, since + timedelta(hours=1))
-
-    def report(self, alert: Alert, start: datetime, end: datetime) -> None:
-        body = {"labels": alert._asdict(), "startsAt": start.isoformat(), "endsAt": end.isoformat()}
-        request(self.port, "/api/v2/alerts", [body])
-
-    def alerts(self) -> list[Alert]:
-        return [Alert(**alert["labels"]) for alert in json.loads(request(self.port, "/api/v2/alerts"))]
+def random_story(program: str, seed: int, crew: Crew) -> None:
+    announce(f"seed {seed}: begins")
+    dice = random.Random(seed)
+    judge = Judge(crew, program)
+    # The first restart of Alertmanager ends the exact comparison, so the first half has none.
+    for restarts in (0, dice.choice([1, 2, 3])):
+        upheaval(judge, dice, restarts)
+        revive(crew)
+        crew.note("all rest")
+        judge.expect_right_lists(REST)
+        for exception in judge.exceptions(crew.hosts[0]):
+            announce(f"seed {seed}: as an exception, {exception}")
 
 
-def configure(crew: Crew) -> Event:
-    """Creates the hooks, and returns Alertmanager's configuration."""
-    routes, receivers = [], []
-    for name, label in GROUPINGS.items():
-        hook = crew.hosts[0].add_hook(name)
-        urls = [{"url": f"http://127.0.0.1:{host.web_port}{hook}"} for host in crew.hosts]
-        receivers.append({"name": name, "webhook_configs": urls})
-        routes.append({"receiver": name, "group_by": [label], "continue": True})
-    # No repeat comes in time to repair a wrong list.
-    timing = {"group_wait": "0s", "group_interval": "1s", "repeat_interval": "4h"}
-    return {"route": {"receiver": "ungrouped", "routes": routes, **timing}, "receivers": receivers}
-
-
-def story(crew: Crew, program: str, dice: random.Random) -> None:
-    crew.found([program] * 3)
-    alertmanager = Alertmanager(crew)
-    for change in range(1, CHANGES + 1):
-        alertmanager.toggle(dice.choice(ALERTS))
+def upheaval(judge: Judge, dice: random.Random, restarts: int) -> None:
+    """Changes random alerts, among faults of members, one lost connection, and some restarts of Alertmanager."""
+    changes = range(1, CHANGES_BETWEEN_RESTS + 1)
+    disconnect_at = dice.choice(changes[:-CHANGES_WHILE_DISCONNECTED])
+    restart_at = dice.sample(changes, restarts)
+    for change in changes:
+        toggle(judge, dice)
         time.sleep(dice.uniform(0, 0.6))
-        if change % CHANGES_BETWEEN_RESTS == 0:
-            revive(crew)
-            rest(crew, alertmanager)
-            print(f"after {change} changes, all list the same {len(alertmanager.alerts())} alerts", flush=True)
-        elif change % CHANGES_BETWEEN_FAULTS == 0 and not revive(crew):
-            disturb(crew, dice)
+        if change == disconnect_at:
+            disconnect(judge, dice)
+        elif change == disconnect_at + CHANGES_WHILE_DISCONNECTED:
+            judge.crew.note("Prometheus is back")
+            judge.prometheus.reconnect()
+        if change in restart_at:
+            restart_alertmanager(judge, dice)
+        if change % CHANGES_BETWEEN_FAULTS == 0 and not revive(judge.crew):
+            disturb(judge.crew, dice)
+
+
+def toggle(judge: Judge, dice: random.Random) -> None:
+    alert = dice.choice(ALERTS)
+    if alert in judge.prometheus.firing_since:
+        judge.crew.note(f"{alert.headline()} resolves")
+        judge.prometheus.resolve(alert)
+    else:
+        judge.crew.note(f"{alert.headline()} fires")
+        judge.prometheus.fire(alert)
+
+
+def disconnect(judge: Judge, dice: random.Random) -> None:
+    """Cuts off all alerts, or only some, as if each namespace had its own Prometheus."""
+    namespaces = dice.sample(NAMESPACES, dice.randint(1, len(NAMESPACES)))
+    judge.crew.note(f"Prometheus is cut off in {namespaces}")
+    judge.prometheus.disconnect(*(alert for alert in ALERTS if alert.namespace in namespaces))
+
+
+def restart_alertmanager(judge: Judge, dice: random.Random) -> None:
+    if dice.random() < 0.5:
+        judge.crew.note("Alertmanager stops")
+        judge.alertmanager.stop()
+    else:
+        judge.crew.note("Alertmanager is killed")
+        judge.alertmanager.kill()
+    # It never hears the beginning, or the end, of an outage that changes twice meanwhile.
+    for _ in range(dice.randint(0, 3)):
+        toggle(judge, dice)
+    judge.alertmanager.start()
 
 
 def disturb(crew: Crew, dice: random.Random) -> None:
     """Kills one or two members, or lets one leave."""
     if dice.random() < 0.25:
-        dice.choice(crew.hosts).run.finish()
+        host = dice.choice(crew.hosts)
+        crew.note(f"{host.name} leaves")
+        host.run.finish()
     else:
         for host in dice.sample(crew.hosts, dice.choice([1, 1, 2])):
+            crew.note(f"{host.name} is killed")
             host.run.kill()
 
 
@@ -113,39 +106,40 @@ def revive(crew: Crew) -> bool:
     down = [host for host in crew.hosts if not host.is_running()]
     for host in down:
         assert host.run.child.returncode in (0, -signal.SIGKILL), f"{host.name} has crashed"
+        crew.note(f"{host.name} starts")
         host.start()
     return bool(down)
 
 
-def rest(crew: Crew, alertmanager: Alertmanager) -> None:
-    """Waits until the lists are right, and stay so."""
-    began = wrong_at = time.monotonic()
-    while time.monotonic() < wrong_at + REST:
-        alertmanager.refresh()
-        if found := differences(crew, alertmanager):
-            wrong_at = time.monotonic()
-            assert wrong_at < began + PATIENCE, "\n".join(found)
-        time.sleep(0.5)
+def fixed_story(program: str, story: Callable[[Judge], None], crew: Crew) -> None:
+    story(Judge(crew, program))
 
 
-def differences(crew: Crew, alertmanager: Alertmanager) -> list[str]:
-    wanted = Counter((hook, alert.headline()) for alert in alertmanager.alerts() for hook in GROUPINGS)
-    lists = {host.name: host.alerts() for host in crew.hosts}
-    first = crew.hosts[0].name
-    found = []
-    for name, alerts in lists.items():
-        listed = Counter((alert["hook"], alert["headline"]) for alert in alerts)
-        if listed != wanted:
-            found.append(f"{name} lacks {list(wanted - listed)}, and wrongly lists {list(listed - wanted)}")
-        elif alerts != lists[first]:
-            own = [alert for alert in alerts if alert not in lists[first]]
-            found.append(f"{name} differs from {first} in {own or 'the order or the length'}")
-    return found
+def main() -> int:
+    parser = command_line(__doc__)
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--fixed", action="store_true", help="play the fixed stories")
+    choice.add_argument("--stories", type=int, default=1, metavar="N", help="play N fresh random stories (default: 1)")
+    choice.add_argument("--seed", type=int, nargs="+", help="play the random stories with these seeds")
+    parser.add_argument("--jobs", type=int, default=8, metavar="N", help="play N stories side by side (default: 8)")
+    given = parser.parse_args()
+    if given.stories < 1 or given.jobs < 1:
+        parser.error("--stories and --jobs must be at least 1")
+
+    if given.fixed:
+        titles = [story.__name__.replace("_", " ") for story in STORIES]
+        stories = [partial(fixed_story, given.program, story) for story in STORIES]
+    else:
+        seeds = given.seed or random.sample(range(10**9), given.stories)
+        titles = [f"seed {seed}" for seed in seeds]
+        stories = [partial(random_story, given.program, seed) for seed in seeds]
+    # Threads share the launcher's supply of ports, so no story takes the port of another's member while that is down.
+    with ThreadPoolExecutor(given.jobs) as pool:
+        outcomes = list(pool.map(play, titles, stories))
+    failed = [title for title, has_passed in zip(titles, outcomes, strict=True) if not has_passed]
+    print(f"{len(titles) - len(failed)} of {len(titles)} passed", *(f"FAILED: {title}" for title in failed), sep="\n")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
-    parser = command_line(__doc__)
-    parser.add_argument("--seed", type=int, default=random.randrange(10**9))
-    given = parser.parse_args()
-    passed = play(f"seed {given.seed}", lambda crew: story(crew, given.program, random.Random(given.seed)))
-    sys.exit(0 if passed else 1)
+    sys.exit(main())

@@ -9,6 +9,7 @@ import tempfile
 import traceback
 from collections.abc import Callable
 from contextlib import closing
+from datetime import datetime, timezone
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import TypeVar
@@ -39,10 +40,15 @@ def play(title: str, story: Callable[["Crew"], None]) -> bool:
         try:
             story(crew)
         except Exception:
-            print(f"{traceback.format_exc()}{title}: FAILED; see {crew.keep_logs()}", flush=True)
+            announce(f"{traceback.format_exc()}{title}: FAILED; see {crew.keep_logs()}")
             return False
-    print(f"{title}: passed", flush=True)
+    announce(f"{title}: passed")
     return True
+
+
+def announce(text: str) -> None:
+    """Prints a text and its line break in one piece, because other stories may be printing too."""
+    print(f"{text}\n", end="", flush=True)
 
 
 def eventually(what: str, look: Callable[[], T | None], seconds: float = PATIENCE) -> T:
@@ -128,6 +134,11 @@ class Crew(Site):
 
     def live(self) -> list[Host]:
         return [host for host in self.hosts if host.is_running()]
+
+    def note(self, text: str) -> None:
+        """Adds a line to the story's own log. Its time is in UTC, like those in the members' logs."""
+        with open(self.home / "story.log", "a") as log:
+            log.write(f"{datetime.now(timezone.utc):%H:%M:%S.%f} {text}\n")
 
     def lines(self, file: str) -> list[str]:
         """Returns the complete lines that commands have written to a file so far."""
