@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from functools import partial
+from typing import TypeAlias
 
 from ._commands import Commands
 from ._errors import Ended, FolkmootError
@@ -16,12 +17,16 @@ from ._lines import Connection, Event, connect, read
 from ._listeners import Listeners
 from ._locks import LockRequest
 from ._position import Position
+from ._view import View
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
 MAX_WAITING_EVENTS = 10_000
 
 # These see work through that has already begun, so they do not depend on the node's events.
 WORK_COMMANDS = ("finish", "release", "resume")
+
+# The output of a member that this program has started, or a connection to an attached one, which may restart.
+EventSource: TypeAlias = asyncio.StreamReader | Connection
 
 
 class Default(int):
@@ -35,15 +40,13 @@ DEFAULT_TTL = Default(5)
 class Node:
     """A member of a group: see `start` and `attach`. Its methods raise `CommandError` or `Ended`."""
 
-    def __init__(
-        self, control: str, commands: Connection, events: asyncio.StreamReader, status: Event, *, may_restart: bool
-    ) -> None:
+    def __init__(self, control: str, commands: Connection, events: EventSource, status: Event) -> None:
         self.control: str = control
         self.id: str = status["id"]
         self.name: str = status["name"]
         self.address: str = status["address"]
-        self._may_restart = may_restart
-        self._commands = Commands(control, commands, may_restart=may_restart)
+        self._may_restart = isinstance(events, Connection)
+        self._commands = Commands(control, commands, may_restart=self._may_restart)
         self._first_connection = commands
         self._listeners = Listeners(control)
         self._leases = Leases()
@@ -51,16 +54,21 @@ class Node:
         self._dropped = 0
         self._news = asyncio.Event()
         self._position = Position(status.get("confirmed", 0))
-        self._follower = Follower(control, self._position, self._deliver, self._introduce)
+        self._view = View(status)
+        self._follower = Follower(control, self._position, self._view, self._deliver, self._introduce)
         self._is_closed = False
-        self._reading = self._start_reading(self._follower.follow(events) if may_restart else self._read(events))
+        reading = self._follower.follow(events) if isinstance(events, Connection) else self._read(events)
+        self._reading = self._start_reading(reading)
 
     async def ask(self, command: str, /, **fields: object) -> Event:
         """Carries out any command of the JSON interface, and returns the reply."""
         if self._listeners.are_lost and self._has_outlived_member() and command not in WORK_COMMANDS:
             raise Ended(f"the events of this node have ended with the member at {self.control}: attach again")
         with self._listeners.watch_command():
-            return await self._commands.ask(command, **fields)
+            reply = await self._commands.ask(command, **fields)
+        if command == "leader":
+            self._view.note_asked_leader(reply)
+        return reply
 
     async def say(self, text: str, *, reply_to: str | None = None, room: str | None = None) -> str:
         """Sends a message to everyone, and returns its id. Without a room, a reply goes to that of `reply_to`."""
@@ -123,8 +131,8 @@ class Node:
         """Yields what has happened since `start` or `attach`. Each event is yielded once.
 
         Under `start`, the iteration ends with the member. Under `attach`, it waits up to 15 s for a member that
-        restarts, and goes on with the public messages that it has missed. If it cannot, it ends, and commands raise
-        `Ended`: see `attach`.
+        restarts, and goes on with the public messages that it has missed, and with the events that say how the leader,
+        the quorum and the members have changed. If it cannot, it ends, and commands raise `Ended`: see `attach`.
         """
         if not self._has_outlived_member():
             self._listeners.replace_outer()
@@ -222,13 +230,13 @@ class Node:
 
 
 @asynccontextmanager
-async def serve(control: str, events: asyncio.StreamReader, *, may_restart: bool) -> AsyncIterator[Node]:
-    """Yields the member behind a control socket, whose events come from a reader."""
+async def serve(control: str, events: EventSource) -> AsyncIterator[Node]:
+    """Yields the member behind a control socket, whose events come from `events`."""
     async with connect(control) as commands:
         status = await commands.ask("status")
-        node = Node(control, commands, events, status, may_restart=may_restart)
+        node = Node(control, commands, events, status)
         try:
-            if may_restart and status.get("unconfirmed"):
+            if node._may_restart and status.get("unconfirmed"):
                 # A program that cannot read the history may still give commands.
                 with suppress(FolkmootError):
                     await node._position.skip_unconfirmed(commands)
@@ -257,5 +265,5 @@ async def attach(control: str | os.PathLike[str]) -> AsyncIterator[Node]:
     """
     async with connect(os.fspath(control)) as following:
         await following.ask("events")
-        async with serve(os.fspath(control), following.reader, may_restart=True) as node:
+        async with serve(os.fspath(control), following) as node:
             yield node

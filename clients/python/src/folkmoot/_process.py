@@ -81,7 +81,7 @@ async def start(name: str, **options: Option) -> AsyncIterator[Node]:
         try:
             if not (ready := await read(member.stdout)):
                 raise StartError(await last_words, await member.wait() or UNKNOWN_EXIT_CODE)
-            async with serve(ready["control"], member.stdout, may_restart=False) as node:
+            async with serve(ready["control"], member.stdout) as node:
                 yield node
         finally:
             if os.getpid() == parent:
