@@ -243,6 +243,8 @@ asyncio.run(main())"""
         async def old_member(reader, writer):
             until = time.clock_gettime(folkmoot._guard.CLOCK) + 100
             reply = {"event": "reply", "id": "1", "name": "old", "address": "", "fence": "1", "until": until}
+            reply |= {"at": "", "quorum": True, "links": [], "members": []}
+            reply |= {"epoch": 1, "me": True, "reason": "", "since": ""}
             with contextlib.closing(writer):
                 async for line in reader:
                     command, answer = json.loads(line), reply

@@ -236,8 +236,10 @@ class ProtocolTest(AttachedCase):
         attaching = asyncio.create_task(self.attach(self.home / "control"))
         for command in ("events", "status"):
             await self.expect(command)
-            self.answer(id="1", name="alice", address="")
+            self.answer(id="1", name="alice", address="", at="", quorum=True, links=[])
         self.node = await attaching
+        # The node begins to ask about the group. Without an answer, no further question disturbs the test.
+        await self.expect("status")
 
     async def listen(self, reader, writer):
         with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.CancelledError):
