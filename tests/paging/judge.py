@@ -6,8 +6,11 @@ truncated, and Alertmanager has never stopped. Otherwise a firing or a resolutio
 - An active alert is listed if the last post that named it said that it fires.
 - An alert that is not active is not listed if the last post that named it said that it is resolved.
 
-The first rule has one exception, which each story reports. A complete post ends the alerts of its group that it omits,
-and Alertmanager may never name such an alert again although it is active: see `Word.OMITTED`.
+There are two exceptions, which each random story reports:
+
+- A complete post ends the alerts of its group that it omits, and Alertmanager may never name such an alert again
+  although it is active: see `Word.OMITTED`.
+- For any hook, a resolved alert may stay listed if its resolution has overtaken a firing: see `may_have_reopened`.
 """
 
 import re
@@ -91,9 +94,12 @@ class Judge:
 
     def allowed_counts(self, receiver: Receiver, alert: Alert, is_active: bool) -> set[int]:
         """Returns how many times a member may list an alert for a hook."""
+        posts = self.posts_of(receiver)
+        if not is_active and may_have_reopened(posts, alert):
+            return {0, 1}
         if receiver.max_alerts == 0 and not self.alertmanager.has_stopped_before:
             return {1} if is_active else {0}
-        words = last_words(self.posts_of(receiver), alert)
+        words = last_words(posts, alert)
         if is_active and words == {Word.FIRES}:
             return {1}
         if not is_active and words <= {Word.RESOLVED, None}:
@@ -101,14 +107,18 @@ class Judge:
         return {0, 1}
 
     def exceptions(self, host: Host) -> list[str]:
-        """Describes the active alerts that a member may lack, and does lack, because a complete post omitted them."""
+        """Describes where a member's list is right only thanks to an exception."""
         listed = count(host.alerts())
+        active = self.alertmanager.active()
         found = []
-        for alert in sorted(self.alertmanager.active()):
-            for receiver in RECEIVERS:
+        for receiver in RECEIVERS:
+            posts = self.posts_of(receiver)
+            for alert in ALERTS:
                 is_listed = listed[receiver.name, alert.headline()] > 0
-                if not is_listed and Word.OMITTED in last_words(self.posts_of(receiver), alert):
+                if alert in active and not is_listed and Word.OMITTED in last_words(posts, alert):
                     found.append(f"{receiver.name} lacks {alert.headline()}, which a complete post has omitted")
+                if alert not in active and is_listed and may_have_reopened(posts, alert):
+                    found.append(f"{receiver.name} lists {alert.headline()}, whose resolution has overtaken a firing")
         return found
 
     def posts_of(self, receiver: Receiver) -> list[Post]:
@@ -118,6 +128,21 @@ class Judge:
 def count(alerts: list[Event]) -> Counter[tuple[str, str]]:
     """Counts a member's alerts by their hook and headline."""
     return Counter((alert["hook"], LEFT_OUT.sub("", alert["headline"])) for alert in alerts)
+
+
+def may_have_reopened(posts: list[Post], alert: Alert) -> bool:
+    """Returns true if a slow member may have posted a firing of an alert after its last resolution.
+
+    Alertmanager gives up a post after ten seconds, and goes on to the next, but the member does not give up. The group
+    cannot tell that firing from the return of an expired alert, so it takes the safe side.
+    """
+    resolutions: list[Post] = []
+    for post in posts:
+        if alert in post.firing:
+            resolutions.clear()
+        elif alert in post.resolved:
+            resolutions.append(post)
+    return any(alert in slow.firing for resolution in resolutions for slow in resolution.overtaken)
 
 
 def last_words(posts: list[Post], alert: Alert) -> set[Word | None]:

@@ -4,7 +4,7 @@ import itertools
 import json
 import threading
 from contextlib import closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -27,6 +27,9 @@ class Post:
     is_truncated: bool
     # Without the answer `ok`, the post may or may not be in the chat.
     is_accepted: bool = False
+    is_finished: bool = False
+    # The earlier posts of its group that a member was still working on when this one arrived.
+    overtaken: list["Post"] = field(default_factory=list)
 
     @classmethod
     def read(cls, member: str, body: bytes) -> "Post":
@@ -34,6 +37,9 @@ class Post:
         firing = {Alert(**alert["labels"]) for alert in fields["alerts"] if alert["status"] == "firing"}
         resolved = {Alert(**alert["labels"]) for alert in fields["alerts"] if alert["status"] == "resolved"}
         return cls(member, fields["receiver"], fields["groupKey"], firing, resolved, fields["truncatedAlerts"] > 0)
+
+    def is_pending_beside(self, other: "Post") -> bool:
+        return not self.is_finished and self.receiver == other.receiver and self.group == other.group
 
 
 class Relay(ThreadingHTTPServer):
@@ -63,13 +69,17 @@ class Relay(ThreadingHTTPServer):
             # If the member is down, this fails, and nothing is recorded.
             connection.connect()
             post = Post.read(name, body)
+            post.overtaken = [other for other in self.posts if other.is_pending_beside(post)]
             self.posts.append(post)
             title = f"post {next(self.numbers)} to {name}"
             self.crew.note(f"{title}: {body.decode().strip()}")
-            connection.request("POST", f"/{hook}", body, {"Content-Type": "application/json"})
-            answer = connection.getresponse()
-            self.crew.note(f"{title} is answered: {answer.status} {answer.read().decode().strip()}")
-        post.is_accepted = answer.status == HTTPStatus.OK
+            try:
+                connection.request("POST", f"/{hook}", body, {"Content-Type": "application/json"})
+                answer = connection.getresponse()
+                self.crew.note(f"{title} is answered: {answer.status} {answer.read().decode().strip()}")
+                post.is_accepted = answer.status == HTTPStatus.OK
+            finally:
+                post.is_finished = True
         return answer.status
 
 
