@@ -7,10 +7,11 @@ use folkmoot::{MessageId, MessageKey, Node, Post, PostError, Reaction, Speaker};
 use member::board::{Choice, OpenAlert};
 
 use super::Command;
+use super::alert_names::{AlertName, NothingToTake, OwnAlert};
 use super::alerts::{in_room, room_filter, take_one};
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::text::alerts::{Acked, AlertName, NothingToTake, OwnAlert, WORD_TOOK_NOTHING};
+use super::text::alerts::{Acked, WORD_TOOK_NOTHING};
 
 /// The member or user who gives the command, and the room in which they give it.
 #[derive(Clone, Copy)]

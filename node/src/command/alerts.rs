@@ -4,9 +4,10 @@ use folkmoot::text::quote;
 use folkmoot::{MessageId, Node, Person, PostError, Reaction, RoomName, Speaker, User};
 use member::board::{OpenAlert, closing_text, taking_text};
 
+use super::alert_names::AlertName;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::text::alerts::{AlertName, AlertReply};
+use super::text::alerts::AlertReply;
 
 /// The fewest digits by which a person can name an alert.
 const MIN_DIGITS: usize = 4;

@@ -12,8 +12,8 @@ use folkmoot::{
 use member::takeovers::NotLost;
 use thiserror::Error;
 
-use super::text::alerts::NothingToTake;
-use super::text::wording::Wording;
+use super::alert_names::NothingToTake;
+use super::wording::Wording;
 
 /// The reasons why a request is not a command. Each has a sentence for people.
 #[derive(PartialEq, Eq, Debug, Error)]

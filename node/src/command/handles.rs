@@ -5,7 +5,7 @@ use folkmoot::{MessageId, Node};
 
 use super::error::CommandError;
 use super::text::message::{Quote, Row};
-use super::text::wording::Wording;
+use super::wording::Wording;
 
 /// The most messages that the error about an ambiguous handle lists.
 const MAX_CANDIDATES: usize = 10;

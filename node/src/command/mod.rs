@@ -6,6 +6,7 @@
 
 pub(crate) mod ack;
 mod aftermath;
+mod alert_names;
 mod alerts;
 mod arguments;
 mod author;
@@ -39,6 +40,7 @@ pub(crate) mod test_page;
 pub(crate) mod text;
 pub(crate) mod typed;
 pub(crate) mod wire;
+pub(crate) mod wording;
 
 use std::path::PathBuf;
 

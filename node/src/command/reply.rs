@@ -20,9 +20,9 @@ use super::text::people::{self, PeopleReply};
 use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
 use super::text::takeover::{self, TakeoverReport};
-use super::text::wording::Wording;
 use super::text::{files, format, history, locks, notices, phrases, proposals, runs};
 use super::wire::{Fetched, KeyedRun, MissedRun};
+use super::wording::Wording;
 use crate::display::qr;
 
 /// The outcome of a command.

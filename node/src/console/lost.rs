@@ -7,7 +7,7 @@ use super::printer::Printer;
 use super::question::Question;
 use super::takeover::VALID;
 use crate::command::text::format::Ids;
-use crate::command::text::wording::Wording;
+use crate::command::wording::Wording;
 use crate::command::{Command, CommandError, Outcome, Reply, reply};
 use crate::display::clock::now;
 

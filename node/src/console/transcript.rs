@@ -25,7 +25,7 @@ use super::recent::Recent;
 use crate::command::text::message::{Quote, Row};
 use crate::command::text::notices;
 use crate::command::text::shown::{Body, Said, Shown};
-use crate::command::text::wording::Wording::ForPeople;
+use crate::command::wording::Wording::ForPeople;
 
 /// The most reactions that wait for the history to name their message. Further ones are shown without that.
 const MAX_LOOKUPS: usize = 64;

@@ -33,9 +33,9 @@ use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::command::text::format;
-use crate::command::text::wording::Wording;
 use crate::command::typed::Typed;
 use crate::command::wire::{Kind, Text};
+use crate::command::wording::Wording;
 use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, ack, plain, reports};
 
 /// The most questions of guests that wait for other members, or for the disk.

@@ -86,12 +86,12 @@ fn a_plain_ack_names_the_alerts_that_are_still_untaken() {
     let alice = mesh.peer("Alice");
     let hook = Hook::create(alice, "am");
     let mut bob = open(&mesh.through_first("Bob"));
-    for name in ["Database", "Certificate"] {
+    for name in ["Database", "Backup", "Queue", "Certificate"] {
         hook.post(alice, &format!("[FIRING] {name}"));
         expect(&mut bob, &[name]);
     }
     bob.send_line("/ack").unwrap();
-    expect(&mut bob, &["you have taken: Certificate", "still untaken: ", " Database"]);
+    expect(&mut bob, &["you have taken: Certificate", "still untaken:", " Database", " Backup", "and 1 more"]);
 }
 
 #[test]

@@ -10,8 +10,8 @@ use serde_json::value::RawValue;
 use crate::command::error::CommandError;
 use crate::command::reply::{self, Outcome};
 use crate::command::text::format::Ids;
-use crate::command::text::wording::Wording;
 use crate::command::wire::{Failed, Kind, Text};
+use crate::command::wording::Wording;
 use crate::display::clock::now;
 
 /// The wishes of a program for the answer to its command.

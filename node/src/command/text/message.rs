@@ -10,9 +10,9 @@ use serde::{Deserialize, Deserializer};
 
 use super::format::Ids;
 use super::shown::{Body, Said};
-use super::wording::Wording;
 use super::{emphasis, notices};
 use crate::command::wire::File;
+use crate::command::wording::Wording;
 
 /// The most characters of a message that a reply quotes.
 const MAX_QUOTED: usize = 64;

@@ -21,5 +21,4 @@ pub(crate) mod runs;
 pub(crate) mod shown;
 pub(crate) mod styled;
 pub(crate) mod takeover;
-pub(crate) mod wording;
 pub(crate) mod wrap;
