@@ -42,14 +42,21 @@ struct Pending {
     receivers: BTreeSet<PeerId>,
     /// The time at which the peer asks a leader again that could not do it.
     again_at: Option<Instant>,
-    /// True if the leader that was asked last could not do it without a quorum.
-    put_off: bool,
+    /// How often a leader has got this request of a program without refusing it. Each time it may have run it.
+    unrefused: usize,
     /// The leader in reach that may be running this request of a program.
     running_at: Option<PeerId>,
     /// The end of the wait for that leader's answer, once it has a successor.
     held_until: Option<Instant>,
     /// True if the user has asked for yet another name. Repeated, this request might undo that one.
     is_superseded: bool,
+}
+
+impl Pending {
+    /// Returns true if leaders were asked, and none of them can have run the request.
+    fn is_refused_by_all(&self) -> bool {
+        !self.receivers.is_empty() && self.unrefused == 0
+    }
 }
 
 /// This peer's own requests that are not answered.
@@ -80,7 +87,7 @@ impl Requests {
             asked: None,
             receivers: BTreeSet::new(),
             again_at: None,
-            put_off: false,
+            unrefused: 0,
             running_at: None,
             held_until: None,
             is_superseded: false,
@@ -106,7 +113,7 @@ impl Requests {
                 pending.running_at = Some(leader);
                 pending.held_until = None;
                 pending.again_at = None;
-                pending.put_off = false;
+                pending.unrefused += 1;
             }
             due.push((*id, pending.request.clone()));
         }
@@ -131,10 +138,16 @@ impl Requests {
     pub(super) fn handle_response(&mut self, from: PeerId, id: u64, response: Response, cx: &mut Context) {
         let pending = self.pending.get_mut(&id).filter(|pending| pending.receivers.contains(&from));
         let Some(pending) = pending else { return };
-        if let Response::Done(Err(Unserved::NoQuorum)) = response {
-            // The leader has no quorum or is handing over, and has not begun the request.
+        let lacks_quorum = matches!(response, Response::Done(Err(Unserved::NoQuorum)));
+        let is_busy = matches!(response, Response::Done(Err(Unserved::Busy)));
+        if lacks_quorum || is_busy {
+            // This leader has not begun the request.
             pending.running_at.take_if(|leader| *leader == from);
-            pending.put_off = pending.running_at.is_none();
+            pending.unrefused = pending.unrefused.saturating_sub(1);
+        }
+        // A leader that has no quorum or is handing over may be asked again. So is a busy one if an earlier leader may have
+        // run the request, because the error `Busy` would say that nothing was done.
+        if lacks_quorum || (is_busy && !pending.is_refused_by_all()) {
             // The answer to a question just before the deadline would come too late to show that nothing was done.
             let again_at = cx.now.instant + RESEND_INTERVAL;
             if again_at + RESEND_INTERVAL < pending.deadline {
@@ -179,8 +192,9 @@ impl Requests {
         }
         let late = self.pending.iter().filter(|(_, pending)| pending.deadline <= now).map(|(id, _)| *id);
         for id in late.collect::<Vec<_>>() {
-            let Some(Pending { request, put_off, .. }) = self.pending.remove(&id) else { continue };
-            fail(id, request, put_off, &mut cx.outbox);
+            let Some(pending) = self.pending.remove(&id) else { continue };
+            let is_refused = pending.is_refused_by_all();
+            fail(id, pending.request, is_refused, &mut cx.outbox);
         }
     }
 
@@ -194,8 +208,8 @@ impl Requests {
     }
 }
 
-/// Reports that nobody answered a request. `put_off` is true if a leader lacked a quorum.
-fn fail(id: u64, request: Request, put_off: bool, outbox: &mut Outbox) {
+/// Reports that nobody answered a request. `is_refused` is true if every leader that got it lacked a quorum.
+fn fail(id: u64, request: Request, is_refused: bool, outbox: &mut Outbox) {
     let none = LeaderError::NoLeader;
     outbox.push(match request {
         Request::Rename { .. } => Output::Renamed(id, Err(UserRefusal::NoLeader)),
@@ -203,7 +217,7 @@ fn fail(id: u64, request: Request, put_off: bool, outbox: &mut Outbox) {
         Request::Allow(_) => Output::Allowed(id, Err(none.into())),
         Request::Members => Output::Members(id, Err(none)),
         Request::Calc(_) => Output::Calculated(id, Err(none.into())),
-        Request::Named { .. } if put_off => Output::Requested(id, Err(RequestError::NoQuorum)),
+        Request::Named { .. } if is_refused => Output::Requested(id, Err(RequestError::NoQuorum)),
         Request::Named { .. } => Output::Requested(id, Err(none.into())),
     });
 }

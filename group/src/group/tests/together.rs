@@ -255,6 +255,21 @@ fn a_request_that_its_leader_takes_with_it_is_done_by_the_next() {
 }
 
 #[test]
+fn a_request_that_a_lost_leader_has_run_is_not_reported_as_undone() {
+    let mut net = Net::new();
+    let ids = net.founder_and(&["bob", "carol"]);
+    net.run(5_000);
+    net.command(ids[2], job);
+    net.run(50);
+    assert_eq!(net.tasks(ids[0]).len(), 1);
+    // Carol is left alone, leads without a quorum, and refuses her own request.
+    net.kill(ids[0], Unreachable::Gone);
+    net.kill(ids[1], Unreachable::Gone);
+    net.run(5_500);
+    assert_eq!(net.answers(ids[2]), [Err(RequestError::Leader(crate::LeaderError::NoLeader))]);
+}
+
+#[test]
 fn without_a_quorum_no_job_is_done_but_sums_are() {
     let mut net = Net::new();
     let ids = net.founder_and(&["bob", "carol"]);
