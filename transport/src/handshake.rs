@@ -43,10 +43,9 @@ pub(crate) async fn first_flight(
         Ok(preamble) => preamble,
         Err(PreambleError::Version(theirs)) => {
             if matches!(theirs, PROTOCOL_VERSION | LEVEL_2_VERSION)
-                && from.is_some_and(|from| local.versions.suspect(from))
+                && let Some(from) = from
             {
-                let versions = local.versions.clone();
-                runtime::spawn_on_event_loop(async move { versions.warn_of_suspect().await });
+                local.versions.await_return(from);
             }
             turn_away(stream, &PlainRefusal::Version.to_bytes(local.versions.own())).await;
             return Err(DialError::Version(theirs));

@@ -1,10 +1,13 @@
 //! The version that this peer names in a handshake, by which a group at level 2 or 3 turns earlier releases away.
 //!
-//! A peer that does not know the group's level yet is turned away as well. It dials again at once, naming the other version.
+//! A current peer that does not know the group's level yet is turned away as well. It dials again at once, and names the
+//! other version. The first dial of such a newcomer looks exactly like that of an earlier release, so the acceptor never
+//! knows which it has refused. It only reports a dialler that has not come back, and says what that may mean.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use overlay::{LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION};
@@ -14,8 +17,12 @@ use tracing::warn;
 use crate::lock::lock;
 use crate::runtime;
 
-/// The time in which a current release dials again after it was turned away.
-const SECOND_DIAL: Duration = Duration::from_secs(2);
+/// The time in which a current release dials again after it was turned away. That takes two round trips, and a link on
+/// which those take longer is too slow to join through.
+const SECOND_DIAL: Duration = Duration::from_secs(7);
+
+/// The most diallers whose return is awaited at once. Further ones are turned away without a report.
+const MAX_AWAITED: usize = 64;
 
 /// The least time between two warnings. Anybody can cause one, since the version comes before any proof.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
@@ -24,9 +31,9 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) struct Versions {
     /// The version of the group's level, or 0 at level 1.
     required: AtomicU16,
-    /// The dialler that was turned away and has not come back.
-    suspect: Mutex<Option<IpAddr>>,
-    /// The time before which no other is suspected.
+    /// The addresses that were turned away and have not come back, each with the time of that.
+    awaited: Mutex<BTreeMap<IpAddr, Instant>>,
+    /// The time before which there is no further warning.
     quiet_until: Mutex<Option<Instant>>,
 }
 
@@ -43,30 +50,47 @@ impl Versions {
     pub(crate) fn read(&self, bytes: &[u8; PREAMBLE_BYTES], from: Option<IpAddr>) -> Result<Preamble, PreambleError> {
         let current =
             Preamble::read(bytes, LEVEL_3_VERSION).or_else(|_| Preamble::read(bytes, self.own().max(LEVEL_2_VERSION)));
-        lock(&self.suspect).take_if(|suspect| current.is_ok() && from == Some(*suspect));
+        if current.is_ok()
+            && let Some(from) = from
+        {
+            lock(&self.awaited).remove(&from);
+        }
         current.or_else(|_| Preamble::read(bytes, self.own()))
     }
 
-    /// Starts to watch a dialler that is about to be turned away as older. Returns false if another is being watched.
-    pub(crate) fn suspect(&self, from: IpAddr) -> bool {
-        let (mut quiet_until, now) = (lock(&self.quiet_until), Instant::now());
-        let is_watched = quiet_until.is_none_or(|until| until <= now);
-        if is_watched {
-            (*quiet_until, *lock(&self.suspect)) = (Some(now + SECOND_DIAL), Some(from));
+    /// Notes a dialler that is about to be turned away for its version, and warns later unless it has come back by then.
+    pub(crate) fn await_return(self: &Arc<Self>, from: IpAddr) {
+        let refused_at = Instant::now();
+        let mut awaited = lock(&self.awaited);
+        if awaited.len() >= MAX_AWAITED || awaited.contains_key(&from) {
+            return;
         }
-        is_watched
+        awaited.insert(from, refused_at);
+        let versions = self.clone();
+        runtime::spawn_on_event_loop(async move {
+            runtime::sleep(SECOND_DIAL).await;
+            versions.warn_unless_back(from, refused_at);
+        });
     }
 
-    /// Warns about that dialler, unless it comes back with the current version.
-    pub(crate) async fn warn_of_suspect(&self) {
-        runtime::sleep(SECOND_DIAL).await;
-        let suspect = lock(&self.suspect).take();
-        if let Some(from) = suspect {
-            *lock(&self.quiet_until) = Some(Instant::now() + WARN_INTERVAL);
-            let (release, level) = if self.own() == LEVEL_3_VERSION { ("0.1.2", 3) } else { ("0.1.1", 2) };
-            warn!(
-                "refused a member at {from} that runs version {release} or older, since this group is at level {level}: upgrade it"
-            );
+    fn warn_unless_back(&self, from: IpAddr, refused_at: Instant) {
+        let mut awaited = lock(&self.awaited);
+        // Another time belongs to a later dialler at the same address, which still has time to come back.
+        if awaited.get(&from) != Some(&refused_at) {
+            return;
         }
+        awaited.remove(&from);
+
+        let now = Instant::now();
+        let mut quiet_until = lock(&self.quiet_until);
+        if quiet_until.is_some_and(|until| now < until) {
+            return;
+        }
+        *quiet_until = Some(now + WARN_INTERVAL);
+        let (release, level) = if self.own() == LEVEL_3_VERSION { ("0.1.2", 3) } else { ("0.1.1", 2) };
+        warn!(
+            "a member at {from} was asked for a newer protocol, and has not dialled again; if it runs version {release} or \
+             older, it cannot join this group, which is at level {level}: upgrade it"
+        );
     }
 }

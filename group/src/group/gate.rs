@@ -161,14 +161,17 @@ impl Gate {
         if self.bootstrap.is_foreign(&stance) {
             self.handle_foreigner(from, &stance, cx);
         } else if !self.upgrade.accepts(from.id)
-            && self.blocked.get(&from.id).is_some_and(|it| it.asked >= MAX_UNANSWERED)
+            && let Some(blocked) = self.blocked.get(&from.id)
+            && blocked.asked >= MAX_UNANSWERED
         {
+            // Since 0.1.2, a member reports its levels just before its state. Only a relay can lose or delay that report.
+            let is_version_known = blocked.is_direct || self.upgrade.has_report_of(from.id);
             let why = if self.upgrade.own().bound < Level::THREE {
                 "runs version 0.1.1, which a group at level 2 refuses: upgrade it"
             } else {
                 "runs version 0.1.2 or older, which a group at level 3 refuses: upgrade it"
             };
-            if self.refuse(from.id, OLDER_REFUSAL, cx.now.instant) {
+            if self.refuse(from.id, OLDER_REFUSAL, cx.now.instant) && is_version_known {
                 warn!("{} {why}", Foreigner::from(from));
             }
         }

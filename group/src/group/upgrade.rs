@@ -89,6 +89,10 @@ impl Upgrade {
         self.understood_by(peer) < Level::TWO
     }
 
+    pub(super) fn has_report_of(&self, peer: PeerId) -> bool {
+        self.reports.contains_key(&peer)
+    }
+
     pub(super) fn accepts(&self, peer: PeerId) -> bool {
         self.bound <= self.understood_by(peer)
     }

@@ -7,6 +7,7 @@ mod leaks;
 mod removing;
 mod rotation;
 mod service;
+mod versions;
 
 use std::path::Path;
 use std::process::Command;
