@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 
 use mesh_tests::http::Hook;
-use mesh_tests::places::{eventually, place_of};
+use mesh_tests::places::{eventually, history, place_of};
 use mesh_tests::{Cluster, Outcome, PATIENCE, Peer};
 use rexpect::session::spawn_command;
 use serde_json::json;
@@ -216,6 +216,38 @@ fn an_interrupted_join_is_never_taken_for_a_new_group() {
 
     assert_says(&launch.switch("--new").run(), 2, "already exists");
     assert_says(&invited.run(), 0, "nobody else is here yet");
+}
+
+#[test]
+fn a_group_that_has_lost_its_secret_takes_a_new_one_only_from_its_own_members() {
+    let [ana, ben, eve] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let launch = ana.open(mesh.launch("ana"));
+    let own = mesh.start(launch.clone().switch("--new")).ready().text("invitation");
+    mesh.start(ben.open(mesh.launch("ben")).with("--invite-file", ben.receive(&own))).ready();
+    place_of(mesh.peer("ben"), &mesh.peer("ana").say("salaries"));
+    mesh.peer("ana").leave();
+    let saved = ana.saved(mesh.group());
+    fs::remove_file(saved.join("secret")).unwrap();
+    let profile = fs::read(saved.join("open.json")).unwrap();
+    let invited = |invitation: &str| launch.clone().with("--invite-file", ana.receive(invitation));
+
+    let foreign = mesh.start(eve.open(mesh.launch("eve")).switch("--new")).ready().text("invitation");
+    place_of(mesh.peer("eve"), &mesh.peer("eve").say("our own"));
+    assert_says(&invited(&foreign).run(), 2, "is to another group named");
+    assert_eq!(history(mesh.peer("eve")).len(), 1);
+    mesh.peer("eve").leave();
+    assert_says(&invited(&foreign).with("--join-timeout", 1).run(), 4, "nothing has changed");
+    assert!(!saved.join("secret").exists());
+    assert_eq!(fs::read(saved.join("open.json")).unwrap(), profile);
+
+    // A script may give the same invitation at every start, even when nobody else is online.
+    let fresh = ben.run("invite --once").stdout.concat();
+    let back = mesh.start(invited(&fresh));
+    back.hears("salaries");
+    back.leave();
+    mesh.peer("ben").leave();
+    assert_says(&invited(&fresh).run(), 0, "resumed the group");
 }
 
 #[test]

@@ -1,10 +1,12 @@
-//! The course of `folkmoot open` with `--new-secret` or `--rejoin`.
+//! The course of `folkmoot open` when a saved group gets another secret: with `--new-secret`, with `--rejoin`, or
+//! because its secret file is gone.
 
 use std::ops::ControlFlow;
+use std::path::PathBuf;
 use std::pin::pin;
 
-use folkmoot::Secrets;
 use folkmoot::text::escape;
+use folkmoot::{Secret, Secrets};
 use futures::future::{Either, select};
 use group::kinship::Kinship;
 use secure::Invitation;
@@ -17,8 +19,8 @@ use crate::logs::diagnostics;
 use crate::options::{Opening, Options};
 use crate::process::exit::Failure;
 use crate::process::signals::Signals;
-use crate::settings::saved::{Rejoined, SavedGroup, SecretChange};
-use crate::settings::{Admission, USUAL_SECRET_FILE};
+use crate::settings::saved::{Profile, Rejoined, SavedGroup, SecretChange};
+use crate::settings::{Admission, USUAL_SECRET_FILE, Wanted};
 
 /// Checks that there is a saved group whose secret could be replaced.
 pub(super) fn check(change: SecretChange, contents: &Contents, opening: &Opening, group: &str) -> Result<(), Failure> {
@@ -72,17 +74,14 @@ async fn follow(
     options: &mut Options,
     signals: &mut Signals,
 ) -> Result<ControlFlow<()>, Failure> {
-    let Contents { mut profile, secret_file, .. } = Contents::read(opening)?;
+    let Contents { profile, secret_file, .. } = Contents::read(opening)?;
     let group = invitation.group();
     let is_repeated = rejoin::is_repeated(&invitation, &profile, &secret_file);
     if is_repeated && invitation.is_once() {
         return resume(invitation, saved, opening, options).map(ControlFlow::Continue);
     }
     let examining = rejoin::examine(&invitation, &saved, &secret_file, options.wanted()?);
-    let examined = match select(pin!(examining), signals.next()).await {
-        Either::Left((examined, _)) => examined,
-        Either::Right(_) => return Ok(ControlFlow::Break(())),
-    };
+    let Some(examined) = unless_interrupted(examining, signals).await else { return Ok(ControlFlow::Break(())) };
     // A lasting invitation that has been followed before may lead to a restored group by now.
     if is_repeated && examined.is_err() {
         return resume(invitation, saved, opening, options).map(ControlFlow::Continue);
@@ -100,15 +99,70 @@ async fn follow(
         let reusable = Invitation::new(group, secret, None, invitation.addresses().to_vec())?;
         return join_anew(reusable, saved, opening, options).map(ControlFlow::Continue);
     }
+    saved.change = Some(SecretChange::Rejoin);
+    start_with(secret, &invitation, saved, profile, secret_file, &mut options.wanted);
+    Ok(ControlFlow::Continue(()))
+}
+
+/// Sets a member whose secret file is gone up to take the secret from an invitation, if that leads to the saved group.
+pub(super) async fn replace_lost_secret(
+    invitation: Invitation,
+    opening: &Opening,
+    options: &mut Options,
+    signals: &mut Signals,
+) -> Result<ControlFlow<()>, Failure> {
+    let wanted = options.wanted()?;
+    let group = invitation.group();
+    let saved = SavedGroup::lock(&opening.directory, group)?;
+    let Contents { mut profile, secret_file, .. } = Contents::read(opening)?;
+    let examining = rejoin::examine(&invitation, &saved, &secret_file, wanted);
+    let Some(examined) = unless_interrupted(examining, signals).await else { return Ok(ControlFlow::Break(())) };
+    let secret = match examined {
+        Ok(Inviter { kinship: Kinship::Same, secret }) => secret,
+        Ok(Inviter { kinship: Kinship::Restored, .. }) => {
+            return Err(rejoin::restored_group(&invitation, &opening.directory));
+        }
+        Ok(Inviter { kinship: Kinship::Other, .. }) => {
+            return Err(rejoin::other_group(&invitation, &opening.directory));
+        }
+        Err(failure) => {
+            diagnostics::tell(&escape(&format!(
+                "nothing has changed, because it could not be checked that this invitation is to your group: try again \
+                 while another member is online, give the secret with --secret-file, or, if nobody has it any longer, \
+                 run `folkmoot open {group} --new-secret`"
+            )));
+            return Err(failure.of_guest());
+        }
+    };
+    profile.seeds = invitation.addresses().to_vec();
+    profile.invitation = Some(invitation.secret().id().to_string());
+    start_with(secret, &invitation, saved, profile, secret_file, &mut options.wanted);
+    Ok(ControlFlow::Continue(()))
+}
+
+/// Returns `None` if a signal comes before the work is done.
+async fn unless_interrupted<T>(work: impl Future<Output = T>, signals: &mut Signals) -> Option<T> {
+    match select(pin!(work), signals.next()).await {
+        Either::Left((outcome, _)) => Some(outcome),
+        Either::Right(_) => None,
+    }
+}
+
+/// Sets the member up to start with the secret that an invitation has brought. It is saved only after the admission.
+fn start_with(
+    secret: Secret,
+    invitation: &Invitation,
+    saved: SavedGroup,
+    mut profile: Profile,
+    secret_file: PathBuf,
+    wanted: &mut Wanted,
+) {
     profile.rejoined =
         Some(Rejoined { invitation: invitation.secret().id().to_string(), secret: secret.id().to_string() });
-    saved.change = Some(SecretChange::Rejoin);
-    let wanted = &mut options.wanted;
     wanted.builder.config.secrets = Secrets::new(secret);
     wanted.builder.config.leaders.extend_from_slice(invitation.addresses());
     wanted.admission = Admission::Rejoining(secret_file);
     use_profile(saved, profile, wanted);
-    Ok(ControlFlow::Continue(()))
 }
 
 fn resume(invitation: Invitation, saved: SavedGroup, opening: &Opening, options: &mut Options) -> Result<(), Failure> {

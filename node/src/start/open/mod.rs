@@ -74,6 +74,13 @@ pub(crate) async fn prepare(
     if let Some(invitation) = &invitation {
         check_group(invitation, &group)?;
     }
+    if contents.found == Found::GroupWithoutSecret
+        && !opening.is_new
+        && let Some(unknown) = invitation.take_if(|invitation| !contents.knows(invitation))
+    {
+        // Nothing tells this invitation from one to another group of the same name, which would get the saved history.
+        return changing::replace_lost_secret(unknown, &opening, options, signals).await;
+    }
     // Mistakes come to light before the directory is created, so that they leave nothing behind.
     if contents.found == Found::Nothing {
         contents.plan(&opening, invitation.as_ref(), &group)?;

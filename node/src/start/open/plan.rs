@@ -46,7 +46,7 @@ pub(super) fn decide(found: Found, request: Request) -> Result<Plan, Refusal> {
         (Found::Nothing, Request::New) => Ok(Plan::Create),
         (_, Request::New) => Err(Refusal::Exists),
         (Found::GroupWithoutSecret, Request::Unspecified) => Err(Refusal::NoSecret),
-        (Found::Group, Request::OtherInvitation) => Err(Refusal::OtherGroup),
+        (Found::Group | Found::GroupWithoutSecret, Request::OtherInvitation) => Err(Refusal::OtherGroup),
         (Found::Group, _) | (Found::Secret, Request::Unspecified) => Ok(Plan::Resume),
         (_, Request::KnownInvitation | Request::OtherInvitation) => Ok(Plan::Join),
     }

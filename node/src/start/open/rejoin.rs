@@ -158,6 +158,16 @@ pub(super) fn other_group(invitation: &Invitation, directory: &Path) -> Failure 
     ))
 }
 
+/// Returns the error for an invitation to a group that was restored from a backup, where nobody has asked to follow one.
+pub(super) fn restored_group(invitation: &Invitation, directory: &Path) -> Failure {
+    let group = invitation.group();
+    Failure::Arguments(format!(
+        "this invitation is to a group {group} that was restored from a backup, so {} stays as it is: to set your history \
+         aside and join that group, run `folkmoot open {group} --rejoin` with this invitation",
+        directory.display()
+    ))
+}
+
 /// Renames the directory of a saved group, and leaves an empty one in its place.
 pub(super) fn set_aside(saved: SavedGroup) -> Result<(), Failure> {
     let directory = saved.directory.clone();
