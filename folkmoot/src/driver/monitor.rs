@@ -215,6 +215,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     outage::explain(&mut findings, group);
+    outage::explain_stall_after_takeover(&mut findings, group, now.wall);
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
     findings.extend(voters::diagnose_lag(group, now.instant));

@@ -2,7 +2,9 @@
 //!
 //! An operator will do what these findings say, so none of them may offer a step that stops the rest of the group.
 
-use group::{Group, Name};
+use std::time::Duration;
+
+use group::{Group, Name, Timestamp};
 use history::Split;
 use overlay::PeerId;
 
@@ -30,6 +32,9 @@ const REMOVED: &str = "if the group has gone on without this host, stop it, and 
     directory, which loses the writes that only it had; if the removal was a mistake, run `folkmoot allow` with this \
     member's id on the host that refuses it";
 
+/// The time that a job has to start after a takeover. The new leader first waits until the lease of the lost one has ended.
+const JOB_START_AFTER_TAKEOVER: Duration = Duration::from_secs(30);
+
 /// Makes the findings of a member without a quorum say why it has none, and what to do.
 pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
     // Laptops are often closed, and have advice of their own.
@@ -46,6 +51,22 @@ pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
             FindingKind::NoQuorum if found.remedy == found.kind.remedy() => explain_absence(found, group),
             FindingKind::WorkStalled => found.remedy = "get the quorum back first",
             _ => {}
+        }
+    }
+}
+
+/// Takes back the advice to repair a stalled job, if a takeover has only just ended the outage that stalled it.
+pub(crate) fn explain_stall_after_takeover(findings: &mut [Finding], group: &Group, now: Timestamp) {
+    let Some(takeover_at) = group.history().log().last_takeover_time() else { return };
+    // The takeover has the time of its leader's clock, which may be a little ahead of this one.
+    let age = Duration::from_millis(now.as_millis()).abs_diff(takeover_at);
+    if age > JOB_START_AFTER_TAKEOVER || !group.has_quorum() {
+        return;
+    }
+    for found in findings {
+        if found.kind == FindingKind::WorkStalled {
+            found.remedy = "wait, because the job takes a few seconds to start after a takeover, and then run `folkmoot \
+                            doctor` again";
         }
     }
 }
