@@ -73,6 +73,6 @@ pub struct TakenOver {
     pub has_quorum: bool,
     /// The last index that the survivors have of the old history.
     pub kept_through: u64,
-    /// When the latest message, key or run up to there was written, if that is known.
+    /// A time by which every message, key and run up to there had been written, if one is known. The last may be much older.
     pub last_write: Option<Timestamp>,
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Log;
 use super::entry::Peer;
-use crate::pool::clock::unix_millis_of;
+use crate::pool::clock::written_by_millis;
 
 /// The members in reach on the two sides of a takeover among fixed voters. This peer may be on either side.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,7 +46,8 @@ impl<P: Peer> Log<P> {
         if is_taken_over { Some(self.seen()?.regime.stamp_time()) } else { None }
     }
 
-    /// Returns when the latest message, key or run up to an index was written, in Unix milliseconds, if that is known.
+    /// Returns a Unix time in milliseconds by which every message, key and run up to an index had been written, if one is
+    /// known. It is only an upper bound, and may be in the future.
     pub fn last_write_millis(&self, through: u64) -> Option<u64> {
         // The table of sessions reaches back beyond the entries in memory, but has only the last line of each session.
         let mut latest = 0;
@@ -58,6 +59,6 @@ impl<P: Peer> Log<P> {
         if let Some((_, lines)) = self.lines().rfind(|(index, _)| index.number() <= through) {
             latest = latest.max(lines.lamports().0);
         }
-        unix_millis_of(latest)
+        written_by_millis(latest)
     }
 }

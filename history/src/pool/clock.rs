@@ -22,10 +22,13 @@ pub(crate) fn lamport_at(unix_millis: u64) -> u64 {
     (unix_millis / TICK_MILLIS).min(MAX_TICKS)
 }
 
-/// Returns the Unix time in milliseconds that a Lamport time stands for. Members before 0.1.5 only count their lines,
-/// so a time from before the year 2001 is none.
-pub(crate) fn unix_millis_of(lamport: u64) -> Option<u64> {
+/// Returns a Unix time in milliseconds that is no earlier than the writing of a line with this Lamport time.
+///
+/// It may be much later, and even in the future: each line adds a tick, so a burst of lines outruns the wall clock. Members
+/// before 0.1.5 only count their lines, so a time from before the year 2001 says nothing.
+pub(crate) fn written_by_millis(lamport: u64) -> Option<u64> {
     const EARLIEST_MILLIS: u64 = 1_000_000_000_000;
-    let millis = lamport.saturating_mul(TICK_MILLIS);
+    // The line may have been written at the very end of its tick.
+    let millis = lamport.saturating_add(1).saturating_mul(TICK_MILLIS);
     (millis >= EARLIEST_MILLIS).then_some(millis)
 }

@@ -138,7 +138,7 @@ impl Takeovers {
                     }
                     self.attempts.remove(&number);
                     outbox.push_back(match self.before.remove(&number) {
-                        Some(before) => Output::TakenOver(number, before.judge(verdict, group)),
+                        Some(before) => Output::TakenOver(number, before.judge(verdict, group, now.wall)),
                         None => Output::GivenUp(number, verdict),
                     });
                 }

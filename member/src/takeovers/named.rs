@@ -81,7 +81,12 @@ impl Before {
     }
 
     /// Turns the end of the wait for a quorum into the verdict on the command.
-    pub(super) fn judge(&self, wait: Result<(), GiveUpError>, group: &Group) -> Result<TakenOver, GiveUpError> {
+    pub(super) fn judge(
+        &self,
+        wait: Result<(), GiveUpError>,
+        group: &Group,
+        now: Timestamp,
+    ) -> Result<TakenOver, GiveUpError> {
         let log = group.history().log();
         let has_begun = log.regime() != self.lineage.regime() || attempts_seen(log) > self.attempts;
         if !has_begun {
@@ -89,7 +94,9 @@ impl Before {
             return Err(wait.err().unwrap_or(GiveUpError::Refused(TakeoverError::Held)));
         }
         let kept_through = log.lineage().shared(&self.lineage).min(log.decided());
-        let last_write = log.last_write_millis(kept_through).map(Timestamp::from_millis);
+        let upper_bound = log.last_write_millis(kept_through).map(Timestamp::from_millis);
+        // That the last write is no later than some time in the future tells nobody anything.
+        let last_write = upper_bound.filter(|bound| *bound <= now);
         Ok(TakenOver { has_quorum: wait.is_ok(), kept_through, last_write })
     }
 }

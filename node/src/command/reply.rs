@@ -327,7 +327,7 @@ pub(crate) fn shown(
         Ok(Reply::Alerts(reply)) => reply.text(wording, now),
         Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local, now)),
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
-        Ok(Reply::TakenOver { lost, report }) => takeover::text(lost, report.as_ref(), now),
+        Ok(Reply::TakenOver { lost, report }) => takeover::text(lost, report.as_ref()),
         Ok(Reply::Status { group, status, work, details, inquired, .. }) => {
             format::status(status, work, details.as_deref(), group, node.gateway(), inquired.remark(now))
         }

@@ -6,3 +6,4 @@ mod fences;
 mod jobs;
 mod lasting;
 mod requests;
+mod taking_over;

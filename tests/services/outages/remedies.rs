@@ -66,6 +66,21 @@ fn two_dead_hosts_are_started_and_nothing_is_lost() {
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn right_after_a_takeover_the_advice_for_the_stalled_job_is_to_wait() {
+    let Some(mut servers) = Servers::with_job() else { return };
+    servers.switch_off(&MAJORITY);
+    servers.start(&["spare"]);
+    servers.until_says("gamma", "doctor", "no job or other work has run for over");
+    servers.until_says("gamma", "takeover alpha beta", "has a quorum again");
+    let doctor = servers.ask("gamma", "doctor");
+    let advice = doctor.stdout.concat();
+    assert!(doctor.code == 1 && advice.contains("wait, because the job takes a few seconds"), "{doctor:?}");
+    assert!(!advice.contains("repair or restart"), "{advice}");
+    servers.must_work(&["gamma", "spare"]);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_dead_hosts_are_given_up_and_removed_and_do_nothing_when_they_return() {
     let Some(mut servers) = Servers::with_job() else { return };
     servers.switch_off(&MAJORITY);
@@ -73,7 +88,7 @@ fn two_dead_hosts_are_given_up_and_removed_and_do_nothing_when_they_return() {
     assert_eq!(servers.try_once("gamma", "unsure", "").code, 1);
     servers.start(&["spare"]);
     let report = servers.until_says("spare", "takeover alpha beta", "going on without alpha, beta");
-    assert!(report.contains("its last write is from 20") && report.contains("has a quorum again"), "{report}");
+    assert!(report.contains("its last write is no later than 20") && report.contains("has a quorum again"), "{report}");
 
     let advice = servers.until_says("gamma", "doctor --cluster", "start a member with an empty data directory");
     assert!(advice.contains("a takeover has given it up, run `folkmoot remove NAME`"), "{advice}");

@@ -3,8 +3,6 @@
 use folkmoot::Timestamp;
 use serde::Serialize;
 
-use super::format::{between, span};
-
 /// What the reply to a forwarded takeover adds.
 #[derive(Debug, Serialize)]
 pub(crate) struct TakeoverReport {
@@ -17,12 +15,12 @@ pub(crate) struct TakeoverReport {
 }
 
 /// Formats the reply for people.
-pub(crate) fn text(lost: &[String], report: Option<&TakeoverReport>, now: Timestamp) -> String {
+pub(crate) fn text(lost: &[String], report: Option<&TakeoverReport>) -> String {
     let headline = format!("going on without {}", lost.join(", "));
     let Some(report) = report else { return headline };
-    let age = match report.last_write {
-        Some(time) => format!("its last write is from {time} ({} ago)", span(between(time, now))),
-        None => "it has no write whose time is known".into(),
+    let last_write = match report.last_write {
+        Some(time) => format!("its last write is no later than {time}"),
+        None => "the time of its last write is not known".into(),
     };
     let quorum = if report.quorum {
         "the group has a quorum again"
@@ -30,7 +28,7 @@ pub(crate) fn text(lost: &[String], report: Option<&TakeoverReport>, now: Timest
         "no quorum has followed yet: check `folkmoot status`, and repeat the command if none comes"
     };
     let index = report.kept_through;
-    format!("{headline}\nthe survivors' data ends at #{index}, and {age}; anything later is lost\n{quorum}")
+    format!("{headline}\nthe survivors' data ends at #{index}, and anything later is lost\n{last_write}\n{quorum}")
 }
 
 fn text_or_null<S: serde::Serializer>(time: &Option<Timestamp>, serializer: S) -> Result<S::Ok, S::Error> {
