@@ -55,7 +55,7 @@ pub use self::output::{Direct, Output, Task};
 pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
-pub use self::timeline::{HistoryQuery, Searchable, Selection};
+pub use self::timeline::{Direction, HistoryQuery, Hole, Searchable, Selection};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::envelope::Envelope;

@@ -149,6 +149,8 @@ pub use crate::group::{
     Defects, Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
     Selection, Settings, Sizes, Task,
 };
+#[doc(hidden)]
+pub use crate::group::{Direction, Hole};
 pub use crate::lease::Lease;
 pub use crate::limits::{
     MAX_CAST_BYTES, MAX_ENTRY_BYTES, MAX_OPEN_PROPOSALS, MAX_REQUEST_BYTES, MAX_REQUEST_NAME_BYTES, MAX_REQUEST_NAMES,

@@ -27,7 +27,7 @@ import { parseJson } from './storage.js';
  *   since: string, calls: string[], taken_by: string[] } & Partial<Gist>} ListedAlert
  */
 /** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
-/** @typedef {{ entries: Message[], more: boolean, truncated?: boolean }} Page */
+/** @typedef {{ entries: Message[], more: boolean, truncated?: boolean, incomplete?: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */
 /** @typedef {{ id: string | null, name: string | null, since: string | null, reason: string | null, epoch: number }} Leader */
 /** @typedef {{ name: string, rtt_us: number | null, through?: string | null }} Link */
@@ -63,7 +63,10 @@ export class Refused extends Error {
 }
 
 /** @param {unknown} error */
-export const isTemporary = error => error instanceof Unanswered || (error instanceof Refused && error.code === 'busy');
+export const isBusy = error => error instanceof Refused && error.code === 'busy';
+
+/** @param {unknown} error */
+export const isTemporary = error => error instanceof Unanswered || isBusy(error);
 
 /** A transfer that has ended without an answer. */
 export class BrokenOff extends Error {

@@ -2,13 +2,14 @@
 
 /** @import { Message, Page } from './api.js' */
 import { raise } from './alerts.js';
-import { act, memberTime } from './api.js';
+import { act, isBusy, memberTime } from './api.js';
 import { isOwn, mentionsMe } from './calls.js';
 import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
 import { isMuted } from './conversations.js';
+import { warn } from './dom.js';
 import { me } from './group.js';
-import { startOf } from './history.js';
+import { CATCHING_UP, startOf } from './history.js';
 import { announce, isWatched } from './log.js';
 import { isRetracted, lookUp } from './message.js';
 import { isPresent } from './presence.js';
@@ -33,6 +34,13 @@ const SETTLING = 200, RETRY = 2000;
 
 /** The read calls that a member remembers at least. */
 const REMEMBERED = 100;
+
+/**
+ * @typedef {object} Pass One reading of the backlog.
+ * @property {Page} latest the end of the whole history
+ * @property {boolean} isFirstVisit
+ * @property {boolean} isComplete false once a page has lacked messages, because the member is catching up
+ */
 
 /** The number of the latest search for a backlog. It supersedes the others. */
 let searches = 0;
@@ -73,16 +81,21 @@ export async function recover(latest) {
   if (!latest) await sleep(SETTLING);
   while (search === searches) {
     try {
-      await countBacklog(latest ?? (await act({ do: 'history', last: 100 })), search);
-      if (search === searches) setComplete(true);
-      return;
+      const isComplete = await countBacklog(latest ?? (await act({ do: 'history', last: 100 })), search);
+      if (search !== searches) return;
+      warn('backlog', ...(isComplete ? [] : [CATCHING_UP]));
+      if (isComplete) return setComplete(true);
+      // What was missing may also be missing from the end of the history that was at hand.
+      latest = undefined;
     } catch {
-      await sleep(RETRY);
+      // The connection has broken, or the member is not ready. The next try shows whether that has passed.
     }
+    await sleep(RETRY);
   }
 }
 
 /**
+ * Counts the unread messages that the member has, and raises their calls. Returns false if it lacks some.
  * @param {Page} latest
  * @param {number} search
  */
@@ -94,16 +107,19 @@ async function countBacklog(latest, search) {
   // Nothing is unread on a first visit.
   if (isFirstVisit) advance(names, { index: newest?.index ?? 0, at: memberTime() });
   else reportGap(latest);
+  const pass = { latest, isFirstVisit, isComplete: !latest.incomplete };
   const calls = [];
   for (const room of names) {
-    if (search !== searches && !isFirstVisit) return;
-    calls.push(...(await countRoom(room, latest, isFirstVisit)));
+    if (search !== searches && !isFirstVisit) return false;
+    calls.push(...(await countRoom(room, pass)));
   }
   // Only an account can be called before its first visit.
   if (isFirstVisit && !me.account) readCalls(calls.map(({ id }) => id));
   if (newest?.index) placed(newest.id, newest.index);
   await tell(withoutForgotten(calls.sort((one, other) => rank(one) - rank(other)).slice(-MAX_CALLS)));
-  advance(names, { checked: newest?.index ?? 0 });
+  // No later pass looks for calls before this index, so it must not move past messages that are still to come.
+  if (pass.isComplete) advance(names, { checked: newest?.index ?? 0 });
+  return pass.isComplete;
 }
 
 /**
@@ -119,13 +135,12 @@ function roomsToCount(latest) {
 /**
  * Counts what is unread in a room, and returns its calls.
  * @param {string} room
- * @param {Page} latest
- * @param {boolean} isFirstVisit
+ * @param {Pass} pass
  */
-async function countRoom(room, latest, isFirstVisit) {
+async function countRoom(room, pass) {
   const { index, checked } = positionIn(room);
-  const entries = await backTo(room, Math.min(checked || index, index), latest);
-  if (isFirstVisit) readThrough(entries.filter(entry => !entry.index));
+  const entries = await backTo(room, Math.min(checked || index, index), pass);
+  if (pass.isFirstVisit) readThrough(entries.filter(entry => !entry.index));
   /** @param {Message} message Another device may have passed a call without showing it. */
   const isUnchecked = message => me.hasRecord && !isOwn(message) && (message.index ?? Infinity) > checked;
   const known = new Map(entries.map(entry => [entry.id, entry]));
@@ -164,18 +179,27 @@ async function reportGap({ entries }) {
  * Returns a room's messages back to an index, as far as they are counted. Other rooms' messages use up none of that.
  * @param {string} room
  * @param {number} position
- * @param {Page} page the end of the whole history
+ * @param {Pass} pass
  */
-async function backTo(room, position, page) {
+async function backTo(room, position, pass) {
   /** @param {Message} message */
   const belongs = message => roomOf(message) === room;
+  let page = pass.latest;
   let entries = page.entries.filter(belongs);
   while (page.more && entries.length < MAX_UNREAD) {
     const { before, before_id } = startOf(page.entries);
     if (before <= position + 1) break;
     // Most rooms are quiet, however far back their position is.
     const step = Math.min(STEP, FIRST_STEP * (entries.length + 1), before - position - 1, MAX_UNREAD - entries.length);
-    page = await act({ do: 'history', ...within(room), before, before_id, last: step });
+    try {
+      page = await act({ do: 'history', ...within(room), before, before_id, last: step });
+    } catch (error) {
+      if (!isBusy(error)) throw error;
+      // The calls among the latest messages need not wait for the earlier ones.
+      pass.isComplete = false;
+      break;
+    }
+    if (page.incomplete) pass.isComplete = false;
     if (!page.entries.some(belongs)) break;
     entries = [...page.entries.filter(entry => belongs(entry) && rank(entry) > position), ...entries];
   }

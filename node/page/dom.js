@@ -171,11 +171,11 @@ export function entitle(part, text) {
   document.title = Object.values(title).filter(Boolean).join(' ');
 }
 
-/** @type {Record<'member' | 'quorum' | 'work', Child[]>} */
-const troubles = { member: [], quorum: [], work: [] };
+/** @type {Record<'member' | 'quorum' | 'work' | 'window' | 'backlog', Child[]>} */
+const troubles = { member: [], quorum: [], work: [], window: [], backlog: [] };
 
 /**
- * Sets the banner for one cause, or clears it if there is no content. Trouble with the member comes first, and the work last.
+ * Sets the banner for one cause, or clears it if there is no content. It shows the first cause in `troubles` that has any.
  * @param {keyof troubles} cause
  * @param {...Child} content
  */

@@ -14,6 +14,9 @@ const MAX_STRIDES = 10;
 /** An index behind all confirmed messages. */
 const END = Number.MAX_SAFE_INTEGER;
 
+/** The warning for a page that is `incomplete`. */
+export const CATCHING_UP = 'This member is still catching up, so messages may be missing';
+
 /** @typedef {{ before: number, before_id?: string }} Before */
 /** @typedef {{ from: number, after_id?: string }} After */
 /** @typedef {({ last: number } & Partial<Before>) | ({ limit: number } & After)} Query */
@@ -66,14 +69,17 @@ export async function load(room, query) {
   const wanted = 'last' in query ? query.last : query.limit;
   /** @type {Message[]} */
   let entries = [];
+  let incomplete = false;
   for (let strides = 0; ; strides++) {
     /** @type {Page} */
     const page = await act({ do: 'history', ...within(room), ...query });
     const messages = sift(room, page);
+    incomplete ||= Boolean(page.incomplete);
     const missing = wanted - entries.length - messages.length;
     entries = goesBack ? [...messages, ...entries] : [...entries, ...messages];
     if (missing <= 0 || !page.more || strides === MAX_STRIDES || !page.entries.some(({ reaction }) => reaction)) {
-      return { entries: goesBack ? entries.slice(-wanted) : entries.slice(0, wanted), more: page.more || missing < 0 };
+      const kept = goesBack ? entries.slice(-wanted) : entries.slice(0, wanted);
+      return { entries: kept, more: page.more || missing < 0, incomplete };
     }
     const count = strides ? STRIDE : Math.min(2 * missing, STRIDE);
     query = goesBack ? { ...startOf(page.entries), last: count } : { ...endOf(page.entries), limit: count };

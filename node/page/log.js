@@ -6,8 +6,8 @@
 /** @import { Item } from './timeline.js' */
 import { act, isTemporary, memberTime, reason } from './api.js';
 import { discardPictures } from './attachment.js';
-import { $, make, setChildren, show } from './dom.js';
-import { endOf, load, lookAhead, sift, startOf } from './history.js';
+import { $, make, setChildren, show, warn } from './dom.js';
+import { CATCHING_UP, endOf, load, lookAhead, sift, startOf } from './history.js';
 import { MAX_LINES, beyond, drop, insert, lineIds, lineOf, lines, messages } from './lines.js';
 import { erase, isRetracted, lookUp } from './message.js';
 import { MAIN, exists, hasRooms, isSupported, onRooms, openRoom, roomOf } from './rooms.js';
@@ -222,15 +222,23 @@ async function fetchPage(query) {
   return page;
 }
 
+/** Says that the window lacks messages, and loads it again. The warning stays until a whole page replaces the window. */
+function awaitMissing() {
+  warn('window', CATCHING_UP);
+  refresh();
+}
+
 const earlier = () => inTurn(async () => {
-  const { entries, more } = await fetchPage({ ...startOf(messages()), last: STEP });
+  const { entries, more, incomplete } = await fetchPage({ ...startOf(messages()), last: STEP });
+  if (incomplete) awaitMissing();
   hasEarlier = more;
   merge(entries, 'start', { comeFirst: true });
 });
 
 const later = () => inTurn(async () => {
   if (!hasLater) return;
-  const { entries, more } = await fetchPage({ ...endOf(messages()), limit: STEP });
+  const { entries, more, incomplete } = await fetchPage({ ...endOf(messages()), limit: STEP });
+  if (incomplete) awaitMissing();
   merge(entries, 'end');
   if (!more) await reload();
 });
@@ -240,7 +248,9 @@ const later = () => inTurn(async () => {
  * @param {Page} page
  * @param {string[]} known
  */
-function replace({ entries, more }, known) {
+function replace({ entries, more, incomplete }, known) {
+  if (incomplete) awaitMissing();
+  else warn('window');
   const ids = new Set(entries.map(({ id }) => id));
   for (const id of known) {
     const line = lines.get(id);
@@ -280,7 +290,8 @@ async function around(message) {
   // This page includes the message itself, unless that has been retracted.
   const before = await fetchPage({ ...(behind.entries.length > 0 && startOf(behind.entries)), last: STEP });
   hasLater = true;
-  replace({ entries: [...before.entries, ...behind.entries], more: before.more }, lineIds());
+  const incomplete = before.incomplete || behind.incomplete;
+  replace({ entries: [...before.entries, ...behind.entries], more: before.more, incomplete }, lineIds());
   if (behind.more) completeFromLater().catch(error => isTemporary(error) && refresh());
   else await reload();
 }
@@ -345,7 +356,7 @@ export function catchUp(latest, known = lineIds()) {
   const [first] = lines.keys();
   const lacksSome = latest.entries.some(({ reaction }) => reaction) || (first && !latest.entries.some(({ id }) => id === first));
   if (hasLater || (latest.more && (hasRooms() || lacksSome))) return renewUntilDone();
-  return replace({ entries: sift(openRoom, latest), more: latest.more }, known);
+  return replace({ ...latest, entries: sift(openRoom, latest) }, known);
 }
 
 /** Goes to the newest line. */

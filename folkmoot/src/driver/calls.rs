@@ -158,9 +158,7 @@ impl Context<'_> {
         if let Some(page) = room.as_ref().and_then(|room| rooms::page(&query, room, store, self.member.group())) {
             return page;
         }
-        // For a while, a newcomer's disk has none of the messages from the leader's welcome.
-        let in_memory = matches!(query, Query::Last(_)) && self.member.group().is_catching_up();
-        match self.outputs.storage.as_ref().filter(|_| !in_memory) {
+        match &self.outputs.storage {
             Some(storage) => storage.archive().lines(query, room, self.member.group()),
             None => look_up_in_memory(query, room, self.member.group()),
         }

@@ -1,7 +1,7 @@
 //! Questions about the history, and their answers.
 
 use chat::{Annotation, Parts, RoomName};
-use group::{HistoryQuery, Line, Page, Timestamp};
+use group::{Direction, HistoryQuery, Line, Page, Timestamp};
 use history::{Index, MessageId};
 
 /// A query for at most so many messages.
@@ -63,6 +63,8 @@ pub struct Posts {
     pub more: bool,
     /// Takes the place of `more` if a search's first result is unconfirmed. [`Query::Beyond`] finds the earlier ones.
     pub truncated: bool,
+    /// True if messages may be missing, because the member is still catching up. Ask again later, or at another member.
+    pub incomplete: bool,
 }
 
 impl Post {
@@ -82,7 +84,7 @@ impl Posts {
     /// Creates a page.
     #[doc(hidden)]
     pub fn new(posts: Vec<Post>, more: bool) -> Self {
-        Self { posts, more, truncated: false }
+        Self { posts, more, truncated: false, incomplete: false }
     }
 
     /// Keeps the last messages, for a reader who will not ask for another page.
@@ -118,6 +120,21 @@ impl Query {
     #[doc(hidden)]
     pub fn base(&self) -> &Self {
         if let Self::Beyond(_, query) = self { query.base() } else { self }
+    }
+
+    /// Returns true if the query begins at the end of the history, and so continues no earlier page.
+    pub(crate) fn is_for_latest(&self) -> bool {
+        matches!(self, Self::Last(_) | Self::Search(.., None) | Self::Matching(.., None))
+    }
+
+    pub(crate) fn direction(&self) -> Direction {
+        match self {
+            Self::From(from, _) => Direction::Forward(*from),
+            Self::Last(_) => Direction::Backward(None),
+            Self::Before(before, _) => Direction::Backward(Some(*before)),
+            Self::Search(.., before) | Self::Matching(.., before) => Direction::Backward(*before),
+            Self::Beyond(_, query) => query.direction(),
+        }
     }
 
     /// Returns the query for the last `most` results before an index, or else for the last of all confirmed ones.

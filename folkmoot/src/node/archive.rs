@@ -14,8 +14,9 @@ use history::{Index, MessageId};
 use member::{FACTS_TIMEOUT, Member};
 use transport::runtime;
 
-use super::Node;
 use super::progress::Progress;
+use super::{Node, holes};
+use crate::driver::Context;
 use crate::events::update::Stage;
 use crate::messaging::query::{Original, Post, Posts, Query};
 use crate::notice::Notice;
@@ -72,16 +73,38 @@ pub(super) enum Hidden {
 impl Archive<'_> {
     /// Returns messages of the history.
     ///
+    /// A member that has just joined or returned has the latest messages before it has the earlier ones. If the last
+    /// messages, or the first page of a search, may lack some for that reason, they come at once and are marked as
+    /// [`incomplete`](Posts::incomplete). Any other query waits up to 2 s for the missing messages, provided that a member
+    /// in reach has them.
+    ///
     /// # Errors
     ///
-    /// A search has no word, the disk cannot return the messages, the member has just joined and does not know the
-    /// retractions yet, or it has left.
+    /// A search has no word, the disk cannot return the messages, or the member has left. [`HistoryError::Short`] says to
+    /// try again: the member does not know the retractions yet, or is still fetching the messages.
     pub async fn posts(self, query: Query) -> Result<Posts, HistoryError> {
         self.posts_in(None, query).await
     }
 
     pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
+        let mut page = self.read(room.clone(), &query).await?;
+        if page.incomplete && !query.is_for_latest() {
+            let is_over = holes::await_filling(self.0).await?;
+            // Even a part of the hole may be enough for this page.
+            page = self.read(room, &query).await?;
+            if page.incomplete && !is_over {
+                return Err(holes::still_catching_up());
+            }
+        }
+        for post in &mut page.posts {
+            self.add_original(post).await?;
+        }
+        Ok(page)
+    }
+
+    /// Returns a page of the messages that the member has at present.
+    async fn read(self, room: Option<TextFilter>, query: &Query) -> Result<Posts, HistoryError> {
         let mut page = self.fill_page(room.clone(), query.clone()).await?;
         let is_search = matches!(query.base(), Query::Search(..) | Query::Matching(..));
         // After a search, `more` invites the caller to continue before the first result's index, so it needs one.
@@ -93,13 +116,10 @@ impl Archive<'_> {
             let wants_only_latest = query.most() == 1;
             if !pages_by_id
                 && !wants_only_latest
-                && let Some(longer) = self.reach_confirmed(room, &query).await?
+                && let Some(longer) = self.reach_confirmed(room, query).await?
             {
                 page = longer;
             }
-        }
-        for post in &mut page.posts {
-            self.add_original(post).await?;
         }
         Ok(page)
     }
@@ -140,10 +160,16 @@ impl Archive<'_> {
         let most = query.most();
         let goes_forward = matches!(query.base(), Query::From(..));
         let mut posts = Vec::new();
+        let mut asked = self.prefer_index(query.clone()).await?;
+        let direction = asked.direction();
+        let mut hole = None;
         loop {
-            let asked = self.prefer_index(query.clone()).await?;
             let room = room.clone();
-            let page = self.0.call(|cx| cx.lines(asked, room)).await?.await?;
+            let step = |cx: Context<'_>| (cx.lines(asked, room), cx.member.group().hole(cx.now.instant));
+            let (page, hole_at_step) = self.0.call(step).await?;
+            let page = page.await?;
+            // A hole only shrinks, so the first one includes all that any step has lacked.
+            hole = hole.or(hole_at_step);
             let beyond = query.beyond(&page, most.max(MAX_STRIDE.min(2 * page.lines.len())));
             let unfiltered = posts.len() + page.lines.len();
             let shown = self.reveal(page.lines).await?.into_iter().filter(|(_, hidden)| hidden.is_none());
@@ -151,11 +177,19 @@ impl Archive<'_> {
             posts.splice(at..at, shown.map(|(post, _)| post));
             drop_repeats(&mut posts);
             match beyond {
-                Some(beyond) if page.more && posts.len() < unfiltered.min(most) => query = beyond,
+                Some(beyond) if page.more && posts.len() < unfiltered.min(most) => {
+                    query = beyond;
+                    asked = self.prefer_index(query.clone()).await?;
+                }
                 _ => {
                     let surplus = posts.len().saturating_sub(most);
                     posts.drain(if goes_forward { posts.len() - surplus..posts.len() } else { 0..surplus });
-                    return Ok(Posts::new(posts, page.more || surplus > 0));
+                    let mut filled = Posts::new(posts, page.more || surplus > 0);
+                    if let Some(hole) = hole {
+                        let indexes: Vec<_> = filled.posts.iter().map(|post| post.line.index).collect();
+                        filled.incomplete = hole.affects(direction, &indexes, filled.more);
+                    }
+                    return Ok(filled);
                 }
             }
         }
@@ -194,6 +228,11 @@ impl Archive<'_> {
     ///
     /// Those of [`posts`](Self::posts).
     pub async fn find_at(self, index: Index) -> Result<Option<Post>, HistoryError> {
+        let is_missing =
+            move |cx: Context<'_>| cx.member.group().hole(cx.now.instant).is_some_and(|hole| hole.contains(index));
+        if self.0.call(is_missing).await? && !holes::await_filling(self.0).await? && self.0.call(is_missing).await? {
+            return Err(holes::still_catching_up());
+        }
         let page = self.0.call(move |cx| cx.lines(Query::From(index, 1), None)).await?.await?;
         match page.lines.first().filter(|line| line.index == Some(index)) {
             Some(line) => self.find(line.message.id).await,
@@ -316,7 +355,7 @@ impl Archive<'_> {
     /// Waits until the disk has the unconfirmed messages so far, or has failed. Otherwise they are written with a delay.
     #[doc(hidden)]
     pub async fn flush(self) -> Result<(), Ended> {
-        let flush = |cx: crate::driver::Context<'_>| cx.outputs.storage.as_mut().map(Storage::flush);
+        let flush = |cx: Context<'_>| cx.outputs.storage.as_mut().map(Storage::flush);
         let Some(flushed) = self.0.call(flush).await? else { return Ok(()) };
         let written = self.0.ask(move |cx, caller| {
             if let Some(storage) = &mut cx.outputs.storage {
@@ -369,7 +408,7 @@ impl Archive<'_> {
         let ids = lines.iter().map(|line| line.message.id).collect();
         let stored = self.0.call(|cx| Some(cx.outputs.storage.as_ref()?.archive().0.annotations(ids))).await?;
         let mut stored = OptionFuture::from(stored).await.transpose()?.unwrap_or_default();
-        let reveal = move |cx: crate::driver::Context<'_>| {
+        let reveal = move |cx: Context<'_>| {
             let chat = cx.member.chat();
             let post = |line: Line| {
                 let id = line.message.id;

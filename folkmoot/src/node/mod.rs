@@ -7,6 +7,7 @@ mod decide;
 pub(crate) mod devices;
 mod doctor;
 mod durability;
+mod holes;
 mod hooks;
 mod inspect;
 mod jobs;
@@ -284,11 +285,12 @@ impl Node {
         .await?
     }
 
-    /// Returns lines of the history, without retracted ones. [`archive`](Self::archive) adds replies and files.
+    /// Returns lines of the history, without retracted ones. [`archive`](Self::archive) adds replies and files,
+    /// and says whether lines are missing because the member is still catching up.
     ///
     /// # Errors
     ///
-    /// A search has no word, the disk cannot return the lines, or the member has left.
+    /// Those of [`Archive::posts`].
     pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
         let query = Query::from(query);
         let most = query.most();

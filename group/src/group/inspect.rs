@@ -6,7 +6,7 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 
 use super::Group;
 use super::engine::Engine;
-use super::timeline::{HistoryQuery, Lookup, Searchable, Selection};
+use super::timeline::{HistoryQuery, Hole, Lookup, Searchable, Selection};
 use crate::condition::Condition;
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
@@ -272,6 +272,28 @@ impl Group {
     /// Returns true if the log still lacks lines that the leader's welcome brought.
     pub fn is_catching_up(&self) -> bool {
         self.lookup().is_catching_up()
+    }
+
+    /// Returns the confirmed indexes that this member is known to lack, and is yet to fetch.
+    #[doc(hidden)]
+    pub fn hole(&self, now: Instant) -> Option<Hole> {
+        if self.is_catching_up() {
+            return self.lookup().hole();
+        }
+        let log = self.history().log();
+        let has_backlog = self.engine.layers.lag.has_backlog(log, now);
+        has_backlog.then_some(Hole { start: log.decided() + 1, end: None })
+    }
+
+    /// Returns true if the history has a hole before the lines of the welcome, and a member in reach can fill it.
+    #[doc(hidden)]
+    pub fn is_filling_hole(&self) -> bool {
+        let lookup = self.lookup();
+        if lookup.hole().is_none() {
+            return false;
+        }
+        // What a peer has reported of its log may be old. But a leader with a quorum has all that was confirmed.
+        self.has_quorum() || self.engine.members.partners().iter().any(|peer| lookup.may_teach(*peer))
     }
 
     /// Looks up lines in memory, where a member without a disk has the last 100,000 entries by default.

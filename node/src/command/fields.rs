@@ -268,6 +268,7 @@ pub(super) fn page<'a, T>(posts: &'a Posts, first: Option<Index>, entry: impl Fn
         entries: posts.posts.iter().map(entry).collect(),
         more: posts.more,
         truncated: posts.truncated,
+        incomplete: posts.incomplete,
         first: first.map(Index::number),
     }
 }

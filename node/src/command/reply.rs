@@ -293,10 +293,12 @@ pub(crate) fn shown(
         Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
         Ok(Reply::Runs { runs, current, missed }) => runs::list(runs, missed, *current),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
-        Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
+        Ok(Reply::History { posts: page, .. }) => {
+            return Some(history::with_warning(history::last(history::rows(page), page.more), page));
+        }
         Ok(Reply::Found(page, wanted)) => {
             let page = page.clone().last(*wanted);
-            return Some(history::found(history::rows(&page), page.is_partial()));
+            return Some(history::with_warning(history::found(history::rows(&page), page.is_partial()), &page));
         }
         Ok(Reply::Waiting { messages, removed }) => notices::waiting(messages, removed),
         Ok(Reply::Retracted { unreached, notice, .. }) => {

@@ -117,6 +117,9 @@ pub(crate) struct Page<T> {
     /// Takes the place of `more` if a search's first result is unconfirmed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) truncated: bool,
+    /// True if messages may be missing, because the member is still catching up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) incomplete: bool,
     /// The first index that the member has, if that is later than the one asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) first: Option<u64>,
@@ -146,6 +149,13 @@ pub(crate) struct Status {
     pub(crate) current: Option<bool>,
     /// The members that have older messages which this one lacks. It comes with `current`.
     pub(crate) lacks_older: Vec<String>,
+}
+
+impl Status {
+    /// Returns false if the member may lack confirmed messages. One before 0.1.4 can only say whether it has a quorum.
+    pub(crate) fn is_current(&self) -> bool {
+        self.current.or(self.quorum) != Some(false)
+    }
 }
 
 /// A member's data directory.

@@ -91,9 +91,6 @@ impl Answers {
                 vec![Shown::Complaint(notices::SENDER_GONE.into())]
             }
             Ok(Reply::History { posts, .. }) => self.page(posts, View::BRIEF, history::last).await,
-            Ok(Reply::Found(posts, _)) if posts.posts.is_empty() => {
-                vec![Shown::Answer("no message has all these words".into())]
-            }
             // The words may stand anywhere in an alert.
             Ok(Reply::Found(posts, wanted)) => {
                 let posts = posts.clone().last(*wanted);
@@ -135,7 +132,12 @@ impl Answers {
         let mut rows = history::rows(page);
         history::use_clock(&mut rows, &Clock::local());
         let hint = history::condense(&mut rows, &targets, view).then_some(history::UNFOLD);
-        [format(rows, page.is_partial())].into_iter().chain(hint).collect()
+        let mut lines = vec![format(rows, page.is_partial())];
+        lines.extend(hint);
+        if page.incomplete {
+            lines.push(Shown::Complaint(history::INCOMPLETE.into()));
+        }
+        lines
     }
 }
 

@@ -86,6 +86,11 @@ impl Answer {
         if self.kind == Kind::Error { self.fields().ok() } else { None }
     }
 
+    /// Returns true if the member has refused for the time being, as it does while it catches up.
+    pub(super) fn is_busy(&self) -> bool {
+        self.failed().is_some_and(|failed| failed.code == "busy")
+    }
+
     /// Returns true if the member's version lacks the command.
     pub(super) fn is_unknown_command(&self) -> bool {
         self.failed().is_some_and(|failed| match failed.cause {

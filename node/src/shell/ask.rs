@@ -151,6 +151,9 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
             stderr::write(AFTER_TAKEOVER);
         }
     }
+    if matches!(report, Report::History { .. } | Report::Matches) {
+        pages::warn_if_incomplete(&answer.line)?;
+    }
     Ok(u8::from(report == Report::Findings && answer.reply::<Verdicts>()?.has_fault(command["cluster"] == true)))
 }
 

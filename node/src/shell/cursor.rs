@@ -1,17 +1,28 @@
 //! Reading a member's history to its end, through any number of unconfirmed messages.
 
 use std::collections::BTreeSet;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
+use super::answer::Answer;
 use super::member::Member;
-use crate::command::wire::Page;
+use crate::command::paging::MAX_LINES;
+use crate::command::wire::{Page, Status};
 use crate::process::exit::Failure;
 
 const TOO_OLD: &str =
     "more messages await confirmation than this member can list: upgrade it, or try again with a quorum";
+
+/// How long a member that is catching up may fetch nothing before a reader stops waiting for it. On a thin link, one batch
+/// of messages takes many seconds.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The pause before a busy member is asked again.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// A page whose messages stay as the member wrote them.
 pub(super) type RawPage = Page<Box<RawValue>>;
@@ -47,11 +58,14 @@ impl Cursor {
     }
 
     /// Returns the next page, which may be empty although it has `more`.
+    ///
+    /// If the member is catching up, this waits for as long as it advances. Otherwise the page is `incomplete`.
     pub(super) fn read(&mut self, member: &mut Member) -> Result<RawPage, Failure> {
         let asked = self.question.clone();
-        let answer = member.ask(&asked)?;
-        answer.check()?;
-        let mut page: RawPage = serde_json::from_str(&answer.line).map_err(unreadable)?;
+        let mut page = match ask_while_advancing(member, &asked)? {
+            Some(answer) => page_of(&answer)?,
+            None => self.read_latest(member)?,
+        };
         for raw in std::mem::take(&mut page.entries) {
             if self.pass(serde_json::from_str(raw.get()).map_err(unreadable)?) {
                 page.entries.push(raw);
@@ -59,6 +73,20 @@ impl Cursor {
         }
         // A member before 0.1.4 ignores `after_id`, and repeats its page.
         if page.more && self.question == asked { Err(unreadable(TOO_OLD)) } else { Ok(page) }
+    }
+
+    /// Returns a last page with the latest messages, which a member gives at once, even if it lacks earlier ones.
+    fn read_latest(&self, member: &mut Member) -> Result<RawPage, Failure> {
+        let question = json!({ "do": "history", "last": MAX_LINES, "room": self.question["room"] });
+        let from = self.question["from"].as_u64().unwrap_or_default();
+        let mut entries = Vec::new();
+        for raw in page_of(&member.ask(&question)?)?.entries {
+            let Entry { index, .. } = serde_json::from_str(raw.get()).map_err(unreadable)?;
+            if index.is_none_or(|index| from <= index) {
+                entries.push(raw);
+            }
+        }
+        Ok(Page { entries, more: false, truncated: false, incomplete: true, first: None })
     }
 
     /// Moves past a message, and returns true if it is new.
@@ -72,6 +100,31 @@ impl Cursor {
             self.passed.insert(identity)
         }
     }
+}
+
+/// Repeats a question until the member is no longer busy. Returns `None` if its log has stopped growing before that.
+fn ask_while_advancing(member: &mut Member, question: &Value) -> Result<Option<Answer>, Failure> {
+    let mut confirmed = 0;
+    let mut advanced_at = Instant::now();
+    loop {
+        let answer = member.ask(question)?;
+        if !answer.is_busy() {
+            return Ok(Some(answer));
+        }
+        let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+        if status.confirmed > confirmed {
+            confirmed = status.confirmed;
+            advanced_at = Instant::now();
+        } else if advanced_at.elapsed() > STALL_TIMEOUT {
+            return Ok(None);
+        }
+        thread::sleep(RETRY_PAUSE);
+    }
+}
+
+fn page_of(answer: &Answer) -> Result<RawPage, Failure> {
+    answer.check()?;
+    serde_json::from_str(&answer.line).map_err(unreadable)
 }
 
 pub(super) fn unreadable(why: impl ToString) -> Failure {

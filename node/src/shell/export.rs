@@ -37,13 +37,29 @@ pub(super) fn run(
     let is_wanted =
         |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
     let mut member = find(target)?;
-    let mut text = render::head(format, &begin(&mut member, room.as_deref())?);
+    let status = begin(&mut member, room.as_deref())?;
+    let title = match room {
+        Some(room) => format!("{} #{}", status.group, room.trim_start_matches('#')),
+        None => status.group.clone(),
+    };
+    let mut text = render::head(format, &title);
+    let mut is_current = status.is_current();
+    let mut has_asked_again = false;
+    let mut has_hole = false;
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
     let mut cursor = Cursor::new(question);
     let mut has_more = true;
     while has_more {
         let page = cursor.read(&mut member)?;
         has_more = page.more;
+        has_hole |= page.incomplete;
+        // The member may have caught up while it was being read. It is asked only once more, so that an export ends even
+        // at a member that always trails its group.
+        if !has_more && !is_current && !has_hole && !has_asked_again {
+            has_asked_again = true;
+            is_current = has_caught_up_since(&status, &mut member)?;
+            has_more = is_current;
+        }
         if let Some(first) = page.first {
             stderr::write(&format!(
                 "this member lacks the history before #{first}: only a member with a --data-dir and no --keep that \
@@ -72,38 +88,50 @@ pub(super) fn run(
             break;
         }
     }
-    attachments.map_or(Ok(()), Attachments::finish)
-}
-
-/// Returns the document's title, after warning of messages that it will lack.
-fn begin(member: &mut Member, room: Option<&str>) -> Result<String, Failure> {
-    if room.is_some() {
-        rooms::require(member, false)?;
-    }
-    let status: Status = member.ask_patiently(&json!({ "do": "status", "current": true }))?.reply()?;
-    // A member before 0.1.4 can only say whether it has a quorum.
-    if status.current.or(status.quorum) == Some(false) {
+    if has_hole {
+        stderr::write(
+            "the export may lack messages, because this member is still catching up: see `folkmoot doctor`, or export at \
+             another member",
+        );
+    } else if !is_current {
         stderr::write(
             "the export may lack the latest messages, because this member has no quorum or is still catching up: see \
              `folkmoot doctor`, or export at another member",
         );
     }
+    attachments.map_or(Ok(()), Attachments::finish)
+}
+
+/// Returns the member's status, after warning of the messages that it will never have.
+fn begin(member: &mut Member, room: Option<&str>) -> Result<Status, Failure> {
+    if room.is_some() {
+        rooms::require(member, false)?;
+    }
+    let status = current_status(member)?;
     if !status.lacks_older.is_empty() {
         stderr::write(&format!(
             "this member lacks older messages, so the export omits them: export at {} instead",
             escape(&status.lacks_older.join(" or "))
         ));
     }
-    if let Some(stranded @ 1..) = status.disk.map(|disk| disk.stranded) {
+    if let Some(stranded @ 1..) = status.disk.as_ref().map(|disk| disk.stranded) {
         stderr::write(&format!(
             "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
              on this member, and the view former_lines in its history.db lists them"
         ));
     }
-    Ok(match room {
-        Some(room) => format!("{} #{}", status.group, room.trim_start_matches('#')),
-        None => status.group,
-    })
+    Ok(status)
+}
+
+/// Asks for the status once the member has caught up with a quorum, or has given up waiting for that.
+fn current_status(member: &mut Member) -> Result<Status, Failure> {
+    Ok(member.ask_patiently(&json!({ "do": "status", "current": true }))?.reply()?)
+}
+
+fn has_caught_up_since(earlier: &Status, member: &mut Member) -> Result<bool, Failure> {
+    // A member that has not advanced is probably alone, and would only wait for a quorum again.
+    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    Ok(status.confirmed > earlier.confirmed && current_status(member)?.is_current())
 }
 
 /// Returns the headline of a message, if it is an alert that the member still has. It may lie outside the export.

@@ -5,7 +5,7 @@ use std::env;
 use std::io::{self, IsTerminal as _};
 use std::ops::Range;
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -22,11 +22,19 @@ use crate::command::wording::Wording;
 use crate::display::clock::{self, Clock};
 use crate::options::allows_colours;
 use crate::process::exit::Failure;
-use crate::stdio::stdout;
+use crate::stdio::{stderr, stdout};
+
+/// Messages from several pages, the oldest first.
+#[derive(Default)]
+struct Collected {
+    entries: Vec<Box<RawValue>>,
+    /// True if one of the pages was.
+    incomplete: bool,
+}
 
 /// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
 pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Option<&str>) -> Result<String, Failure> {
-    let Page { mut entries, more, .. } = parse::<RawPage>(reply)?;
+    let Page { mut entries, more, mut incomplete, .. } = parse::<RawPage>(reply)?;
     if !more || wanted <= entries.len() {
         return Ok(reply.into());
     }
@@ -34,7 +42,9 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
         Some(first) => first,
         None => {
             let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
-            entries = all_from(member, status.confirmed + 1, room)?;
+            let rest = all_from(member, status.confirmed + 1, room)?;
+            entries = rest.entries;
+            incomplete |= rest.incomplete;
             status.confirmed + 1
         }
     };
@@ -42,14 +52,31 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
     let mut window = MAX_LINES as u64;
     while entries.len() <= wanted && end > 1 {
         let start = end.saturating_sub(window).max(1);
-        entries.splice(..0, between(member, start..end, room)?);
+        let Some(earlier) = between(member, start..end, room)? else {
+            // Whoever asks for the last messages gets those that the member has, without waiting for the others.
+            incomplete = true;
+            break;
+        };
+        entries.splice(..0, earlier.entries);
+        incomplete |= earlier.incomplete;
         (end, window) = (start, window * 2);
     }
     let surplus = entries.len().saturating_sub(wanted);
     let mut fields: BTreeMap<String, Box<RawValue>> = parse(reply)?;
     fields.insert("entries".into(), to_raw_value(&entries[surplus..]).map_err(unreadable)?);
-    fields.insert("more".into(), to_raw_value(&(surplus > 0)).map_err(unreadable)?);
+    fields.insert("more".into(), to_raw_value(&(surplus > 0 || end > 1)).map_err(unreadable)?);
+    if incomplete {
+        fields.insert("incomplete".into(), to_raw_value(&true).map_err(unreadable)?);
+    }
     serde_json::to_string(&fields).map_err(unreadable)
+}
+
+/// Warns on the standard error if a reply may lack messages.
+pub(super) fn warn_if_incomplete(reply: &str) -> Result<(), Failure> {
+    if parse::<Page<IgnoredAny>>(reply)?.incomplete {
+        stderr::write(history::INCOMPLETE);
+    }
+    Ok(())
 }
 
 /// Formats a reply for a person. A pipe gets every text as it is.
@@ -77,29 +104,39 @@ pub(super) fn shown(
 }
 
 /// Returns the messages from an index on, followed by all unconfirmed ones.
-fn all_from(member: &mut Member, from: u64, room: Option<&str>) -> Result<Vec<Box<RawValue>>, Failure> {
+fn all_from(member: &mut Member, from: u64, room: Option<&str>) -> Result<Collected, Failure> {
     let mut cursor = Cursor::new(json!({ "do": "history", "from": from, "room": room }));
-    let mut found = Vec::new();
+    let mut found = Collected::default();
     loop {
         let page = cursor.read(member)?;
-        found.extend(page.entries);
+        found.entries.extend(page.entries);
+        found.incomplete |= page.incomplete;
         if !page.more {
             return Ok(found);
         }
     }
 }
 
-fn between(member: &mut Member, mut indexes: Range<u64>, room: Option<&str>) -> Result<Vec<Box<RawValue>>, Failure> {
-    let mut found = Vec::new();
+/// Returns the messages with these indexes, or `None` if the member is still fetching some.
+fn between(member: &mut Member, mut indexes: Range<u64>, room: Option<&str>) -> Result<Option<Collected>, Failure> {
+    let mut found = Collected::default();
     while !indexes.is_empty() {
         let answer = member.ask(&json!({ "do": "history", "from": indexes.start, "room": room }))?;
+        if answer.is_busy() {
+            return Ok(None);
+        }
         answer.check()?;
-        let Page { entries, more, .. } = parse::<RawPage>(&answer.line)?;
-        let last = entries.last().and_then(|entry| index(entry)).filter(|_| more);
-        found.extend(entries.into_iter().filter(|entry| index(entry).is_some_and(|index| indexes.contains(&index))));
-        indexes.start = last.map_or(indexes.end, |last| last + 1);
+        let Page { mut entries, more, incomplete, .. } = parse::<RawPage>(&answer.line)?;
+        let last = entries.last().and_then(|entry| index(entry));
+        entries.retain(|entry| index(entry).is_some_and(|index| indexes.contains(&index)));
+        found.entries.extend(entries);
+        found.incomplete |= incomplete;
+        indexes.start = match last {
+            Some(last) if more => last + 1,
+            _ => indexes.end,
+        };
     }
-    Ok(found)
+    Ok(Some(found))
 }
 
 fn index(entry: &RawValue) -> Option<u64> {

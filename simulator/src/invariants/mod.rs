@@ -81,6 +81,7 @@
 //! | true verdict | `voters N` succeeds only with N voters, and a refusal changes nothing | [`voters`] |
 //! | a person's word | a leader gives up voters only while somebody's `remove --lost` waits | [`lost`] |
 //! | regained copies | at rest a file is at three members, or at all that have room | [`copies`] |
+//! | true answers | a page of the history is complete for the range that it speaks for, or says that it is not | [`answers`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
 
@@ -88,6 +89,7 @@ pub mod accounts;
 pub mod advance;
 pub mod agreement;
 pub mod alerts;
+pub mod answers;
 pub mod attempts;
 pub mod authors;
 mod awaited;

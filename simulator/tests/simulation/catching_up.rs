@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use group::Memory;
 use simulator::invariants::catching_up::Backlog;
-use simulator::sim::{Access, HostId, Identity, Load, Rule, Start, Verdict, Who, World};
+use simulator::sim::{Access, HostId, Identity, Load, Mutation, Rule, Start, Verdict, Who, World};
+
+use crate::services::must_catch;
 
 /// 1 Mbit/s, in bytes a second.
 const MBIT: u64 = 125_000;
@@ -270,6 +272,37 @@ fn a_newcomer_hears_people_while_it_catches_up_beside_a_heavy_writer() {
     }
     must_catch_up(&mut world, newcomer, Backlog { bytes: 2_000_000, growth: MBIT * 7 / 10, bandwidth: MBIT });
     must_end_well(&mut world);
+}
+
+#[test]
+fn a_member_that_joins_or_returns_says_which_of_its_answers_lack_messages() {
+    for identity in [Identity::Lost, Identity::Kept] {
+        must_catch("true answers", Mutation::SilentHole, |mutation| {
+            let (mut world, hosts) = three_voters(1);
+            mutation.into_iter().for_each(|mutation| world.mutate(mutation));
+            let member = world.add_host();
+            world.serve(member, Identity::Lost, 0);
+            world.must_settle();
+            write(&mut world, hosts[0], 20, 500);
+            world.crash(member);
+            let bytes = write(&mut world, hosts[0], 600, 500);
+            world.thin(member, MBIT / 2);
+            world.serve(member, identity, 0);
+            must_catch_up(&mut world, member, Backlog { bytes: 2 * bytes, growth: 0, bandwidth: MBIT / 2 });
+            assert_eq!(world.hole(member), None);
+        });
+    }
+}
+
+#[test]
+fn a_member_that_was_cut_off_knows_that_it_lacks_the_end_of_the_history() {
+    let (mut world, hosts) = three_voters(1);
+    world.rules(Rule::around(hosts[2], secs(0)..secs(9), &Verdict::Lose(1.0)));
+    write(&mut world, hosts[0], 600, 500);
+    world.thin(hosts[2], MBIT / 2);
+    world.run_until(secs(30), STEP, |world| world.hole(hosts[2]).is_some()).expect("it notices its backlog");
+    world.run_until(secs(30), STEP, |world| world.hole(hosts[2]).is_none()).expect("it catches up");
+    assert_eq!(confirmed(&world, hosts[2]), confirmed(&world, hosts[0]));
 }
 
 /// A member with a thin link is down for six seconds, while others write.

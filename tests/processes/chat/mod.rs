@@ -1,6 +1,7 @@
 //! Replies, retractions, waiting messages, files and export, between real members.
 
 mod calls;
+mod catching_up;
 mod exporting;
 mod files;
 mod hosting;

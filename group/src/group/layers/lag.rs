@@ -98,6 +98,15 @@ impl Lag {
         is_synced && self.is_in_touch && self.exceeding(READY_LAG, now).is_none()
     }
 
+    /// Returns true if this member lacks more of its leader's entries than those that are merely on their way: it has not
+    /// caught up since it was out of touch, or it has fallen behind.
+    pub(crate) fn has_backlog(&self, log: &Log<PeerId>, now: Instant) -> bool {
+        if self.marks.is_empty() || !self.is_comparable(log, now) {
+            return false;
+        }
+        !self.is_in_touch || self.exceeding(READY_LAG, now).is_some()
+    }
+
     /// Returns true if this member would have to fetch entries for a while before it could lead.
     pub(super) fn is_trailing(&self, log: &Log<PeerId>, now: Instant) -> bool {
         self.is_comparable(log, now) && self.exceeding(READY_LAG / 2, now).is_some()

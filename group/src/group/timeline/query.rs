@@ -6,6 +6,7 @@ use std::time::Duration;
 use history::{Batch, History, Index, Lineage, Log, MessageId, Pool, Say};
 use overlay::PeerId;
 
+use super::hole::Hole;
 use super::recent::Recent;
 use crate::body::{Body, own_entry};
 use crate::error::HistoryError;
@@ -57,6 +58,22 @@ impl<'a> Lookup<'a> {
         self.recent.missing(self.log.decided()).next().is_some()
     }
 
+    /// Returns the indexes between the end of the log and the lines of the welcome, if there are any.
+    pub(crate) fn hole(self) -> Option<Hole> {
+        let start = self.log.decided() + 1;
+        let (first_welcomed, _) = self.recent.missing(self.log.decided()).next()?;
+        let end = first_welcomed.number();
+        (start < end).then_some(Hole { start, end: Some(end) })
+    }
+
+    /// Returns true if a peer in reach has decided the next entry of the welcome's history, or has yet to say.
+    pub(crate) fn may_teach(self, peer: PeerId) -> bool {
+        let Some(standing) = self.log.standing_of(peer) else { return true };
+        let next = self.log.decided() + 1;
+        let (welcomed_in, _) = self.recent.welcomed();
+        next <= standing.decided && standing.lineage.agrees(&welcomed_in, next)
+    }
+
     /// Looks up lines in memory.
     pub(crate) fn lines(self, query: &HistoryQuery) -> Result<Page, HistoryError> {
         Ok(match query {
@@ -96,7 +113,9 @@ impl<'a> Lookup<'a> {
     }
 
     pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
-        let found = self.places(from).find(|(_, say)| line(None, say).is_some_and(|line| time <= line.message.sent_at));
+        // The lines of the welcome do not count, because the message may be in the hole before them.
+        let mut in_log = self.places(from).take_while(|(index, _)| index.number() <= self.log.decided());
+        let found = in_log.find(|(_, say)| line(None, say).is_some_and(|line| time <= line.message.sent_at));
         found.map(|(index, _)| index).or(Index::new(self.log.decided() + 1)).map_or(from, |index| index.max(from))
     }
 

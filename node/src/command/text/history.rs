@@ -15,6 +15,14 @@ const NO_PLACE: &str = "·";
 /// The console's line below a table with folded alerts.
 pub(crate) const UNFOLD: Shown = Shown::Heading("**/show #N unfolds an alert**");
 
+/// The warning that goes with a page which is `incomplete`.
+pub(crate) const INCOMPLETE: &str = "messages may be missing, because this member is still catching up with the others";
+
+/// Adds that warning below the text of a page, if it needs one.
+pub(crate) fn with_warning(shown: Shown, page: &Posts) -> Shown {
+    if page.incomplete { Shown::Answer(format!("{shown}\n{INCOMPLETE}")) } else { shown }
+}
+
 pub(crate) fn rows(page: &Posts) -> Vec<Row> {
     page.posts.iter().map(Row::from).collect()
 }

@@ -20,7 +20,8 @@ use std::time::{Duration, Instant};
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{
-    Annotation, Event, HistoryError, Message, MessageId, Node, Post, Query, Reaction, RoomError, RoomName, Timestamp,
+    Annotation, Event, HistoryError, Message, MessageId, Node, Post, Posts, Query, Reaction, RoomError, RoomName,
+    Timestamp,
 };
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
@@ -31,6 +32,7 @@ use self::tally::{Entry, Reader};
 use super::days::Days;
 use super::record_file::RecordFile;
 use crate::command::paging::MAX_LINES;
+use crate::command::text::history;
 use crate::command::text::message::Row;
 use crate::command::text::rooms::{RoomReply, describe};
 use crate::command::text::shown::{Reference, Said, Shown};
@@ -252,7 +254,7 @@ impl Reading {
 
         let tally = survey::back_to(mark.index, &self.reader, &self.node).await?;
         let mut unread = tally.unread_in(room, &mark);
-        let mut posts = self.node.rooms().posts(room, Query::Last(LATEST_READ)).await?.posts;
+        let Posts { mut posts, incomplete, .. } = self.node.rooms().posts(room, Query::Last(LATEST_READ)).await?;
         posts.retain(|post| post.parts().reaction.is_none());
         let latest = &posts[posts.len().saturating_sub(LATEST)..];
         if !latest.is_empty() {
@@ -276,6 +278,9 @@ impl Reading {
         }
         if unread.found > 0 {
             lines.push(notice(format!("{}: /history #{room} N shows the last N", unread.not_shown("unread"))));
+        }
+        if incomplete {
+            lines.push(notice(history::INCOMPLETE.into()));
         }
         Ok(lines)
     }

@@ -58,6 +58,11 @@ pub(super) async fn back_to(floor: u64, reader: &Reader, node: &Node) -> Result<
         for post in batch.posts.iter().rev() {
             tally.entries.push(Entry::new(post, reader));
         }
+        if batch.incomplete {
+            // Reading on would wait for the missing messages, and any of them may be unread.
+            tally.unknown_through = u64::MAX;
+            return Ok(tally);
+        }
         if !batch.more || batch.posts.is_empty() {
             tally.unknown_through = last_trimmed_after(floor, node).await;
             return Ok(tally);

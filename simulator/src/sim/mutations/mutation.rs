@@ -85,6 +85,8 @@ pub enum Mutation {
     EagerCopies,
     /// The history does not say who wrote a message.
     UnknownAuthors,
+    /// No page of the history says that it is incomplete, as in version 0.1.5.
+    SilentHole,
     /// The main room leaves out every message with a label, even one of no known room.
     StrictMainRoom,
     /// A member passes on only the latest fact about each room.

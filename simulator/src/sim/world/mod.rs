@@ -1,6 +1,7 @@
 //! The world: it owns the parts of a simulation, and routes events between them.
 
 mod accounts;
+mod answers;
 mod cron;
 pub(super) mod damage;
 mod faults;
@@ -297,6 +298,7 @@ impl World {
             self.drive_all(|driver| driver.monitor());
             let verdict = self.observer.check_reunion(Survey::new(&self.processes, &self.network, &self.disks), now);
             self.check(verdict);
+            self.check_answers_of_newcomers();
             self.check_world();
         }
     }
