@@ -91,7 +91,7 @@ fn a_plain_ack_names_the_alerts_that_are_still_untaken() {
         expect(&mut bob, &[name]);
     }
     bob.send_line("/ack").unwrap();
-    expect(&mut bob, &["you have taken: Certificate", "still untaken:", " Database", " Backup", "and 1 more"]);
+    expect(&mut bob, &["you have taken: Certificate", "still untaken:", " Queue", " Backup", "and 1 more"]);
 }
 
 #[test]
