@@ -7,7 +7,6 @@ mod decide;
 pub(crate) mod devices;
 mod doctor;
 mod durability;
-mod holes;
 mod hooks;
 mod inspect;
 mod jobs;
