@@ -221,7 +221,9 @@ impl Message {
         match self {
             Self::Pool(message) => matches!(message, history::Message::Lines(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
-            Self::Decisions(_) => true,
+            // A member that has removed the leader cannot get onto that leader's roster, and must still tell the others.
+            // Its own roster would bring the same decisions.
+            Self::Decisions(_) => false,
             Self::Envelope(envelope) => matches!(
                 envelope,
                 Envelope::Offers(_)

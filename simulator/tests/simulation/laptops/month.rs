@@ -34,6 +34,11 @@ fn whoever_meets_has_the_same_messages_all_month() {
     assert!(months.len() < 4 || without_quorum > 0, "every meeting had a quorum, which shows nothing");
 }
 
+#[test]
+fn a_laptop_that_has_removed_the_leader_gets_the_others_to_drop_it() {
+    play_all(&[1_799_096_955_545, 1_799_031_928_844], play);
+}
+
 /// The numbers of meetings in a month that put the checks to the test.
 struct Tally {
     without_quorum: u32,
