@@ -92,10 +92,10 @@ pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
 pub use log::Split;
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
-    Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Inquiry, Lesson, Lineage, Log, LogConfig, LogEvent,
-    LogMessage, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, Op, Peer,
-    Piece, Prepare, Promise, Read, RunningHash, SEAT_TIMEOUT, Snapshot, SnapshotPiece, Standing, SyncPiece, Write,
-    hand_over,
+    Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Inquiry, LEAVE_TIMEOUT, Lesson, Lineage, Log,
+    LogConfig, LogEvent, LogMessage, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES,
+    MAX_VOTERS, Op, Peer, Piece, Prepare, Promise, Read, RunningHash, SEAT_TIMEOUT, Snapshot, SnapshotPiece, Standing,
+    SyncPiece, Write, hand_over,
 };
 #[doc(hidden)]
 pub use placeholder::{WriteFilter, is_withheld};

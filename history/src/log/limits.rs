@@ -58,7 +58,8 @@ pub(crate) const STEADY: Duration = Duration::from_secs(3);
 pub(crate) const STEADY_OF_FEW: Duration = Duration::from_millis(300);
 
 /// The longest time for which a leaving voter waits for a configuration without it.
-pub(crate) const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+#[doc(hidden)]
+pub const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The same with fixed voters, unless a spare is ready to take the seat. It allows for finding that out.
 pub(crate) const FIXED_LEAVE_TIMEOUT: Duration = Duration::from_millis(500);

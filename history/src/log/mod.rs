@@ -118,7 +118,9 @@ pub use durable::{Durable, Op, Write};
 pub use entries::Entries;
 pub use entry::{Config, Entry, Fork, Peer, RunningHash};
 pub(crate) use limits::longest_transit;
-pub use limits::{LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, SEAT_TIMEOUT};
+pub use limits::{
+    LEAVE_TIMEOUT, LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, SEAT_TIMEOUT,
+};
 pub use lineage::Lineage;
 pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};
 #[doc(hidden)]

@@ -443,9 +443,15 @@ impl Membership {
     pub(super) fn leave(&mut self, members: &mut Members, cx: &mut Context) -> bool {
         let is_member = matches!(self.stage, Stage::Member);
         if is_member {
-            // With fixed voters, the log knows whether a spare is worth waiting for, and ends the wait itself.
-            let has_fixed_voters = cx.timeline.history().log().fixed_voters().is_some();
-            let patience = if has_fixed_voters { history::SEAT_TIMEOUT + self.timeout } else { VOTER_REMOVAL_TIMEOUT };
+            let patience = if cx.timeline.history().log().fixed_voters().is_some() {
+                // The log knows whether a spare is worth waiting for, and ends the wait itself.
+                history::SEAT_TIMEOUT + self.timeout
+            } else if self.is_unwanted {
+                // A removed member cannot come back, so a vote that it takes along is lost for good.
+                history::LEAVE_TIMEOUT
+            } else {
+                VOTER_REMOVAL_TIMEOUT
+            };
             cx.timeline.history_mut().leave(cx.now.instant);
             self.stage = Stage::Leaving(cx.now.instant + patience);
         } else if let Stage::Joining(_) = self.stage {

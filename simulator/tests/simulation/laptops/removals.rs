@@ -68,6 +68,16 @@ fn a_removal_delays_the_chat_by_less_than_a_heartbeat_and_a_later_failover_not_a
 }
 
 #[test]
+fn a_removed_leader_hands_its_vote_over_although_the_disks_are_slow() {
+    let (mut world, hosts) = crew(1, 2);
+    world.run(secs(15));
+    hosts.iter().for_each(|host| world.slow_disk(*host, ms(400)));
+    world.remove_host(hosts[1], hosts[0]);
+    must(&mut world, "expel the leader", |world| world.group(hosts[0]).is_none());
+    world.must_confirm_within(hosts[1], secs(5));
+}
+
+#[test]
 fn members_that_do_not_announce_their_rosters_are_asked_for_them() {
     let (mut world, hosts) = crew(3, 4);
     world.mutate(Mutation::Swallow("Have"));
