@@ -47,7 +47,12 @@ impl PeerView<'_> {
         self.group.lacks(peer, feature)
     }
 
-    /// Returns true for a reachable peer that was started with `open`, and so may come and go.
+    /// Returns true if the roster has a reachable peer's present run, and not only one from before its restart.
+    pub fn is_admitted(self, peer: PeerId) -> bool {
+        self.group.engine.members.lists_run_of(peer)
+    }
+
+    /// Returns true for a reachable peer that was started with `open` or `--observer`, and so may come and go.
     pub fn is_roaming(self, peer: PeerId) -> bool {
         self.group.engine.layers.versions.supports(peer, OBSERVER)
     }

@@ -19,6 +19,9 @@ use crate::output::Outbox;
 /// Why an observer is no heir.
 const OBSERVES: &str = "it is only an observer";
 
+/// Why a member does not displace a leader that has joined later.
+const LEADER_WORKS: &str = "the work is running at the leader, and only a higher --priority would move it";
+
 impl Work {
     /// Begins to move the lead to the member called `heir`, or from this leader to the best other one.
     pub(crate) fn step_down(
@@ -72,7 +75,7 @@ impl Work {
                 let is_outdone = |other: &Candidate| other.tier != Tier::Idle && other.tier != own.tier;
                 Delay::as_long_as(self.others(group, now).iter().any(is_outdone), "it has no work, and others do")
             }
-            Tier::Ready => None,
+            Tier::Ready => Delay::as_long_as(self.leaves_work_to_leader(group, now), LEADER_WORKS),
         };
         let superseded =
             Delay::as_long_as(group.history().log().is_superseded(), "a takeover has given up its history");
@@ -214,6 +217,13 @@ impl Work {
         }
     }
 
+    /// Returns true if this member leaves the lead where it is, only because the work is running there.
+    fn leaves_work_to_leader(&self, group: &Group, now: Instant) -> bool {
+        let Some((rank, leader)) = group.rank().zip(group.leader()) else { return false };
+        let others = self.others(group, now);
+        others.iter().any(|other| other.rank.peer == leader.id && other.keeps_work_from(rank))
+    }
+
     /// Returns why this member should displace no leader, even if it could work.
     fn penalty(&self, group: &Group, now: Instant) -> Option<Delay> {
         let is_pinned = group.leader().is_some_and(|leader| self.watch.strain.pins(leader.id, now));
@@ -249,9 +259,19 @@ impl Work {
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
             other
         };
+        group.roster().filter(|member| self.is_candidate(member.rank.peer, group)).map(other).collect()
+    }
+
+    /// Returns true if another member could take the lead.
+    fn is_candidate(&self, peer: PeerId, group: &Group) -> bool {
+        if !self.peers.contacts().contains(&peer) || group.is_observer(peer) {
+            return false;
+        }
+        // A member that has restarted cannot lead before it is admitted, and a leader that hands over admits nobody.
+        if !group.peer_view().is_admitted(peer) {
+            return false;
+        }
         // A member of another history would hand the lead straight back, so the merge has to finish first.
-        let is_here = |peer| !group.history().log().is_elsewhere(peer);
-        let is_candidate = |peer| self.peers.contacts().contains(&peer) && !group.is_observer(peer) && is_here(peer);
-        group.roster().filter(|member| is_candidate(member.rank.peer)).map(other).collect()
+        !group.history().log().is_elsewhere(peer)
     }
 }

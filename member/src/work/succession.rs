@@ -11,7 +11,7 @@ use group::Group;
 use group::fitness::Fitness;
 use overlay::PeerId;
 
-use super::candidacy::{Candidacy, Tier, may_lead};
+use super::candidacy::{Activity, Candidacy, Tier, may_lead};
 
 /// A reachable member, or this one.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +24,8 @@ pub(super) struct Candidate {
     pub(super) suspect_since: Option<Instant>,
     /// True if its work is known to run, or will never say.
     pub(super) is_running: bool,
+    /// True if it has said that its job or guard is starting or running.
+    pub(super) has_begun_work: bool,
     pub(super) is_slow: bool,
     /// True if this member is slow, and that one has shown that it is clearly better.
     pub(super) is_faster: bool,
@@ -49,6 +51,7 @@ impl Candidate {
             may_lead: fitness != Fitness::Broken && !is_suspended,
             suspect_since: None,
             is_running: true,
+            has_begun_work: false,
             // While histories meet, a member must take the lead that it is given for the sake of its history.
             is_slow: fitness <= Fitness::Slow && !group.history().log().meets_others(),
             is_faster: group.should_yield_to(rank.peer, now),
@@ -62,8 +65,17 @@ impl Candidate {
             may_lead: self.may_lead && may_lead(candidacy.machine, group),
             suspect_since: candidacy.record.is_suspect().then_some(setback_at),
             is_running: candidacy.is_running(),
+            has_begun_work: candidacy.activity != Activity::None,
             ..self
         }
+    }
+
+    /// Returns true if it works, and a member of this rank has no higher priority.
+    ///
+    /// Having joined earlier is no reason to move healthy work. Otherwise a host that was cut off for a moment would
+    /// interrupt the job twice: when it goes, and when it comes back.
+    pub(super) fn keeps_work_from(&self, rank: Rank<PeerId>) -> bool {
+        self.has_begun_work && rank.priority <= self.rank.priority
     }
 
     /// Orders heirs. Untried members come before suspects, or two broken ones could take turns for ever.
@@ -110,18 +122,25 @@ pub(super) fn willingness(
     if others.iter().any(|other| goes_first(other) && !is_leader(&other)) {
         return Willingness::Passes;
     }
-    // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
-    let may_displace = |leader: &Candidate| {
-        let is_proved = leader.is_running || leader.tier < Tier::Ready;
-        leader.tier <= me.tier && !is_held_back && (me.suspect_since.is_none() || is_proved)
-    };
     let preempts = match me.tier {
         _ if !me.may_lead => false,
         Tier::Idle => others.iter().all(|other| other.tier == Tier::Idle),
-        Tier::Checked | Tier::Ready => others.iter().find(is_leader).is_none_or(may_displace),
+        Tier::Checked | Tier::Ready => {
+            others.iter().find(is_leader).is_none_or(|leader| may_displace(me, is_held_back, leader))
+        }
         Tier::Barred | Tier::Unfit | Tier::Resting | Tier::Due => false,
     };
     if preempts { Willingness::Preempts } else { Willingness::FillsVacancy }
+}
+
+/// Returns true if a member that can work may take the lead from `leader`, provided that it outranks it.
+fn may_displace(me: &Candidate, is_held_back: bool, leader: &Candidate) -> bool {
+    if is_held_back || me.tier < leader.tier || leader.keeps_work_from(me.rank) {
+        return false;
+    }
+    // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
+    let is_proved = leader.is_running || leader.tier < Tier::Ready;
+    me.suspect_since.is_none() || is_proved
 }
 
 #[cfg(test)]
@@ -146,6 +165,7 @@ mod tests {
             may_lead: true,
             suspect_since: failed.map(|at| start + Duration::from_secs(at)),
             is_running: false,
+            has_begun_work: false,
             is_slow: false,
             is_faster: false,
         };
@@ -169,6 +189,17 @@ mod tests {
         assert_eq!(move_of_first([(Due, Some(5)), (Due, Some(3)), (Due, Some(1))]), Move::HandOver(id(2)));
         assert_eq!(move_of_first([(Due, Some(1)), (Due, Some(3)), (Checked, None)]), Move::TakeTurn);
         assert_eq!(move_of_first([(Checked, None), (Due, Some(3))]), Move::HandOver(id(1)));
+    }
+
+    #[test]
+    fn only_a_higher_priority_moves_work_that_has_begun() {
+        let wants = |priority, has_begun_work| {
+            let mut all = members([(Ready, None), (Ready, None)]);
+            all[0].rank.priority = priority;
+            all[1].has_begun_work = has_begun_work;
+            willingness(&all[0], false, Some(id(1)), &all[1..])
+        };
+        assert_eq!([wants(0, false), wants(0, true), wants(1, true)], [Preempts, FillsVacancy, Preempts]);
     }
 
     #[test]

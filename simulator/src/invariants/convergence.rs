@@ -23,6 +23,8 @@ pub struct Stand {
     pub is_member: bool,
     /// Its rank.
     pub rank: Option<Rank<PeerId>>,
+    /// True if its job or guard is running.
+    pub is_working: bool,
     /// The leader, and its epoch.
     pub leader: Option<(PeerId, u64)>,
     /// The version of its roster. That a version is one roster is for [`rosters`](super::rosters) to see.
@@ -63,7 +65,7 @@ pub struct Confirmed {
 }
 
 impl Stand {
-    /// A process, with its links.
+    /// A process without work, with its links.
     pub fn of(run: u32, group: &Group, links: BTreeSet<PeerId>) -> Self {
         let id = group.me().id;
         let own = group.roster().find(|listed| listed.rank.peer == id);
@@ -76,6 +78,7 @@ impl Stand {
             names: (group.name().to_string(), own.map(|listed| listed.name.to_string())),
             is_member: group.is_member() && !group.is_leaving(),
             rank: group.rank(),
+            is_working: false,
             leader: group.leader().map(|leader| (leader.id, leader.epoch)),
             version: group.roster_version(),
             listed: group.roster().count(),
@@ -148,12 +151,14 @@ pub fn check(stands: &[Stand]) -> Verdict {
     let living: BTreeSet<PeerId> = stands.iter().map(|stand| stand.id).collect();
     // Where nothing is decided that could be learnt, whoever has no log at all leads nobody that has one.
     let learns = stands.iter().any(|one| one.log.decided > 0) || stands.iter().all(|one| one.log.configs.is_empty());
-    let highest = stands
-        .iter()
-        .filter(|stand| learns || !stand.log.configs.is_empty())
-        .filter_map(|stand| stand.rank)
-        .max()
-        .map(|rank| rank.peer);
+    let highest =
+        stands.iter().filter(|stand| learns || !stand.log.configs.is_empty()).filter_map(|stand| stand.rank).max();
+    // Having joined earlier does not move running work, so whoever works may lead in place of an equal.
+    let worker = stands.iter().find(|stand| stand.is_working).and_then(|stand| stand.rank);
+    let rightful = match (worker, highest) {
+        (Some(worker), Some(highest)) if worker.priority == highest.priority => Some(worker.peer),
+        _ => highest.map(|rank| rank.peer),
+    };
     let users: BTreeSet<PeerId> = stands.iter().flat_map(|stand| &stand.own_users).copied().collect();
     let Some(first) = stands.first() else { return Ok(()) };
     // Where no history has one, none is given up, and a person's word is awaited.
@@ -165,7 +170,7 @@ pub fn check(stands: &[Stand]) -> Verdict {
         let names: BTreeSet<_> = stand.here.values().map(|name| group::Name::key_of(name)).collect();
         for (holds, what) in [
             (stand.is_member, "is no member"),
-            (stand.leader.map(|leader| leader.0) == highest, "is not led by the highest rank"),
+            (stand.leader.map(|leader| leader.0) == rightful, "is not led by the highest rank"),
             (stand.leader == first.leader, "follows another leader"),
             (stand.version == first.version, "has another roster"),
             (stand.listed == living.len(), "has a roster of others than those that live"),
@@ -238,6 +243,10 @@ mod tests {
     fn a_leader_that_is_outranked_is_seen() {
         let mut stands = stands(3);
         stands.iter_mut().for_each(|stand| stand.leader = Some((peer(2), 1)));
+        assert!(check(&stands).is_err());
+        stands[1].is_working = true;
+        assert_eq!(check(&stands), Ok(()));
+        stands[0].rank.iter_mut().for_each(|rank| rank.priority = 1);
         assert!(check(&stands).is_err());
     }
 }

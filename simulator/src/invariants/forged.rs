@@ -49,6 +49,7 @@ pub(super) fn stands(count: u128) -> Vec<Stand> {
         id: peer(n),
         names: (name(n), Some(name(n))),
         is_member: true,
+        is_working: false,
         rank: Some(Rank { priority: 0, seniority: u64::try_from(n).expect("a few"), peer: peer(n) }),
         leader: Some((peer(1), 1)),
         version: Some((epoch(1, peer(1)), 4)),

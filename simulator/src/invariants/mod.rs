@@ -21,7 +21,7 @@
 //! | exactly once | a line is confirmed once, each author's in the order said | [`once`] |
 //! | delivery | a line is shown at every unpaused member that could reach a holder for 3 s without a break | [`spread`] |
 //! | catching up | a member catches up while writes fill 80 % of its link, at 1.5 times the missing bytes at most | [`catching_up`] |
-//! | convergence | after the faults: one leader, the highest rank; a full mesh; one roster; one log | [`convergence`] |
+//! | convergence | after the faults: one leader, the highest rank or a worker of its priority; a full mesh; one roster; one log | [`convergence`] |
 //! | single reconfiguration | at most one configuration is undecided | [`configs`] |
 //! | proposal outcome | a proposal's state is the fold of the log; accepted means that the members did not change and all consented | [`proposals`] |
 //! | bounded memory | tables and queues stay within their bounds | [`bounds`] |
@@ -57,7 +57,7 @@
 //! | people | reserved name, settled home, private record, lasting message, paged call | [`people`] |
 //! | paging | same alerts, exact acknowledgement, paged alert, ordered pages | [`paging`] |
 //! | rooms | partitioned history, silent facts, surviving text | [`rooms`] |
-//! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
+//! | running work, staying work | work runs on a member that can do it, and stays there unless another has a higher priority | [`work`] |
 //! | visible work | every member says where work runs, or why it has stalled | [`work`] |
 //! | safe rollout | a member is ready only when it could vote | [`work`] |
 //! | slow is not stopped | while a quorum's writes finish within five timeouts, entries are confirmed and the job runs | `sim/world/slowness.rs` |

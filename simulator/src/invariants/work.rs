@@ -39,14 +39,15 @@ pub fn time_to_work(workloads: impl Iterator<Item = Workload>, failover: Duratio
     Duration::from_secs(45) + failover + workloads.filter(Workload::would_start).map(to_verdict).sum::<Duration>()
 }
 
-/// Staying work: it stays where it is while that member is well, and no member that would start it outranks that one.
+/// Staying work: it stays where it is while that member is well, and no member that would start it has a higher priority.
 ///
 /// # Errors
 ///
 /// It has stopped or moved without such a member.
 pub fn check_move(from: Option<Rank<PeerId>>, mut others: impl Iterator<Item = Host>) -> Verdict {
-    if !others.any(|other| other.workload.would_start() && Some(other.rank) > from) {
-        return Err(format!("staying work: it has left {from:?}, although nobody outranks that member"));
+    let priority = from.map(|rank| rank.priority);
+    if !others.any(|other| other.workload.would_start() && Some(other.rank.priority) > priority) {
+        return Err(format!("staying work: it has left {from:?}, although nobody has a higher priority"));
     }
     Ok(())
 }

@@ -297,7 +297,7 @@ fn a_member_that_joins_or_returns_says_which_of_its_answers_lack_messages() {
 #[test]
 fn a_member_that_was_cut_off_knows_that_it_lacks_the_end_of_the_history() {
     let (mut world, hosts) = three_voters(1);
-    world.rules(Rule::around(hosts[2], secs(0)..secs(9), &Verdict::Lose(1.0)));
+    world.rules(Rule::split(&hosts[..2], &hosts[2..], secs(0)..secs(9)));
     write(&mut world, hosts[0], 600, 500);
     world.thin(hosts[2], MBIT / 2);
     world.run_until(secs(30), STEP, |world| world.hole(hosts[2]).is_some()).expect("it notices its backlog");

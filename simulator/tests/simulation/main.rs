@@ -20,6 +20,7 @@ mod paging;
 mod people;
 mod random;
 mod reports;
+mod returning;
 mod rooms;
 mod schedules;
 mod services;

@@ -87,6 +87,7 @@ impl Process {
 
     /// Returns the summary of its state on which the group must converge.
     pub(crate) fn stand(&self) -> Stand {
-        Stand::of(self.pid.run, self.group(), self.links.keys().copied().collect())
+        let idle = Stand::of(self.pid.run, self.group(), self.links.keys().copied().collect());
+        Stand { is_working: self.application.job.is_some(), ..idle }
     }
 }
