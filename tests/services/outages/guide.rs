@@ -45,8 +45,9 @@ fn doctor_points_to_the_takeover_once_new_hosts_have_the_lost_names() {
 fn found() -> Option<Servers> {
     let mut servers = Servers::new()?;
     for host in FOUNDERS {
-        servers.launch(host, "folkmoot --config ops.env --headless");
+        servers.launch(host, "folkmoot run --on-leader --restart on-failure --config ops.env -- ./job.sh");
     }
+    servers.must_work(&FOUNDERS);
     servers.run_once(&FOUNDERS, "before");
     Some(servers)
 }
@@ -59,7 +60,7 @@ fn follow(heading: &str, servers: &mut Servers) {
         let (hosts, lines) = block.split_once('\n').unwrap();
         for host in hosts.split(" and ") {
             for line in lines.lines() {
-                if line.contains("--headless") {
+                if line.contains("--on-leader") {
                     servers.launch(host, line);
                 } else {
                     // The guide says to repeat a command until the new members have caught up.
@@ -71,6 +72,8 @@ fn follow(heading: &str, servers: &mut Servers) {
 }
 
 fn must_have_recovered(servers: &Servers) {
+    servers.must_work(&FOUNDERS);
+    assert_eq!(servers.overlaps(), "");
     for key in ["before", "after"] {
         servers.run_once(&FOUNDERS, key);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
@@ -38,6 +39,10 @@ impl Servers {
             for file in ["ops.env", "ops.secret"] {
                 fs::copy(servers.path(file), servers.path(host).join(file)).unwrap();
             }
+            // The guide's members run the job from this file.
+            let script = servers.path(host).join("job.sh");
+            fs::write(&script, format!("#!/bin/sh\n{JOB}\n")).unwrap();
+            fs::set_permissions(script, fs::Permissions::from_mode(0o755)).unwrap();
         }
         Some(servers)
     }
