@@ -167,8 +167,11 @@ impl Group {
 
     /// Notes that an address to join through failed.
     pub fn handle_seed_failed(&mut self, address: Address, error: DialError, now: Now) {
+        let suspension = &mut self.engine.layers.suspension;
+        let is_answer = error == DialError::NobodyThere && suspension.handle_nobody_at(&address, now.instant);
         let error = self.engine.gate.handle_seed_failed(&address, error);
-        if self.at(now).membership.handle_seed_failed(address, error) {
+        let is_joining = self.at(now).membership.handle_seed_failed(address, error);
+        if is_joining || is_answer {
             self.engine.settle();
         }
     }

@@ -74,6 +74,12 @@ pub struct Service {
     /// The addresses of the group's other members during this member's last run.
     #[doc(hidden)]
     pub member_addresses: Vec<Address>,
+    /// All the addresses at which the driver dials a certain member after the start, whether or not that was present.
+    #[doc(hidden)]
+    pub remembered: Vec<(PeerId, Address)>,
+    /// True for an observer that is a host of an application, and not somebody's laptop.
+    #[doc(hidden)]
+    pub is_application_host: bool,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).

@@ -60,7 +60,7 @@ pub use crate::claims::fuzz_miss;
 pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK, envelope_class};
 #[doc(hidden)]
 pub use crate::files::{ExtraCopy, FileDescription};
-pub use crate::holdback::FACTS_TIMEOUT;
+pub use crate::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 pub use crate::identity::Removable;
 pub use crate::incidents::RunCounts;
 pub use crate::member::Member;

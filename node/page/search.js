@@ -4,7 +4,7 @@
 /** @import { Before } from './history.js' */
 import { $, find, show } from './dom.js';
 import { chosen, open } from './drafts.js';
-import { CATCHING_UP, startOf } from './history.js';
+import { startOf } from './history.js';
 import { highlight, patternOf } from './hits.js';
 import { attempt, jumpTo } from './log.js';
 import { isRetracted, lookUp, onAction, render } from './message.js';
@@ -30,7 +30,7 @@ async function search(query, room, before) {
   const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'message' : 'messages'}`;
   const where = room ? ` in #${room}` : '';
   const outcome = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
-  $('#found h2').textContent = page.incomplete ? `${outcome} so far. ${CATCHING_UP}.` : outcome;
+  $('#found h2').textContent = page.incomplete ? `${outcome} so far. This member was still catching up, so search again in a moment.` : outcome;
   Object.assign($('#everywhere'), { hidden: !room, onclick: () => search(query) });
   $('#found ol').replaceChildren(...entries.reverse().map(entry => render(entry, { isResult: true })));
   Object.assign($('#older'), { hidden: !hasOlder, onclick: () => search(query, room, startOf(page.entries)) });

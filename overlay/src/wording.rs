@@ -27,6 +27,7 @@ pub const JOIN_TIMEOUT: Wording = Wording::new("--join-timeout", "Config::join_t
 pub const KEEP: Wording = Wording::new("--keep", "Builder::keep");
 pub const LEADER: Wording = Wording::new("--leader", "Config::leaders");
 pub const LOCKS: Wording = Wording::new("--locks", "Builder::locks");
+pub const OBSERVER: Wording = Wording::new("--observer", "Builder::observer");
 pub const PORT: Wording = Wording::new("--port", "Config::port");
 pub const SECRET_FILE: Wording = Wording::new("--secret-file", "Config::secrets");
 pub const STOP_AFTER: Wording = Wording::new("--stop-after", "Builder::stop_after");

@@ -31,7 +31,7 @@ fn the_page_says_that_messages_are_missing_and_finds_a_call_once_it_has_arrived(
     browser.replace_tab(&mesh.start(launch).ready().text("web"));
     browser.shows(WARNING);
     browser.types("#search input", "door\n");
-    browser.until(&format!("document.querySelector('#found h2').textContent.includes('{WARNING}')"));
+    browser.until("document.querySelector('#found h2').textContent.includes('still catching up, so search again')");
     browser.run("document.querySelector('#found button').click()");
 
     link.widen();

@@ -130,6 +130,8 @@ impl Context<'_> {
             voter_goal: group.voter_goal().filter(|(_, is_reached)| !is_reached).map(|(goal, _)| goal.get()),
             level: group.charter().map(|_| group.level()),
             voter_names: names(log.voters()),
+            observer: group.is_observer(group.me().id) || group.voter_view().is_seated_observer(),
+            is_seated_observer: group.voter_view().is_seated_observer(),
             failed_voters: names(log.failed_voters()),
             replaced_voters: names(replaced),
             removed_voters: names(

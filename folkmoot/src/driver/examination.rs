@@ -78,6 +78,7 @@ impl Examination {
         findings.extend(monitor::host_findings(member, outputs, now));
         findings.extend(voters::diagnose(group, now.instant).filter(|found| found.kind == FindingKind::OutdatedVoters));
         findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
+        findings.extend(voters::diagnose_seated_observer(group));
         findings.extend(voters::diagnose_lag(group, now.instant));
         // The group hears of damage too, but perhaps only after this answer.
         let storage = outputs.storage.as_ref();

@@ -218,6 +218,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     outage::explain_stall_after_takeover(&mut findings, group, now.wall);
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
+    findings.extend(voters::diagnose_seated_observer(group));
     findings.extend(voters::diagnose_lag(group, now.instant));
     findings.extend(host_findings(member, outputs, now));
     bottlenecks::diagnose(group, &mut findings);

@@ -5,17 +5,18 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::pin::pin;
+use std::time::Duration;
 
 use chat::file::Attachment;
 use chat::{Annotation, FileId};
 use futures::future::{OptionFuture, select};
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
-use member::{FACTS_TIMEOUT, Member};
+use member::{FACTS_TIMEOUT, FILL_TIMEOUT, Member};
 use transport::runtime;
 
+use super::Node;
 use super::progress::Progress;
-use super::{Node, holes};
 use crate::driver::Context;
 use crate::events::update::Stage;
 use crate::messaging::query::{Original, Post, Posts, Query};
@@ -89,12 +90,14 @@ impl Archive<'_> {
     pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
         let mut page = self.read(room.clone(), &query).await?;
+        // Somebody who looks at the latest messages wants them at once. But a program that goes through the history would
+        // skip the missing ones for good, and one that was written for 0.1.5 does not look at `incomplete`.
         if page.incomplete && !query.is_for_latest() {
-            let is_over = holes::await_filling(self.0).await?;
+            let is_over = self.await_filling().await?;
             // Even a part of the hole may be enough for this page.
             page = self.read(room, &query).await?;
             if page.incomplete && !is_over {
-                return Err(holes::still_catching_up());
+                return Err(still_catching_up());
             }
         }
         for post in &mut page.posts {
@@ -230,8 +233,11 @@ impl Archive<'_> {
     pub async fn find_at(self, index: Index) -> Result<Option<Post>, HistoryError> {
         let is_missing =
             move |cx: Context<'_>| cx.member.group().hole(cx.now.instant).is_some_and(|hole| hole.contains(index));
-        if self.0.call(is_missing).await? && !holes::await_filling(self.0).await? && self.0.call(is_missing).await? {
-            return Err(holes::still_catching_up());
+        if self.0.call(is_missing).await? {
+            let is_over = self.await_filling().await?;
+            if !is_over && self.0.call(is_missing).await? {
+                return Err(still_catching_up());
+            }
         }
         let page = self.0.call(move |cx| cx.lines(Query::From(index, 1), None)).await?.await?;
         match page.lines.first().filter(|line| line.index == Some(index)) {
@@ -397,10 +403,25 @@ impl Archive<'_> {
     }
 
     pub(super) async fn await_facts(self) -> Result<(), HistoryError> {
-        let arrived = self.0.ask(|cx, reply| cx.outputs.replies.await_state(Member::has_facts, reply));
-        let late =
-            || HistoryError::Short("this member is still learning which messages are retracted: try again".into());
-        Ok(runtime::timeout(FACTS_TIMEOUT, arrived).await.ok_or_else(late)??)
+        if self.await_state(Member::has_facts, FACTS_TIMEOUT).await? {
+            Ok(())
+        } else {
+            Err(HistoryError::Short("this member is still learning which messages are retracted: try again".into()))
+        }
+    }
+
+    /// Waits until the hole in the history is filled, or nobody in reach can fill it. Returns false if that takes too long.
+    async fn await_filling(self) -> Result<bool, Ended> {
+        self.await_state(|member| !member.group().is_filling_hole(), FILL_TIMEOUT).await
+    }
+
+    /// Returns true once the member is in some state, or false if it does not get there in time.
+    async fn await_state(self, is_reached: fn(&Member) -> bool, limit: Duration) -> Result<bool, Ended> {
+        let reached = self.0.ask(move |cx, reply| cx.outputs.replies.await_state(is_reached, reply));
+        match runtime::timeout(limit, reached).await {
+            Some(outcome) => outcome.map(|()| true),
+            None => Ok(false),
+        }
     }
 
     /// Adds the annotations to some lines, and says which of them are hidden.
@@ -430,6 +451,10 @@ impl Archive<'_> {
         let is_withdrawn = self.0.call(move |cx| cx.member.chat().is_withdrawn(file)).await?;
         if is_withdrawn { Err(FileError::Retracted(file)) } else { Ok(()) }
     }
+}
+
+fn still_catching_up() -> HistoryError {
+    HistoryError::Short("this member is still catching up with the others: try again".into())
 }
 
 /// Keeps the first message with each key, since repeats are recorded only once they are confirmed. A message that was

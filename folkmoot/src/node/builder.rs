@@ -87,6 +87,17 @@ impl Builder {
         self
     }
 
+    /// Makes this member an *observer* in a group with fixed [voters](Self::voters). It keeps the history, takes locks and
+    /// claims keys like any member, but it never replaces a voter, and never gets a [guard](Node::leading). Use it for
+    /// the hosts of an application, which come and go, so that the votes stay on your servers.
+    ///
+    /// It implies [`join_only`](Self::join_only). An observer's disk cannot serve a takeover. A member that is a voter
+    /// already stays one, until it leaves cleanly while a spare is there to take its seat.
+    pub fn observer(mut self, is_observer: bool) -> Self {
+        self.extras.is_observer = is_observer;
+        self
+    }
+
     /// Calls a function whenever the start waits for another reason. It must not block.
     pub fn on_obstacle(mut self, listener: impl Fn(&Obstacle) + Send + Sync + 'static) -> Self {
         self.extras.on_obstacle = Some(Listener(Arc::new(move |obstacle, _| listener(obstacle))));

@@ -6,9 +6,13 @@ use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader};
 use overlay::PeerId;
 
+use overlay::wording::OBSERVER;
+
 use super::Node;
 use crate::driver::Caller;
 use crate::services::leading::{Leading, Wait};
+
+const LOG_TARGET: &str = "node::node::lead";
 
 impl Node {
     /// Waits until this member holds the leader's lease, and returns a guard of it. Callers that wait during one lease
@@ -32,8 +36,15 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// This member has left.
+    /// This member has left. An [observer](crate::Builder::observer) would wait for ever, so it logs an error and fails in
+    /// the same way, although it goes on running.
     pub async fn leading(&self) -> Result<Leading, Ended> {
+        if self.is_observer() {
+            tracing::error!(target: LOG_TARGET,
+                "this member is an observer, and never gets a guard: leave out {OBSERVER}, or ask at a voter"
+            );
+            return Err(Ended);
+        }
         let _wait = Wait(self.users.notices.clone());
         self.ask(|cx, reply| {
             cx.outputs.layers.guards.await_next(reply);
@@ -42,6 +53,12 @@ impl Node {
             }
         })
         .await
+    }
+
+    /// Returns true if this member was started as an [observer](crate::Builder::observer).
+    #[doc(hidden)]
+    pub fn is_observer(&self) -> bool {
+        self.about.is_observer
     }
 
     /// Hands the lead over to the member called `heir`, or to the best other one, and returns the new leader.

@@ -88,6 +88,8 @@ struct About {
     gateway: Option<SocketAddr>,
     group: String,
     admitted_with: Vec<Member>,
+    /// True if the member was started as an [observer](Builder::observer).
+    is_observer: bool,
 }
 
 impl Node {

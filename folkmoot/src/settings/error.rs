@@ -8,7 +8,7 @@ use group::service::{MAX_STOPPING, Obstacle, TagError, VoterCountError};
 use group::{Name, NameRefusal};
 use overlay::wording::{
     ALLOW_FILE, BIND, CHECK_INTERVAL, DATA_DIR, FILE_EXPIRY, GATEWAY, GATEWAY_BIND, GROUP, JOIN_ONLY, JOIN_TIMEOUT,
-    KEEP, LEADER, LOCKS, PORT, SECRET_FILE, SET_VOTERS, STOP_AFTER, VOTERS, Wording,
+    KEEP, LEADER, LOCKS, OBSERVER, PORT, SECRET_FILE, SET_VOTERS, STOP_AFTER, VOTERS, Wording,
 };
 use overlay::{Address, DialError, PeerId, Refusal};
 use store::{OpenError, Shortage};
@@ -137,6 +137,11 @@ pub enum BuildError {
          leave out {JOIN_ONLY} to found a group"
     )]
     NothingToJoin,
+    /// An observer that has neither an address to join through nor a stored group.
+    #[error(
+        "{OBSERVER} never founds a group, and this member knows none: put the addresses of the voters into {LEADER}"
+    )]
+    NothingToObserve,
 }
 
 impl StartError {

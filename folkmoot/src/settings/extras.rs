@@ -8,6 +8,7 @@ use std::time::Duration;
 use async_channel::Sender;
 use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
 use member::{Limit, Reading, Setup};
+use overlay::wording::OBSERVER;
 use store::Keep;
 
 use crate::services::checks::Checks;
@@ -40,6 +41,8 @@ pub struct Extras {
     pub voters: Option<usize>,
     /// True if the member never founds a group.
     pub joins_only: bool,
+    /// True if the member takes no seat, and holds no guard. It never founds a group either.
+    pub is_observer: bool,
     /// True if the member keeps the keyspace of named locks.
     pub has_locks: bool,
     pub(crate) announces: bool,
@@ -93,8 +96,9 @@ impl Extras {
         let mut setup = Setup::default();
         (setup.service.voters, setup.service.stopping) =
             (self.voters.map(TryInto::try_into).transpose()?, self.stopping);
-        setup.service.is_observer = self.is_roaming && self.voters.is_none();
-        setup.service.joins_only = self.joins_only;
+        setup.service.is_observer = self.is_observer || (self.is_roaming && self.voters.is_none());
+        setup.service.is_application_host = self.is_observer && !self.is_roaming;
+        setup.service.joins_only = self.never_founds();
         self.tags.iter().try_for_each(|tag| setup.service.tags.insert(tag.clone()))?;
         setup.keep = match self.keep {
             Some(Keep::Bytes(bytes)) if bytes >= MIN_KEEP.0 => Some(Limit::Bytes(bytes)),
@@ -126,8 +130,8 @@ impl Extras {
     /// Checks the settings against what the data directory has kept.
     pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), BuildError> {
         let has_group = saved.is_some_and(|saved| !saved.restored.log.is_empty() || !saved.peers.is_empty());
-        if self.joins_only && config.leaders.is_empty() && !has_group {
-            return Err(BuildError::NothingToJoin);
+        if self.never_founds() && config.leaders.is_empty() && !has_group {
+            return Err(if self.is_observer { BuildError::NothingToObserve } else { BuildError::NothingToJoin });
         }
         let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
@@ -143,17 +147,27 @@ impl Extras {
             (Some(_), None) if saved.is_some_and(|saved| !saved.restored.log.is_empty()) => {
                 Err(BuildError::Unfixed(path()))
             }
-            // An observer learns only from its group whether the voters are fixed.
-            (None, None)
-                if self.is_roaming
-                    && !config.leaders.is_empty()
-                    && saved.is_some_and(|saved| saved.restored.log.is_empty()) =>
-            {
-                Ok(())
+            (None, None) => {
+                // A new observer learns only from its group whether the voters are fixed.
+                let is_new = !config.leaders.is_empty() && saved.is_none_or(|saved| saved.restored.log.is_empty());
+                let will_learn = (self.is_roaming || self.is_observer) && is_new;
+                match self.feature_that_needs_voters() {
+                    Some(feature) if !will_learn => Err(BuildError::NeedsVoters(feature)),
+                    _ => Ok(()),
+                }
             }
-            (None, None) => self.needs_voters.map_or(Ok(()), |feature| Err(BuildError::NeedsVoters(feature))),
             _ => Ok(()),
         }
+    }
+
+    /// Returns true if the member waits for an existing group.
+    pub fn never_founds(&self) -> bool {
+        self.joins_only || self.is_observer
+    }
+
+    /// Returns the setting to blame if the group has no fixed voters.
+    pub(crate) fn feature_that_needs_voters(&self) -> Option<&'static str> {
+        if self.is_observer { Some(OBSERVER.as_str()) } else { self.needs_voters }
     }
 
     /// Returns true if nobody reads the member's first stream of events.

@@ -145,6 +145,8 @@ pub enum FindingKind {
     ClockSkew,
     /// A run of a once-key has failed, was lost or was missed in the last 24 hours.
     FailedRuns,
+    /// This member was started as an observer, but is still a voter.
+    SeatedObserver,
 }
 
 impl Finding {
@@ -170,6 +172,7 @@ impl FindingKind {
             self,
             Self::OldLevel
                 | Self::OutdatedVoters
+                | Self::SeatedObserver
                 | Self::Quarantined
                 | Self::AuditPending
                 | Self::StrandedMessages
@@ -355,6 +358,10 @@ impl FindingKind {
             Self::AlertsFull => {
                 "have your monitoring resolve the alerts that are over, or close them with `folkmoot alerts close ID`"
             }
+            Self::SeatedObserver => {
+                "make sure that a spare is running, which is a member with a data directory and without --observer, and \
+                 then restart the observer, which hands its seat over when it stops cleanly"
+            }
             Self::SoleWorker => "start the member of another host with the same `run --on-leader` command",
             Self::ClockSkew => {
                 "set the clocks right, for example with NTP; if a key of `run --once` contains the date, a wrong clock \
@@ -378,6 +385,7 @@ impl Finding {
             | FindingKind::WorkStalled
             | FindingKind::MixedCommands
             | FindingKind::OutdatedVoters
+            | FindingKind::SeatedObserver
             | FindingKind::ResizeStalled
             | FindingKind::LacksLocks
             | FindingKind::HistoryDiverged

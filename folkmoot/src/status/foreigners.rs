@@ -35,7 +35,7 @@ pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, n
 
 fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     let ForeignGroup { relation, members, may_have_quorum } = foreign;
-    let is_laptop = group.is_observer(group.me().id);
+    let is_laptop = group.voter_view().is_observing_laptop();
     let may_be_successor = *relation == Relation::Restored || is_laptop && *relation == Relation::OtherRestore;
     let listed: Vec<_> = members.iter().map(ToString::to_string).collect();
     let mut problem = format!("members of {relation} are kept out ({})", listed.join(", "));

@@ -32,6 +32,10 @@ const REMOVED: &str = "if the group has gone on without this host, stop it, and 
     directory, which loses the writes that only it had; if the removal was a mistake, run `folkmoot allow` with this \
     member's id on the host that refuses it";
 
+const AT_OBSERVER: &str = "run `folkmoot doctor` on the voters' hosts, and repair the network or start them; an \
+    observer's disk cannot serve a takeover, so if every voter has lost its disk, make a backup here and restore that \
+    on a server";
+
 /// The time that a job has to start after a takeover. The new leader first waits until the lease of the lost one has ended.
 const JOB_START_AFTER_TAKEOVER: Duration = Duration::from_secs(30);
 
@@ -75,6 +79,11 @@ fn explain_absence(found: &mut Finding, group: &Group) {
     let mut absent = group.voter_view().awaited().voters;
     absent.retain(|voter| !voter.is_reachable);
     if absent.is_empty() {
+        return;
+    }
+    // New members would not find the group's data here, and would found an empty group instead.
+    if group.is_observer(group.me().id) && !group.voter_view().reaches_one() {
+        found.remedy = AT_OBSERVER;
         return;
     }
     // If new members have all their names, the hosts are in reach, and only their old data directories are missing.

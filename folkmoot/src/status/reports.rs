@@ -67,6 +67,13 @@ pub struct Details {
     pub level: Option<Level>,
     /// The names of the voters, missing ones included.
     pub voter_names: Vec<Name>,
+    /// True if this member was started as an observer among fixed voters. It may still be one of the `voter_names`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub observer: bool,
+    /// True if it is.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub is_seated_observer: bool,
     /// The missing voters that are in reach, but whose disks take no writes.
     pub failed_voters: Vec<Name>,
     /// The missing voters whose names belong to members with other ids, as after a restore or the loss of a disk.

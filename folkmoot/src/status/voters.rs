@@ -62,6 +62,16 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
     Some(Finding { kind, members, problem, remedy: kind.remedy() })
 }
 
+/// Reports that this member has become an observer too late, because it is a voter already.
+pub(crate) fn diagnose_seated_observer(group: &Group) -> Option<Finding> {
+    if !group.voter_view().is_seated_observer() {
+        return None;
+    }
+    let name = group.name().clone();
+    let problem = format!("{name} runs as an observer, but is still a voter, so the quorum depends on it");
+    Some(Finding::new(FindingKind::SeatedObserver, vec![name], problem))
+}
+
 /// Reports that this member would ignore the spares of a sole voter if it lost its disk.
 pub(crate) fn diagnose_lone_founder(group: &Group, has_seed: bool) -> Option<Finding> {
     let log = group.history().log();

@@ -70,9 +70,10 @@ impl Engine {
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, joins_only, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
-        let Service { tags, has_keyspace, is_observer, .. } = service.unwrap_or_default();
+        let Service { tags, has_keyspace, is_observer, remembered, .. } = service.unwrap_or_default();
         let mut layers = Layers::new(&settings, tags, now.instant);
         layers.versions.is_observer = is_observer;
+        layers.suspension.remember(remembered);
         let saved = SavedState::new(has_keyspace);
         let (requests, replies, users, forgers, rhythm, mut outbox) = Default::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);

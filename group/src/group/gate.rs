@@ -51,7 +51,8 @@ pub(super) struct Gate {
     refusing: BTreeSet<Address>,
     /// A refusal at one of these comes from this member's own group.
     member_addresses: Vec<Address>,
-    is_observer: bool,
+    /// True for an observer that is somebody's laptop.
+    pub(super) is_laptop: bool,
     /// How long a blank member waits for its listed addresses after the first offer of a charter, and until when.
     patience: Duration,
     choose_by: Option<Instant>,
@@ -98,7 +99,7 @@ impl Gate {
             foreigners: Foreigners::default(),
             refusing: BTreeSet::new(),
             member_addresses: service.map(|service| service.member_addresses.clone()).unwrap_or_default(),
-            is_observer: service.is_some_and(|service| service.is_observer),
+            is_laptop: service.is_some_and(|service| service.is_observer && !service.is_application_host),
             patience: settings.timeout,
             choose_by: None,
             ask_at: None,
@@ -291,7 +292,7 @@ impl Gate {
         self.foreign.contains_key(&peer)
             && match self.relation_of(peer) {
                 // A laptop goes on, so that its owner can read the advice and export the chat.
-                Some(Relation::Restored) => !self.is_observer,
+                Some(Relation::Restored) => !self.is_laptop,
                 // A restored member may have the only copy of the history.
                 _ => !self.charter().is_some_and(Charter::is_restored),
             }

@@ -77,7 +77,18 @@ impl VoterView<'_> {
 
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
-        self.group.engine.layers.versions.is_observer && self.group.charter().is_none()
+        self.group.engine.gate.is_laptop && self.group.charter().is_none()
+    }
+
+    /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those.
+    pub fn is_observing_laptop(self) -> bool {
+        self.group.engine.gate.is_laptop && self.group.is_observer(self.group.me().id)
+    }
+
+    /// Returns true if this member was started as an observer, but still has the seat that it had before.
+    pub fn is_seated_observer(self) -> bool {
+        let wants_no_seat = self.group.engine.layers.versions.is_observer && self.group.charter().is_some();
+        wants_no_seat && !self.group.is_observer(self.group.me().id)
     }
 
     /// Returns true if this member votes, or reaches one that does.

@@ -107,12 +107,16 @@ impl Inquiries {
         self.open.insert(request, Inquiry { unanswered, subject: Subject::Hosts(answers) });
     }
 
-    /// Asks every member but the observers for the time. Those that are too old for that, or do not answer, are left out.
+    /// Asks every member but the laptops for the time. Those that are too old for that, or do not answer, are left out.
     pub(crate) fn ask_clocks(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
         let mut offsets = ClockOffsets::new();
         let mut unanswered = BTreeMap::new();
-        for host in hosts(group) {
+        for host in in_reach(group) {
             let peer = host.rank.peer;
+            // A headless observer may run once-keys from cron, so its clock matters as much as a voter's.
+            if group.is_observer(peer) && !group.is_headless(peer) {
+                continue;
+            }
             if peer == group.me().id {
                 offsets.insert(host.name.clone(), 0);
             } else if !group.peer_view().predates_clock_inquiries(peer) {
@@ -261,7 +265,11 @@ impl Subject {
 
 /// Returns this member and those in reach, without the observers.
 fn hosts(group: &Group) -> impl Iterator<Item = group::Listed<'_>> {
-    group.roster().filter(|member| group.version_of(member.rank.peer).is_some() && !group.is_observer(member.rank.peer))
+    in_reach(group).filter(|member| !group.is_observer(member.rank.peer))
+}
+
+fn in_reach(group: &Group) -> impl Iterator<Item = group::Listed<'_>> {
+    group.roster().filter(|member| group.version_of(member.rank.peer).is_some())
 }
 
 #[cfg(test)]

@@ -154,9 +154,9 @@ fn name_of(alerts: &[OpenAlert]) -> Option<AlertName> {
     let (first, others) = alerts.split_first()?;
     let mut name = AlertName::of(first);
     if !others.is_empty() {
-        let count = format!(", and {} more", others.len());
-        name.headline += &count;
-        name.short_form += &count;
+        name.headline += &format!(", and {} more", others.len());
+        // A short form often ends with the full stop of its summary.
+        name.short_form += &format!(" (and {} more)", others.len());
     }
     Some(name)
 }

@@ -61,6 +61,8 @@ pub(crate) enum CommandError {
     Handle(String),
     #[error("this member has no page: start it with --web PORT")]
     NoPage,
+    #[error("this member is an observer, and never gets a guard: start it without --observer, or ask at a voter")]
+    Observer,
     #[error("no member in reach could take a hook's alerts: start one of this version with --web PORT")]
     NoReceiver,
     #[error(

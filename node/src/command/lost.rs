@@ -20,7 +20,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     match verdict {
         Ok(()) => {
             let notice = format!("messages get their numbers without its vote; {ways_back}");
-            Ok(Reply::Removed { id, notice, hooks, name, warnings: Vec::new() })
+            Ok(Reply::Removed { id, caution: None, notice, hooks, name, warnings: Vec::new() })
         }
         Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {ways_back}"))),
     }

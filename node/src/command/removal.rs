@@ -92,7 +92,17 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings })
+    let has_fixed_voters = node.details().await?.fixed_voters.is_some();
+    let caution = (has_fixed_voters && !status.quorum).then(|| may_be_cut_off(removed));
+    Ok(Reply::Removed { id: removed, caution, notice, hooks, name: given, warnings })
+}
+
+/// Returns the warning for a host without a quorum, to which healthy voters look just like dead ones.
+fn may_be_cut_off(removed: PeerId) -> String {
+    format!(
+        "this host may be the one that is cut off, because it has no quorum: if the others are running, `folkmoot allow \
+         {removed}` on this host undoes the removal"
+    )
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.

@@ -166,6 +166,9 @@ impl Holdings {
     }
 
     async fn lead(&self, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
+        if node.is_observer() {
+            return Err(CommandError::Observer);
+        }
         let _ = self.release(None).await;
         let guard = node.leading().await?;
         let line = self.report(guard.fence(), guard.term(), wishes);

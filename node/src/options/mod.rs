@@ -340,6 +340,11 @@ fn parse_run(
         return Err(refuse("--signal needs --once, because the end of a lease must stop all of a job's processes"));
     }
     let JobArguments { restart, mut member, .. } = parse_both(arguments, environment.clone()).map_err(invalid)?;
+    if member.service.observer {
+        return Err(refuse(
+            "an observer never runs the job, so leave out either --observer (FOLKMOOT_OBSERVER) or --on-leader",
+        ));
+    }
     let stop_after = *member.service.stop_after.get_or_insert(run::STOP_AFTER);
     let mut options = checked::<JobArguments>(member.into_options(None)?, &environment)?;
     if matches!(options.mode, Mode::Json { .. }) {

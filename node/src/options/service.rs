@@ -16,6 +16,11 @@ pub(super) struct ServiceOptions {
     #[structopt(long, value_name = "N", parse(try_from_str = voters))]
     pub(super) voters: Option<usize>,
 
+    /// Join a group with --voters, but never become a voter or run its job. For the hosts of applications that only take
+    /// locks or use --consul. It implies --join-only
+    #[structopt(long)]
+    pub(super) observer: bool,
+
     /// Give the group named locks. Every member with a --data-dir needs it, and --voters
     #[structopt(long)]
     locks: bool,
@@ -63,7 +68,7 @@ impl ServiceOptions {
     }
 
     pub(super) fn apply(self, builder: Builder) -> Builder {
-        let builder = builder.announce(self.announce);
+        let builder = builder.announce(self.announce).observer(self.observer);
         let limit = self.keep.map(|kept| kept.limit);
         let mut builder =
             self.tags.into_iter().fold(builder.voters(self.voters).keep(limit).locks(self.locks), Builder::tag);

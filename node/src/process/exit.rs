@@ -129,6 +129,12 @@ pub(crate) enum Failure {
     /// A member that did not start.
     #[error(transparent)]
     Start(#[from] StartError),
+    /// A name that is only the beginning of this host's name, and that another member has.
+    #[error(
+        "the name `{0}` is in use, probably because it is only the beginning of this host's long name: start this \
+         member with --name \"$(hostname)\", which shortens the name in a way that keeps hosts apart"
+    )]
+    CutNameTaken(folkmoot::Name),
     /// Settings for services that do not fit each other, the data directory or the group.
     #[error(transparent)]
     Service(BuildError),
@@ -153,8 +159,13 @@ pub(crate) enum Failure {
     #[error("the lock `{0}` was revoked, as `folkmoot unlock` does, so the command was stopped")]
     LockRevoked(String),
     /// A named lock that was not granted in time.
-    #[error("the lock `{0}` was not granted within --wait, so nothing was run: `folkmoot locks` shows who holds it")]
-    WaitOver(String),
+    #[error("the lock `{name}` was not granted within --wait, so nothing was run: {why}")]
+    WaitOver {
+        /// The name of the lock.
+        name: String,
+        /// What held it up, or where to find that out.
+        why: &'static str,
+    },
     /// A command that ran for too long.
     #[error("the command was stopped, because it has run for --max-time")]
     MaxTime,
@@ -250,7 +261,7 @@ impl Failure {
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
             Self::Secret(_) | Self::Allowed(_) | Self::InviteFile(_) | Self::Invitation(_) | Self::Token(_) => 2,
             Self::Start(StartError::Listen(ListenError::Config(_))) => 2,
-            Self::Name { .. } | Self::Start(StartError::NameRefused { .. }) => 3,
+            Self::Name { .. } | Self::CutNameTaken(_) | Self::Start(StartError::NameRefused { .. }) => 3,
             Self::Start(StartError::NotJoined { .. }) | Self::OtherInviter { .. } => 4,
             Self::Ticket(_) | Self::NotReached { .. } => 4,
             Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,
@@ -262,7 +273,7 @@ impl Failure {
             Self::Service(BuildError::Obstacle(_)) => 4,
             Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
             Self::Service(_) => 2,
-            Self::WaitOver(_) => 75,
+            Self::WaitOver { .. } => 75,
             Self::LockLost(_) | Self::LockRevoked(_) => 76,
             Self::MaxTime => 124,
             Self::Command { source, .. } if source.kind() == io::ErrorKind::NotFound => 127,

@@ -7,8 +7,16 @@ use folkmoot::Name;
 
 /// Returns the name of a member whose settings file gives none: the beginning of the host name's first label.
 pub(crate) fn default_name() -> Option<String> {
-    let host = host_name()?;
-    Some(first_label(&host).chars().take(Name::MAX_CHARS).collect())
+    Some(cut(&host_name()?))
+}
+
+/// Returns true if a name is the [default](default_name) one, and lacks the end of a long host name.
+pub(crate) fn is_cut(name: &Name) -> bool {
+    host_name().is_some_and(|host| first_label(&host) != name.as_str() && cut(&host) == name.as_str())
+}
+
+fn cut(host: &str) -> String {
+    first_label(host).chars().take(Name::MAX_CHARS).collect()
 }
 
 /// Returns the name to use in place of a given one that is too long, if that is this machine's host name.

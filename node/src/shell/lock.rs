@@ -129,8 +129,27 @@ async fn acquire(
         }
     };
     let Some(at) = give_up_at else { return granted.await };
-    let in_time = timeout(at.saturating_duration_since(Instant::now()), granted).await;
-    in_time.ok_or_else(|| Failure::WaitOver(locked.name.clone()))?
+    match timeout(at.saturating_duration_since(Instant::now()), granted).await {
+        Some(outcome) => outcome,
+        None => Err(Failure::WaitOver { name: locked.name.clone(), why: why_not_granted(path).await }),
+    }
+}
+
+/// Asks the member whether it can grant locks at all. Only then is there a holder to look for.
+async fn why_not_granted(path: &Path) -> &'static str {
+    let ask_status = async {
+        let mut member = Line::<Answer>::new(socket::connect(path).ok()?);
+        member.send(&json!({ "do": "status" })).await;
+        member.heard.next().await?.reply::<Value>().ok()
+    };
+    match timeout(QUIET_WAIT, ask_status).await.flatten() {
+        Some(status) if status["quorum"] == false => "the member has no quorum: run `folkmoot doctor`",
+        Some(status) if status["locks"]["begun"] == false => {
+            "locks do not work in this group yet: `folkmoot doctor` says what they are waiting for"
+        }
+        Some(_) => "`folkmoot locks` shows who holds it",
+        None => "the member does not answer: run `folkmoot status`",
+    }
 }
 
 /// Waits until a member that has gone answers again.

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use folkmoot::internal::Listener;
 use folkmoot::text::escape;
-use folkmoot::{AllowFile, BuildError, Builder, Config, Events, Node, SecretFile, StartError, runtime};
+use folkmoot::{AllowFile, BuildError, Builder, Config, Events, NameRefusal, Node, SecretFile, StartError, runtime};
 use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
 use futures::stream::{BoxStream, Fuse};
@@ -30,7 +30,7 @@ use crate::process::exit::Failure;
 use crate::session::Member;
 use crate::settings::place::{self, Place};
 use crate::settings::saved::SecretChange;
-use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted};
+use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, host};
 use crate::web::Page;
 use crate::web::consul::Consul;
 
@@ -84,7 +84,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         guest.enter(config).await?;
     }
     let search = match wanted.discovery {
-        Some(settings) => Search::run(&settings, config, !builder.extras.joins_only).await?,
+        Some(settings) => Search::run(&settings, config, !builder.extras.never_founds()).await?,
         None => None,
     };
     // During the start a hangup must not end the process either.
@@ -249,6 +249,9 @@ async fn report_start(started: Result<(Node, Events), BuildError>, config: &Conf
             }
             _ => Err(StartError::Listen(error).into()),
         },
+        Err(BuildError::Start(StartError::NameRefused { name, reason: NameRefusal::InUse })) if host::is_cut(&name) => {
+            Err(Failure::CutNameTaken(name))
+        }
         Err(error) => Err(error.into()),
     }
 }

@@ -1,6 +1,6 @@
-//! Laptops among fixed voters.
+//! Laptops and the hosts of applications among fixed voters.
 
-use simulator::sim::{Identity, Program};
+use simulator::sim::{Identity, Program, World};
 
 use crate::services::{RECOVERY, SECOND, STEP, loud_world, recover};
 
@@ -60,5 +60,54 @@ fn the_lease_stays_with_the_voters_although_an_observer_outranks_them() {
                 world.fail("no voter holds the lease");
             }
         }
+    }
+}
+
+#[test]
+fn a_voter_that_restarts_as_an_observer_keeps_its_vote_until_it_leaves_beside_a_spare() {
+    let (mut world, voters) = loud_world(1, 3);
+    recover(&mut world, &voters);
+    world.change_workload(voters[2], |workload| {
+        workload.is_observer = true;
+        workload.program = Program::None;
+    });
+    world.crash(voters[2]);
+    world.serve(voters[2], Identity::Kept, 0);
+    world.run(SECOND * 5);
+    assert!(world.group(voters[2]).unwrap().voter_view().is_seated_observer());
+    // The group depends on its vote now.
+    world.crash(voters[1]);
+    world.run(SECOND * 5);
+    world.must_confirm_within(voters[0], SECOND);
+
+    let spare = world.add_host();
+    world.serve(voters[1], Identity::Kept, 0);
+    world.serve(spare, Identity::Lost, 0);
+    world.run(SECOND * 5);
+    world.leave(voters[2]);
+    world.run(SECOND * 8);
+    world.serve(voters[2], Identity::Kept, 0);
+    world.run(SECOND * 5);
+    let observer = world.group(voters[2]).unwrap();
+    assert!(observer.is_observer(observer.me().id) && observer.history().log().missing_voters().is_empty());
+}
+
+#[test]
+fn an_observer_that_leads_admits_a_voter_that_has_restarted() {
+    for seed in 0..8 {
+        let (mut world, voters) = loud_world(seed, 1);
+        recover(&mut world, &voters);
+        let laptop = world.add_host();
+        world.change_workload(laptop, |workload| {
+            workload.is_observer = true;
+            workload.program = Program::None;
+        });
+        world.serve(laptop, Identity::Kept, 0);
+        world.run(SECOND * 5);
+        world.power_off(voters[0]);
+        world.run_until(SECOND * 5, STEP, |world| world.leader_of(laptop) == Some(laptop)).expect("the laptop leads");
+        world.serve(voters[0], Identity::Kept, 0);
+        let is_admitted = |world: &World| world.group(voters[0]).is_some_and(|group| group.is_member());
+        assert!(world.run_until(SECOND, STEP, is_admitted).is_some(), "seed {seed}");
     }
 }

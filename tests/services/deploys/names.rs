@@ -41,7 +41,14 @@ fn any_other_long_name_is_refused_and_a_settings_file_cuts_the_host_name_as_befo
 
     std::fs::write(trio.path("settings"), format!("FOLKMOOT_GROUP={}\nFOLKMOOT_PORT=0\n", trio.group)).unwrap();
     let member = Process::spawn("pod", on_pod(&trio).args(["--json", "--config", "settings"]));
-    assert_eq!(event(&member, "ready")["name"], POD[..32]);
+    let ready = event(&member, "ready");
+    assert_eq!(ready["name"], POD[..32]);
+
+    // Another host whose name differs only at its end would get the same name.
+    let leader = format!("--leader={}", ready["address"].as_str().unwrap());
+    let twin =
+        Process::spawn("twin", on_pod(&trio).args(["--json", "--config", "settings", "--control=none", &leader]));
+    fails(&twin, 3, r#"--name "$(hostname)""#);
 }
 
 /// Returns the program's command on a host with the name [`POD`].

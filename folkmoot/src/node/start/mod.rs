@@ -84,7 +84,9 @@ async fn start_or_release(
         storage.close().await;
     }
     let (node, events) = started?;
-    if let Some(feature) = extras.needs_voters.filter(|_| extras.is_roaming)
+    // An observer learns only from its group whether the voters are fixed.
+    if (extras.is_roaming || extras.is_observer)
+        && let Some(feature) = extras.feature_that_needs_voters()
         && node.call(|cx| cx.member.group().charter().is_none()).await == Ok(true)
     {
         node.leave().await;
@@ -159,12 +161,20 @@ async fn start_holding(
 
     let report = |obstacle: &_, why: &_| extras.report(obstacle, why);
     expiry::start(extras, handle.clone(), &shared.files);
-    let following = founding::follow(&config.leaders, may_found || extras.joins_only, (&mesh, &handle), &report);
+    let following = founding::follow(&config.leaders, may_found || extras.never_founds(), (&mesh, &handle), &report);
     let Either::Left((admitted, _)) = select(admitted, pin!(following)).await;
     let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
     // The name may differ from the requested one, if two groups met meanwhile.
     let name = admitted_with.iter().find(|member| member.id == me.id).map_or(&config.name, |me| &me.name).clone();
-    let about = About { id: me.id, name, address: me.address, gateway, group: config.group.clone(), admitted_with };
+    let about = About {
+        id: me.id,
+        name,
+        address: me.address,
+        gateway,
+        group: config.group.clone(),
+        admitted_with,
+        is_observer: extras.is_observer,
+    };
     Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
 }
 
@@ -227,6 +237,7 @@ fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setu
         (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
             (Some(recovered), records, charter, log_base);
         setup.service.level = level;
+        setup.service.remembered.clone_from(&remembered);
         setup.authors = authors;
     }
     let Config { join_timeout, heartbeat, timeout, .. } = *config;

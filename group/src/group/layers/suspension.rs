@@ -3,7 +3,8 @@
 //! Suppose that a and b lose power, and the operator takes over at c and removes them. When they boot, they are a quorum
 //! of the old history. A link to c would tell them of the takeover, but c now refuses them, and they believe that only
 //! after ten seconds. So the first refusal suspends them: they lead nothing, and report that they have no quorum. For the
-//! same reason, a member that has just started gives the other voters a moment to answer before it leads.
+//! same reason, a member that has just started gives the other voters a moment to answer before it leads. It need not
+//! wait for a voter whose host refuses the connection, because no member runs there.
 //!
 //! A refusal may also be a mistake, made at a host that was cut off. That must not stop a healthy group. So a suspended
 //! member still votes, and a refusal lapses unless it is repeated.
@@ -12,7 +13,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use history::Log;
-use overlay::PeerId;
+use overlay::{Address, PeerId};
 use tracing::{info, warn};
 
 use crate::group::context::Context;
@@ -22,14 +23,39 @@ use crate::group::members::Members;
 pub(crate) struct Suspension {
     /// The end of the wait for the other voters after this member's start.
     answers_due: Instant,
-    /// The peers that have been reachable during that wait.
+    /// The peers that have been reachable during that wait, or were found not to be running.
     answered: BTreeSet<PeerId>,
+    /// The addresses that other members had before this start, without those that have refused a connection since.
+    addresses: Vec<(PeerId, Address)>,
     refused_by: Option<PeerId>,
 }
 
 impl Suspension {
     pub(super) fn new(timeout: Duration, now: Instant) -> Self {
-        Self { answers_due: now + timeout, answered: BTreeSet::new(), refused_by: None }
+        Self { answers_due: now + timeout, answered: BTreeSet::new(), addresses: Vec::new(), refused_by: None }
+    }
+
+    /// Takes the addresses that the other members had before this start.
+    pub(crate) fn remember(&mut self, addresses: Vec<(PeerId, Address)>) {
+        self.addresses = addresses;
+    }
+
+    /// Notes that a host has refused the connection to an address. Returns true if that is the answer of some member.
+    ///
+    /// Silence and other errors prove nothing: a voter that has removed this member may be just about to say so.
+    pub(crate) fn handle_nobody_at(&mut self, address: &Address, now: Instant) -> bool {
+        if self.answers_due <= now {
+            return false;
+        }
+        let absent: Vec<_> = self.addresses.extract_if(.., |(_, known)| known == address).collect();
+        let mut is_news = false;
+        for (peer, _) in absent {
+            let may_be_elsewhere = self.addresses.iter().any(|(other, _)| *other == peer);
+            if !may_be_elsewhere {
+                is_news |= self.answered.insert(peer);
+            }
+        }
+        is_news
     }
 
     /// Returns the voter whose refusal suspends this member, if there is one.

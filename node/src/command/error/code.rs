@@ -56,6 +56,7 @@ impl CommandError {
             Self::NoAlert(_) => "unknown_alert",
             Self::PagingFailed(_) => "paging_failed",
             Self::NoCopy(_) | Self::NoFile(_) => "unknown_file",
+            Self::Observer => "observer",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::NothingToTake(_) | Self::Handle(_) => "unknown_message",
             Self::Post(error) => post_code(error),

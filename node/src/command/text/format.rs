@@ -164,6 +164,16 @@ pub(crate) fn status(
         "voters".to_owned(),
         format!("{}{}{}", status.voters, fixed.unwrap_or_default(), names.unwrap_or_default()),
     ]);
+    if let Some(details) = details
+        && details.observer
+    {
+        let role = if details.is_seated_observer {
+            "observer, but still a voter until it stops cleanly beside a spare"
+        } else {
+            "observer: it takes no voter's seat, and runs no job"
+        };
+        rows.push(["role".to_owned(), role.to_owned()]);
+    }
     rows.push(["quorum".to_owned(), quorum(status, details.unwrap_or(&Details::default()))]);
     if let Some(halt) = details.and_then(|details| details.halt.as_ref()) {
         rows.push(["halted".to_owned(), halt.problem.clone()]);

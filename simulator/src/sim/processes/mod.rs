@@ -227,6 +227,17 @@ impl Processes {
         }
     }
 
+    /// Returns each host's address, with the member that has last run there.
+    fn last_addresses(&self) -> Vec<(PeerId, Address)> {
+        let mut addresses = Vec::new();
+        for host in self.hosts() {
+            if let Some((id, _)) = self.last_identity(host) {
+                addresses.push((id, host.address()));
+            }
+        }
+        addresses
+    }
+
     fn new_member(
         &self,
         settings: Settings,
@@ -260,6 +271,7 @@ impl Processes {
                 setup.service.stopping = if mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
                 setup.service.charter.clone_from(&disk.charter);
                 setup.service.level = disk.level;
+                setup.service.remembered = self.last_addresses();
             }
         }
         let mut member = Member::new(settings, setup, now);

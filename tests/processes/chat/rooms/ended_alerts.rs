@@ -59,7 +59,9 @@ fn the_page_about_a_resolution_does_not_repeat_a_retracted_alert() {
         let (mesh, hook) = alone(REPEATS);
         let alice = mesh.peer("alice");
         post_with(alice, &hook, "key=backup&state=firing", "mysqldump -phunter2 @alice");
-        // Only somebody whose page has succeeded hears of the end, and a reminder shows that the member knows of that.
+        eventually("alice is paged", || !pages(&mesh, "alice").is_empty());
+        // Only somebody whose page has succeeded hears of the end. Her next page shows that the member knows of that.
+        post(alice, &hook, "@alice good morning");
         eventually("alice is paged twice", || pages(&mesh, "alice").len() > 1);
         if is_retracted {
             done(alice, json!({"do": "retract", "message": pages(&mesh, "alice")[0]["id"]}));
