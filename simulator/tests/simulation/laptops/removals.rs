@@ -71,7 +71,7 @@ fn a_removal_delays_the_chat_by_less_than_a_heartbeat_and_a_later_failover_not_a
 fn a_removed_leader_hands_its_vote_over_although_the_disks_are_slow() {
     let (mut world, hosts) = crew(1, 2);
     world.run(secs(15));
-    hosts.iter().for_each(|host| world.slow_disk(*host, ms(400)));
+    hosts.iter().for_each(|host| world.slow_disk(*host, ms(600)));
     world.remove_host(hosts[1], hosts[0]);
     must(&mut world, "expel the leader", |world| world.group(hosts[0]).is_none());
     world.must_confirm_within(hosts[1], secs(5));
