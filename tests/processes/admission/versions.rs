@@ -37,13 +37,13 @@ fn a_dialler_that_does_not_come_back_may_be_an_old_release() {
 /// Dials as every release does at first, and waits for the refusal.
 fn be_turned_away(member: &Peer) {
     let mut stream = dial(member, PROTOCOL_VERSION);
-    stream.read_exact(&mut [0; 12]).unwrap();
+    stream.read_exact(&mut [0; 12]).expect("the member answers");
 }
 
 fn dial(member: &Peer, version: u16) -> TcpStream {
-    let mut stream = TcpStream::connect(member.address()).unwrap();
+    let mut stream = TcpStream::connect(member.address()).expect("the member listens");
     // A connection begins with the magic word, the version, the number of a cipher, and a zero.
     let preamble = [&b"folkmoot"[..], &version.to_be_bytes(), &[2, 0]].concat();
-    stream.write_all(&preamble).unwrap();
+    stream.write_all(&preamble).expect("the member reads");
     stream
 }
