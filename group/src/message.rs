@@ -221,8 +221,7 @@ impl Message {
         match self {
             Self::Pool(message) => matches!(message, history::Message::Lines(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
-            // A member that has removed the leader cannot get onto that leader's roster, and must still tell the others.
-            // Its own roster would bring the same decisions.
+            // Former members may send these too, which the receiver checks.
             Self::Decisions(_) => false,
             Self::Envelope(envelope) => matches!(
                 envelope,

@@ -134,6 +134,11 @@ impl Engine {
             }
             Message::Claims(claims) => self.apply_claims(from, claims),
             Message::Decisions(decisions) => {
+                // A member that has removed the leader cannot get onto that leader's roster, and must still tell the
+                // others. So it is enough that the group has admitted the sender before.
+                if !members.is_listed(from) && !members.known_register().is_last_holder(from) {
+                    return;
+                }
                 members.learn_decisions(&decisions);
                 if members.leads() {
                     admission::recall_decisions(members, cx);

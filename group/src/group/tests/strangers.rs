@@ -11,6 +11,7 @@ use super::*;
 use crate::body::{Body, Line};
 use crate::message::golden::golden;
 use crate::message::{CAST, Claim, Incoming, Join, PrivateLine, Request, Response, read_frame};
+use crate::register::{Barred, Decision};
 
 /// The number of spoilt messages of each kind, for each sender.
 const MADE: usize = 150;
@@ -94,6 +95,7 @@ fn a_stranger_says_nothing_in_a_group_and_is_answered_nothing() {
     let stranger = net.stranger(ids[0]);
     let said = line(run(ids[1]).session(), Some(run(ids[1])), &text("I resign"));
     let claim = Claim::Here(Join { name: "dora".parse().unwrap(), member: false });
+    let bob = Barred { id: ids[1], name: "bob".parse().unwrap() };
     let (told, sent) = (net.minds[&ids[0]].events.len(), net.in_flight.len());
     for message in [
         Message::Pool(Said::Lines(said.into())),
@@ -102,6 +104,7 @@ fn a_stranger_says_nothing_in_a_group_and_is_answered_nothing() {
         Message::Claims(vec![(ids[1], claim)]),
         Message::Request(1, Request::Calc("6*7".into())),
         Message::Request(2, Request::Members),
+        Message::Decisions(vec![Decision { number: 1, bars: true, peer: bob }]),
     ] {
         net.hand_in(ids[0], stranger, message.to_frame().unwrap());
     }
