@@ -35,8 +35,8 @@ fn browsers_and_other_programs_are_turned_away_and_nothing_of_theirs_is_said() {
         client.ends(&name);
 
         let mut stream = TcpStream::connect(alice.address()).unwrap();
-        stream.write_all(bytes).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.write_all(bytes).unwrap();
         let mut answer = Vec::new();
         // A connection that ends with unread bytes may be reset.
         let _ = stream.read_to_end(&mut answer);

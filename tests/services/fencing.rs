@@ -67,6 +67,7 @@ impl Drop for Postgres {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_paused_leaders_late_write_is_refused() {
     let Some(programs) = programs() else { return testkit::skip("PostgreSQL is not installed") };
     let (postgres, trio, example) = (Postgres::start(&programs), Trio::new(), program::root().join("examples/fencing"));

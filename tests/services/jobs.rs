@@ -58,6 +58,7 @@ fn a_job_gets_its_variables_and_the_callers_umask_and_gives_its_exit_code() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn nothing_of_a_job_outlives_its_member_or_its_supervisor() {
     let script = r#"trap '' TERM; setsid sleep 600 & echo "pids $PPID $$ $!"; wait"#;
     for (target, signal, code) in
@@ -74,6 +75,7 @@ fn nothing_of_a_job_outlives_its_member_or_its_supervisor() {
 
 /// The supervisor may die before it has told the member which process it started.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_job_is_stopped_even_if_its_supervisor_dies_at_its_start() {
     let trio = Trio::new();
     for _ in 0..5 {

@@ -78,6 +78,7 @@ fn an_observer_needs_a_group_with_fixed_voters_and_runs_no_job() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn doctor_checks_the_clock_of_a_headless_observer() {
     let trio = Trio::new();
     let _voters = trio.found(&[]);

@@ -201,7 +201,8 @@ impl Client {
 
     /// Reads once. `false`: nothing came in time. The buffer is empty at the end of the connection.
     fn fill(&mut self, limit: Duration) -> bool {
-        self.stream.set_read_timeout(Some(limit)).expect("a socket that is open takes its settings");
+        // macOS refuses this once the other end has closed, but then no read waits.
+        let _ = self.stream.set_read_timeout(Some(limit));
         let mut chunk = vec![0; 1 << 16];
         let read = loop {
             match self.stream.read(&mut chunk) {

@@ -20,7 +20,8 @@ impl Control {
     /// No member listens there.
     pub fn connect(path: &Path) -> io::Result<Self> {
         let stream = UnixStream::connect(path)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        // macOS refuses this once the other end has closed, but then no read waits.
+        let _ = stream.set_read_timeout(Some(PATIENCE));
         Ok(Self(BufReader::new(stream)))
     }
 

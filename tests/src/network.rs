@@ -6,11 +6,11 @@
 //! sent a reset.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{self, Command, Stdio};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::{fs, io};
 
 use crate::launch::Launch;
 
@@ -80,9 +80,13 @@ impl Network {
         &self.host(host).address
     }
 
-    /// Returns the file of a host's namespace, which a thread can enter.
-    pub fn file(&self, host: &str) -> PathBuf {
-        Path::new(NAMESPACES).join(self.namespace(host))
+    /// Moves the calling thread to a host. The sockets that it opens from then on stay there.
+    ///
+    /// # Errors
+    ///
+    /// There is no such host, the thread may not enter it, or the system is not Linux.
+    pub fn enter(&self, host: &str) -> io::Result<()> {
+        enter_namespace(&Path::new(NAMESPACES).join(self.namespace(host)))
     }
 
     /// The words with which a command begins that runs on a host.
@@ -214,6 +218,21 @@ impl Drop for Network {
     }
 }
 
+#[cfg(target_os = "linux")]
+fn enter_namespace(file: &Path) -> io::Result<()> {
+    use std::os::fd::AsFd as _;
+
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+
+    let namespace = fs::File::open(file)?;
+    Ok(move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn enter_namespace(_: &Path) -> io::Result<()> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "only Linux has network namespaces"))
+}
+
 /// Returns the reason for which no network may be made here, if there is one. It tries to make one to find out.
 fn forbidden() -> Option<&'static str> {
     static REASON: OnceLock<Option<String>> = OnceLock::new();
@@ -259,13 +278,9 @@ fn run(command: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::File;
     use std::net::UdpSocket;
-    use std::os::fd::AsFd as _;
     use std::time::{Duration, Instant};
     use std::{panic, thread};
-
-    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
     use super::*;
     use crate::PATIENCE;
@@ -279,13 +294,11 @@ mod tests {
 
     /// A socket stays in the namespace of the thread that opened it.
     fn socket(network: &Network, host: &str) -> UdpSocket {
-        let (namespace, address) = (network.namespace(host), network.host(host).address.clone());
-        let opened = thread::spawn(move || {
-            let namespace = File::open(Path::new(NAMESPACES).join(namespace)).unwrap();
-            move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network)).unwrap();
-            UdpSocket::bind((address, PORT)).unwrap()
-        });
-        let socket = opened.join().unwrap();
+        let open = || {
+            network.enter(host).unwrap();
+            UdpSocket::bind((network.address(host), PORT)).unwrap()
+        };
+        let socket = thread::scope(|scope| scope.spawn(open).join().unwrap());
         socket.set_read_timeout(Some(Duration::from_millis(100))).unwrap();
         socket
     }
@@ -314,6 +327,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_cut_is_of_one_pair_and_of_both_directions() {
         let Some((network, [one, two, three])) = three() else { return };
         assert!(reaches_at_last(&one, &two) && reaches_at_last(&two, &one));
@@ -325,6 +339,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_cut_of_one_direction_leaves_the_other() {
         let Some((network, [one, two, _])) = three() else { return };
         network.cut_one_way("one", "two");
@@ -333,6 +348,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_host_without_its_cable_is_alone_until_it_is_back() {
         let Some((network, [one, two, three])) = three() else { return };
         network.unplug("one");
@@ -343,6 +359,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn nothing_is_left_of_a_network_whose_test_panicked() {
         let Some(network) = Network::of(["one"]) else { return };
         let prefix = network.prefix.clone();

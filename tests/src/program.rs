@@ -31,6 +31,10 @@ pub fn clean(program: impl AsRef<OsStr>) -> Command {
     }
     // Nor may a test talk to the saved groups of the person who runs it.
     command.env_remove("XDG_RUNTIME_DIR").env("XDG_DATA_HOME", "/dev/null");
+    if cfg!(target_os = "macos") {
+        // Without the variable, the members of all tests would have their sockets in the person's temporary directory.
+        command.env("XDG_RUNTIME_DIR", "");
+    }
     command
 }
 
@@ -72,7 +76,8 @@ fn built(name: &str) -> &'static Path {
 fn build() -> BTreeMap<String, PathBuf> {
     // Some tests open a thousand connections, and most systems start a process with room for 1,024 files.
     let files = getrlimit(Resource::Nofile);
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
+    // macOS names no maximum, but refuses more than this.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum.or(Some(10_240)), ..files });
     // This is what `scripts/spawn_mesh.sh` builds, so the tests and the mesh share one program.
     let mut programs = cargo_build(&["--package", "node", "--bin", "node"]);
     // This selection has the features of `cargo test --workspace`, which has therefore built the dependencies.

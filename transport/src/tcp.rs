@@ -153,6 +153,7 @@ pub async fn next_connection<T, F: Future<Output = io::Result<T>>>(what: &str, a
 
 #[cfg(test)]
 mod tests {
+    #[cfg(target_os = "linux")]
     use super::*;
 
     #[test]

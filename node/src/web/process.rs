@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_os = "linux")]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn this_process_uses_memory_and_began_in_the_past() {
         let numbers: Vec<_> = numbers().collect();
         let of = |name| numbers.iter().find(|number| number.0 == name).unwrap().2;

@@ -178,6 +178,7 @@ fn a_file_is_not_a_directory() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_directory_that_cannot_be_written_is_said_to_be_so() {
     // Even root cannot write here.
     let error = Store::open(Path::new("/sys/kernel")).unwrap_err();

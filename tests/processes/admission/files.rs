@@ -79,7 +79,7 @@ fn a_hangup_makes_a_headless_member_read_its_file_and_does_not_end_it() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_hangup_does_not_end_a_headless_member_that_has_yet_to_join() {
     use mesh_tests::{Process, places, program};
 

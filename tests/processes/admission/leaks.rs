@@ -8,6 +8,7 @@ use mesh_tests::{Cluster, Home};
 use super::{code, secret_file};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn nothing_that_a_process_writes_or_shows_has_its_secret() {
     let (home, mut mesh) = (Home::new(), Cluster::empty());
     let secret = secret_file(&home, "secret");

@@ -42,6 +42,7 @@ fn filtered(home: &Home) -> Option<Command> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
     let (home, mut mesh) = (Home::new(), Cluster::empty());
     let Some(mut command) = filtered(&home) else { return };
@@ -70,6 +71,7 @@ fn a_service_saves_its_secret_and_its_tickets_without_a_forbidden_call() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_changed_secret_file_keeps_its_group_and_only_a_group_that_reads_it_is_worth_a_failure() {
     let home = Home::new();
     let path = secret_file(&home, "secret").path().to_owned();

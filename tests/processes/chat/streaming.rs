@@ -56,6 +56,7 @@ fn files_and_backups_pass_through_pipes() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_member_needs_no_access_to_the_files() {
     if !Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success()) {
         return testkit::skip("a mount namespace needs root");
@@ -76,6 +77,7 @@ fn the_member_needs_no_access_to_the_files() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_transfer_that_does_not_arrive_whole_is_no_success() {
     let mesh = Cluster::durable(&["alice"]);
     create(&mesh, "dump", 1 << 20);
@@ -111,7 +113,8 @@ fn a_fetch_goes_on_where_it_stopped_unless_that_part_is_damaged() {
     }
     let again: Value =
         serde_json::from_str(&mesh.output("alice", &["fetch", &id, "--output", "dump", "--json"])).unwrap();
-    assert_eq!((&again["output"], &again["size"]), (&json!(mesh.path("dump")), &json!(300_000)));
+    let output = mesh.path("dump").canonicalize().unwrap();
+    assert_eq!((&again["output"], &again["size"]), (&json!(output), &json!(300_000)));
 }
 
 #[test]

@@ -58,6 +58,7 @@ fn a_member_with_a_failed_disk_relies_on_the_others_for_a_change_but_fails_its_b
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
     if !Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success()) {
         return testkit::skip("a mount namespace needs root");

@@ -25,6 +25,7 @@ const HOLD: Duration = Duration::from_secs(65);
 const MOST_KIB: u64 = 64 << 10;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn whatever_is_killed_the_rest_agrees_and_the_chat_goes_on() {
     let _alone = super::alone();
     let seconds = env::var("CHAOS_SECONDS").map_or(SECONDS, |text| text.parse().expect("CHAOS_SECONDS is a number"));

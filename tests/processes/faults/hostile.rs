@@ -36,6 +36,7 @@ fn a_mebibyte_of_random_bytes_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_length_of_four_gibibytes_takes_no_memory() {
     let mesh = Cluster::of(["alice", "bob"]);
     let before = mesh.peer("alice").resident_kib().unwrap();

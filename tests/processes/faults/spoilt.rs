@@ -34,6 +34,7 @@ const SORT_BYTES: usize = 5;
 const JOIN: [u8; SORT_BYTES] = [0, 0, 0, 0, 4];
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn whatever_a_linked_stranger_sends_nobody_leaves_hangs_grows_or_believes_it() {
     let seconds = std::env::var("STRANGER_SECONDS").map_or(SECONDS, |text| text.parse().expect("a number of seconds"));
     let seed = Seed::from_env("STRANGER_SEED");

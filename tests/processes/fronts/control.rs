@@ -219,7 +219,8 @@ struct Client(BufReader<UnixStream>);
 impl Client {
     fn connect(path: &Path) -> Self {
         let stream = UnixStream::connect(path).expect("the member listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a time can be set");
+        // macOS refuses this once the other end has closed, but then no read waits.
+        let _ = stream.set_read_timeout(Some(PATIENCE));
         Self(BufReader::new(stream))
     }
 

@@ -119,6 +119,7 @@ fn bytes_that_are_no_text_do_not_stop_a_peer() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_line_without_an_end_is_refused_and_not_kept_in_memory() {
     let mesh = Cluster::of(["alice"]);
     let alice = mesh.peer("alice");

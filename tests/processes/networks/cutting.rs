@@ -3,6 +3,7 @@
 use super::site::{NAMES, Site};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_member_that_is_cut_off_from_the_leader_follows_it_through_another() {
     nobody_notices(&NAMES[..3], &[("alice", "carol")], |site| site.network.cut("alice", "carol"));
 }

@@ -59,6 +59,7 @@ fn told(peer: &Peer, part: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_member_finds_the_group_of_its_network_and_no_other_group() {
     let Some(network) = Network::of(["alice", "bob", "eve"]) else { return };
     let mut mesh = Cluster::empty();
@@ -77,6 +78,7 @@ fn a_member_finds_the_group_of_its_network_and_no_other_group() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn members_that_start_at_once_are_one_group_in_the_end() {
     let names = ["alice", "bob", "carol"];
     let Some(network) = Network::of(names) else { return };
@@ -89,6 +91,7 @@ fn members_that_start_at_once_are_one_group_in_the_end() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn where_multicast_is_blocked_a_founder_names_the_remedy() {
     let Some(network) = Network::of(["alice", "bob"]) else { return };
     network.block_multicast();
@@ -110,6 +113,7 @@ fn an_interface_that_does_not_exist_is_an_error() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn another_implementation_of_the_standard_sees_a_member_and_neither_its_name_nor_its_group() {
     let Some(network) = Network::of(["alice", "watcher"]) else { return };
     if !has_zeroconf() {
@@ -151,6 +155,7 @@ fn false_announcements_hide_no_member_and_lead_to_one_complaint() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_member_that_others_dial_elsewhere_announces_the_port_on_which_it_listens() {
     let Some(network) = Network::of(["alice", "bob"]) else { return };
     let mut mesh = Cluster::empty();
@@ -160,6 +165,7 @@ fn a_member_that_others_dial_elsewhere_announces_the_port_on_which_it_listens() 
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_member_on_all_ipv6_addresses_finds_one_on_ipv4() {
     let Some(network) = Network::of(["alice", "bob"]) else { return };
     let mut mesh = Cluster::empty();

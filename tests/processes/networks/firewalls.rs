@@ -27,6 +27,7 @@ fn resets_do_not_split_a_group_for_good() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_silent_connection_resumes_where_no_new_one_can_be_made() {
     let Some(Site { network, mesh, .. }) = &Site::of(&NAMES[..2]) else { return };
     NAMES[..2].iter().for_each(|name| network.filter(name, &[NO_DIALS]));

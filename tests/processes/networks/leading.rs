@@ -23,6 +23,7 @@ read -r _ status _ <&3; echo "$status""#;
 const SPLIT: Duration = Duration::from_secs(3);
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn at_no_moment_of_a_split_do_two_members_answer_that_they_lead() {
     let Some(network) = Network::of(NAMES) else { return };
     let mut mesh = Cluster::empty();
@@ -45,6 +46,7 @@ fn at_no_moment_of_a_split_do_two_members_answer_that_they_lead() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_owners_link_works_on_the_members_machine_alone() {
     let Some(network) = Network::of(["alice", "bob"]) else { return };
     let mut mesh = Cluster::empty();

@@ -19,6 +19,7 @@ const ROUNDS: usize = 3;
 const ONE_AGAIN: Duration = Duration::from_secs(40);
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn of_two_groups_founded_apart_the_larger_stands_and_not_the_older() {
     let Some(sides) = Sides::found(&NEWER) else { return };
     sides.meet_and_the_newer_stands();

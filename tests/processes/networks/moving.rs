@@ -5,6 +5,7 @@ use mesh_tests::{Cluster, Network};
 use super::site::{NAMES, Site};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn members_that_listen_on_all_addresses_follow_a_change() {
     let Some(network) = Network::of(NAMES[..3].iter().copied()) else { return };
     let mut mesh = Cluster::empty();
@@ -22,6 +23,7 @@ fn members_that_listen_on_all_addresses_follow_a_change() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_member_warns_when_the_address_it_was_given_disappears() {
     let Some(site) = Site::of(&["alice"]) else { return };
     site.network.renumber("alice", "10.77.0.10");

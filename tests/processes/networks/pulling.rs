@@ -10,6 +10,7 @@ use super::site::{NAMES, Site};
 const REPLACED: Duration = Duration::from_millis(3_000);
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_leader_whose_cable_is_pulled_is_replaced_and_is_a_member_again_with_it_back() {
     pulled(&["alice"], "bob");
 }

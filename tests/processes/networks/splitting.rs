@@ -11,6 +11,7 @@ const MANY: [&str; 3] = ["carol", "dave", "erin"];
 const ROUNDS_TO_BE_DROPPED: usize = 15;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn each_side_has_a_leader_and_after_the_heal_all_have_one_and_every_line_once() {
     split_and_heal(1);
 }

@@ -25,6 +25,7 @@ with open(sys.argv[1], 'wb', buffering=0) as packets:
 const WORD: &str = "xylophone";
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_wire_shows_no_text_no_name_no_group_and_no_secret() {
     let Some(network) = Network::of(["alice", "bob", "carol", "dave"]) else { return };
     let folder = tempfile::tempdir().unwrap();

@@ -167,6 +167,7 @@ fn every_command_may_follow_the_options_that_choose_a_member() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_command_finds_the_service_and_never_guesses_between_two() {
     let script = r#"mount -t tmpfs none /run; mkdir /run/folkmoot; unset FOLKMOOT_CONTROL XDG_RUNTIME_DIR
         export TMPDIR=/run

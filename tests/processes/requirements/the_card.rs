@@ -9,6 +9,7 @@ use rand::seq::SliceRandom;
 use rustix::process::{Pid, Signal, kill_process};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_script_starts_five_others_join_and_all_five_are_killed_in_any_order() {
     for part in ["transport", "election", "node", "tests", "scripts", "README.md", "Cargo.toml"] {
         assert!(fs::metadata(program::root().join(part)).is_ok(), "{part} is part of the workspace");

@@ -14,6 +14,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::{User, assert_says, start};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_is_killed() {
     follow_the_readme(Some(program::node()));
 }
@@ -68,6 +69,7 @@ fn follow_the_readme(prebuilt: Option<&Path>) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_invitation_is_only_for_its_user_and_for_members_without_a_group_of_their_own() {
     let user = User::new();
     let (_mesh, port) = spawn_mesh(&user, ports::free_row(2));
@@ -87,6 +89,7 @@ fn the_invitation_is_only_for_its_user_and_for_members_without_a_group_of_their_
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_same_command_works_before_the_mesh_is_up_and_after_its_first_peer_has_died() {
     let user = User::new();
     let port = ports::free_row(2);
@@ -102,6 +105,7 @@ fn the_same_command_works_before_the_mesh_is_up_and_after_its_first_peer_has_die
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_stale_invitation_changes_nothing() {
     let user = User::new();
     let (mesh, port) = spawn_mesh(&user, ports::free_row(2));

@@ -28,6 +28,7 @@ fn it_serves_locks_keys_and_the_page_and_keeps_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn it_takes_the_usual_ports_or_else_free_ones() {
     let Some(network) = Network::of(["laptop"]) else { return };
     let [ip, within @ ..] = network.within("laptop");
@@ -42,6 +43,7 @@ fn it_takes_the_usual_ports_or_else_free_ones() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn commands_choose_it_unasked_only_where_nothing_else_is_set_up() {
     let script = r#"for place in /run /etc /var/lib; do mount -t tmpfs none $place; done
         mkdir /etc/folkmoot; touch /etc/folkmoot/example.env

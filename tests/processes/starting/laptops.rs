@@ -9,6 +9,7 @@ use super::User;
 const NAMES: [&str; 3] = ["ana", "ben", "cy"];
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn three_laptops_that_come_and_go_and_change_address_keep_one_history() {
     let Some(mut crew) = Crew::of(&NAMES) else { return };
     say_confirmed(&crew.mesh, "ana", "together");
@@ -50,6 +51,7 @@ fn a_laptop_behind_a_firewall_follows_the_other_through_each_change_of_address()
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn laptops_that_swap_addresses_meet_again_without_multicast() {
     let Some(mut crew) = Crew::of(&NAMES[..2]) else { return };
     crew.network.block_multicast();

@@ -9,6 +9,7 @@ use crate::trio::{Trio, event, fails};
 const POD: &str = "payment-reconciler-7d9f8b6c5d-x2k4q";
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_long_host_name_is_shortened_and_still_finds_its_member() {
     if !can_name_hosts() {
         return;
@@ -27,6 +28,7 @@ fn a_long_host_name_is_shortened_and_still_finds_its_member() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn any_other_long_name_is_refused_and_a_settings_file_cuts_the_host_name_as_before() {
     if !can_name_hosts() {
         return;

@@ -17,6 +17,7 @@ use crate::trio::{NAMES, Trio};
 const ROWS: [fn(&mut Platform, &mut SmallRng); 4] = [restart_each, roll, blue_green, scale];
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_new_set_works_after_the_old_set_has_stopped_at_once() {
     let _turn = Kind::Heavy.wait();
     let mut platform = Platform::found();
@@ -75,6 +76,7 @@ fn a_leader_gives_its_seat_away_while_its_job_is_still_stopping() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_visiting_member_shows_the_status_of_an_embedded_group_and_takes_over() {
     let _turn = Kind::Heavy.wait();
     let mut platform = Platform::found();

@@ -46,6 +46,7 @@ fn an_old_copy_that_a_witness_has_seen_move_on_waits_too_however_often_it_restar
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn an_old_copy_whose_clock_stays_behind_exits_once_and_then_votes_again() {
     let site = Site::found();
     site.kill(&[1]);

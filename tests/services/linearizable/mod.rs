@@ -3,9 +3,7 @@
 mod checker;
 pub(crate) mod clients;
 
-use std::fs::File;
 use std::net::TcpStream;
-use std::os::fd::AsFd as _;
 use std::process::Command;
 use std::{io, thread};
 
@@ -13,7 +11,6 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Seed, program};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use self::clients::Clients;
 use crate::faults::{self, Fleet, Service, Site, Start};
@@ -26,7 +23,7 @@ struct Store<'a> {
 /// Connects to a host's member, from that host.
 pub(crate) fn connect(site: &Site, host: &str) -> io::Result<TcpStream> {
     let connect = || {
-        move_into_link_name_space(File::open(site.network.file(host))?.as_fd(), Some(LinkNameSpaceType::Network))?;
+        site.network.enter(host)?;
         TcpStream::connect("127.0.0.1:7000")
     };
     thread::scope(|scope| scope.spawn(connect).join().unwrap())
@@ -78,6 +75,7 @@ fn suffer(fleet: &mut Fleet<'_, Store<'_>>, store: &Store<'_>) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn three_members_are_linearizable() {
     let Some(site) = Site::of(3) else { return };
     assert_eq!(objection(&site, "get", suffer), None);

@@ -126,6 +126,7 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn processes_that_a_command_leaves_may_finish_and_are_not_cut_short_in_silence() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
@@ -141,6 +142,7 @@ fn processes_that_a_command_leaves_may_finish_and_are_not_cut_short_in_silence()
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_helpers_of_ssh_gpg_and_git_are_stopped_at_once_and_excuse_no_other_process() {
     if ["ssh-agent", "gpg-agent", "git"].iter().any(|tool| Command::new(tool).arg("--version").output().is_err()) {
         return testkit::skip("ssh-agent, gpg-agent or git is missing");

@@ -20,6 +20,7 @@ echo "done $1""#;
 const FAMILY: &str = "sh counter child & setsid sh counter detached & exec sh counter head";
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn one_sigterm_reaches_every_process_once() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
@@ -69,6 +70,7 @@ fn signal_takes_only_its_two_values_and_needs_once() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
@@ -82,6 +84,7 @@ fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_run_keeps_the_terminal_and_leaves_its_daemon_running() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);

@@ -13,6 +13,7 @@ use crate::trio::Trio;
 const ASK: &str = r#"echo $$ >pid; echo "Deploy?"; read answer; echo "got <$answer>""#;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_command_gets_the_answer_and_its_caller_gets_the_terminal_back() {
     let mut shell = Shell::start();
     for line in
@@ -29,6 +30,7 @@ fn the_command_gets_the_answer_and_its_caller_gets_the_terminal_back() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_command_gets_the_answer_in_a_substitution_and_after_suspending_itself_as_su_does() {
     let mut shell = Shell::start();
     for line in ["result=$($LOCK -- sh ask >&2)", "$LOCK -- sh -c 'kill -STOP $$; sh ask' | cat"] {
@@ -52,6 +54,7 @@ fn a_nested_command_that_asks_at_once_gets_the_terminal_every_time() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn an_outdated_request_for_the_terminal_does_not_stop_a_nested_command() {
     let mut shell = Shell::start();
     let middle = "export MIDDLE=$$ OUTER=$(cut -d' ' -f4 /proc/$PPID/stat); $F lock b -- sh inner; exit $?";
@@ -66,6 +69,7 @@ fn an_outdated_request_for_the_terminal_does_not_stop_a_nested_command() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_pager_behind_the_command_gets_the_terminal_too() {
     let mut shell = Shell::start();
     shell.enter("$LOCK -- sh -c 'sh ask >&2; while echo; do sleep 0.1; done' | { read line; sh ask </dev/tty; }");
@@ -75,6 +79,7 @@ fn a_pager_behind_the_command_gets_the_terminal_too() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn locks_that_one_script_runs_side_by_side_share_the_terminal() {
     let mut shell = Shell::start();
     // Each command goes on only once all have used the terminal, so none can wait for another's end.
@@ -96,6 +101,7 @@ fn locks_that_one_script_runs_side_by_side_share_the_terminal() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn in_the_background_the_command_gets_an_empty_input_as_released_and_the_person_is_told() {
     let mut shell = Shell::start();
     for line in ["$LOCK -- sh ask & wait $!", "sh -c 'timeout 60 $LOCK -- sh ask; exit $?'"] {
@@ -106,6 +112,7 @@ fn in_the_background_the_command_gets_an_empty_input_as_released_and_the_person_
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn with_interactive_a_question_from_the_background_fails_instead_of_taking_its_default() {
     let mut shell = Shell::start();
     shell.enter("$LOCK --interactive -- sh ask & wait $!");
@@ -114,6 +121,7 @@ fn with_interactive_a_question_from_the_background_fails_instead_of_taking_its_d
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn ctrl_c_ends_the_calling_script_too_and_frees_the_lock() {
     let mut shell = Shell::start();
     for prelude in ["", "trap 'exit 1' INT"] {
@@ -128,6 +136,7 @@ fn ctrl_c_ends_the_calling_script_too_and_frees_the_lock() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn ctrl_z_suspends_the_command_but_not_its_deadline() {
     let mut shell = Shell::start();
     shell.suspend("$LOCK --ttl 1h -- sh -c '. ./ask; . ./ask'");
@@ -145,6 +154,7 @@ fn ctrl_z_suspends_the_command_but_not_its_deadline() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_command_that_is_stopped_at_a_password_prompt_leaves_the_echo_on() {
     let mut shell = Shell::start();
     shell.enter("$LOCK --ttl 1h -- sh -c 'stty -echo; sh ask'");

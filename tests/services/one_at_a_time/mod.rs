@@ -190,6 +190,7 @@ fn endure(site: &Site, mut dice: SmallRng, left: &AtomicUsize) -> Vec<Duration> 
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn jobs_never_overlap_their_tokens_only_grow_and_a_healthy_one_runs_after_each_fault() {
     let (seed, count) = (Seed::from_env("SERVICE_SEED").number(), faults::count(1));
     println!("SERVICE_SEED={seed}");

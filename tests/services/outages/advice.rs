@@ -20,6 +20,7 @@ fn a_job_that_only_one_host_has_is_mentioned_until_a_second_has_it() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_wrong_clock_is_mentioned_on_every_host() {
     let trio = Trio::new();
     let _others = [0, 1].map(|at| trio.start(at, &["--voters", "3"]));

@@ -7,6 +7,7 @@ use mesh_tests::program;
 use super::servers::{FOUNDERS, Servers};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_guide_replaces_one_host() {
     let Some(mut servers) = found() else { return };
     servers.wipe(&["alpha"]);
@@ -16,6 +17,7 @@ fn the_guide_replaces_one_host() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_guide_recovers_from_the_loss_of_most_hosts() {
     let Some(mut servers) = found() else { return };
     servers.wipe(&["alpha", "beta"]);
@@ -25,6 +27,7 @@ fn the_guide_recovers_from_the_loss_of_most_hosts() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_guide_recovers_from_the_loss_of_all_hosts() {
     let Some(mut servers) = found() else { return };
     assert_eq!(servers.ask("gamma", "backup backup.db --files backup-files").code, 0);
@@ -34,6 +37,7 @@ fn the_guide_recovers_from_the_loss_of_all_hosts() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn doctor_points_to_the_takeover_once_new_hosts_have_the_lost_names() {
     let Some(mut servers) = found() else { return };
     servers.wipe(&["alpha", "beta"]);

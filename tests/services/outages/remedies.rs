@@ -8,6 +8,7 @@ use super::servers::{FOUNDERS, Servers};
 const MAJORITY: [&str; 2] = ["alpha", "beta"];
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_cut_off_host_is_told_to_look_at_the_others_and_repairing_the_network_loses_nothing() {
     let Some(servers) = Servers::with_job() else { return };
     let advice = cut_gamma_off(&servers);
@@ -56,6 +57,7 @@ fn the_majority_may_remove_a_cut_off_host_that_has_removed_one_of_them() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn two_dead_hosts_are_started_and_nothing_is_lost() {
     let Some(mut servers) = Servers::with_job() else { return };
     servers.switch_off(&MAJORITY);

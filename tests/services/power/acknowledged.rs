@@ -27,12 +27,14 @@ pub(super) fn keeps_a_confirmed_line(rack: &mut Rack) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_confirmed_line_survives_only_if_the_database_is_synced() {
     assert!(keeps_a_confirmed_line(&mut Rack::of(3)));
     assert!(!keeps_a_confirmed_line(&mut ignoring("*/history.db-wal")));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn two_voters_go_on_after_a_power_loss_without_waiting_for_the_third() {
     let mut rack = Rack::of(3);
     rack.start(Rack::chat);
@@ -64,6 +66,7 @@ fn keeps_its_charter_and_identities(rack: &mut Rack) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_charter_and_the_identities_survive_only_if_they_are_synced() {
     assert!(keeps_its_charter_and_identities(&mut Rack::of(3)));
     assert!(!keeps_its_charter_and_identities(&mut ignoring("*")));
@@ -143,6 +146,7 @@ fn a_sent_file_survives_only_if_it_is_synced() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_file_that_a_member_has_fetched_survives() {
     let mut rack = Rack::of(1);
     let file = send_a_file(&mut rack);
@@ -152,6 +156,7 @@ fn a_file_that_a_member_has_fetched_survives() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_file_that_the_shell_command_has_fetched_survives() {
     let mut rack = Rack::of(1);
     let (file, mut command) = (send_a_file(&mut rack), rack.command("a", program::node()));

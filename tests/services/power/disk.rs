@@ -113,6 +113,7 @@ fn library() -> &'static Path {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_disk_keeps_exactly_what_was_synced() {
     for (script, expected) in [
         ("printf a >d/f; sync d/f d .", Some("a")),

@@ -42,6 +42,7 @@ fn a_first_start_may_be_killed_or_lose_power_at_any_sync() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_data_directory_that_was_just_moved_from_another_disk_survives() {
     let mut rack = Rack::of(1);
     rack.start(Rack::chat);
@@ -83,6 +84,7 @@ fn a_snapshot_whose_writer_was_killed_survives_once_it_is_loaded() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_file_whose_writer_was_killed_survives_once_it_is_listed() {
     let mut rack = Rack::of(1);
     rack.disk("a").kill_at(1, "*/data/files");

@@ -1,7 +1,5 @@
 //! Losses of power. Unlike a kill, they take away what a member has written but not synced.
 
-#![cfg(target_os = "linux")]
-
 mod acknowledged;
 mod disk;
 mod inherited;

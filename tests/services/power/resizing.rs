@@ -170,6 +170,7 @@ fn jobs_stay_apart_and_their_tokens_grow_while_the_voters_change_and_lose_power(
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn without_syncs_a_store_is_linearizable_after_a_kill_but_not_after_a_loss_of_power() {
     for loses_power in [false, true] {
         let objection = objection(|rack, clients, _| {

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::disk::Disk;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_delivered_private_message_is_shown_again_after_a_loss_of_power() {
     let mesh = Cluster::of(["ana"]);
     let home = tempfile::tempdir().unwrap();

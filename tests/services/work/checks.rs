@@ -39,6 +39,7 @@ fn a_check_that_hangs_floods_or_is_missing_bars_its_member_which_keeps_voting() 
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
     for check in ["sleep 60 & echo $! >>children", "setsid sleep 60 & echo $! >>children; wait"] {
         let trio = Trio::new();
@@ -73,6 +74,7 @@ fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_failing_host_check_moves_the_job_and_one_success_brings_it_back() {
     let trio = Trio::new();
     let check = r#"[ -n "$FOLKMOOT_GROUP" ] && [ -S "$FOLKMOOT_CONTROL" ] && [ ! -e "$FOLKMOOT_NAME.sick" ]"#;
@@ -89,6 +91,7 @@ fn a_failing_host_check_moves_the_job_and_one_success_brings_it_back() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_failing_job_check_stops_the_job_and_its_member_rests_at_once() {
     let trio = Trio::new();
     let check = r#": >"$FOLKMOOT_NAME.checked"; [ ! -e "$FOLKMOOT_NAME.hung" ] || sleep 600"#;

@@ -14,6 +14,7 @@ fn client(trio: &Trio) -> Process {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_client_that_crashes_in_a_loop_loses_the_work_to_another_member() {
     let trio = Trio::new();
     let _members = trio.found(&[]);

@@ -89,6 +89,7 @@ fn after_a_kill_only_its_caller_can_free_a_key() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_command_that_cannot_start_is_on_record() {
     let trio = Trio::new();
     let _alice = solo(&trio);
@@ -104,6 +105,7 @@ fn a_command_that_cannot_start_is_on_record() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_wait_covers_a_member_that_has_yet_to_start_and_ends_with_its_caller() {
     let trio = Trio::new();
     let early = waiting(&trio, "early");

@@ -107,6 +107,7 @@ fn a_barred_host_leaves_the_key_to_the_others_and_fails_if_nobody_takes_it() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_caller_that_is_interrupted_without_a_quorum_leaves_the_key_free() {
     let trio = Trio::new();
     let [_alice, others @ ..] = trio.found(&[]);

@@ -106,6 +106,7 @@ fn a_backup_gives_up_on_a_hung_disk_and_works_once_that_recovers() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_host_that_stops_hands_all_its_private_messages_to_a_slow_standby() {
     let hosts = Hosts::start();
     let account = hosts.trio.ask(2, &["person", "add", "ana", "--json"]).stdout.concat();

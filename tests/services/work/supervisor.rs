@@ -60,6 +60,7 @@ fn a_script_without_an_interpreter_line_is_run_by_the_shell() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_job_and_all_its_children_die_when_member_and_supervisor_are_killed_together() {
     let trio = Trio::new();
     let script =
@@ -78,6 +79,7 @@ fn a_job_and_all_its_children_die_when_member_and_supervisor_are_killed_together
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_job_whose_supervisor_is_paused_ends_before_the_next_begins() {
     let trio = Trio::new();
     let script = r#"exec 9>>lock; flock --nonblock 9 || echo overlap; echo "pids $PPID $$"; exec sleep 600"#;
@@ -108,6 +110,7 @@ fn a_job_outlasts_a_pause_of_its_supervisor_while_the_lease_goes_on() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
     struct Survivor(Pid);
     impl Drop for Survivor {
@@ -153,6 +156,7 @@ fn a_job_that_reads_the_terminal_is_stopped_with_the_remedy() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_job_that_becomes_a_daemon_is_stopped_with_the_remedy_and_its_member_stays() {
     let trio = Trio::new();
     let script = r#"setsid sh -c 'echo "pids $$"; echo >detached; exec sleep 60' & read -r _ <detached"#;
@@ -164,6 +168,7 @@ fn a_job_that_becomes_a_daemon_is_stopped_with_the_remedy_and_its_member_stays()
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn commands_end_with_their_codes_although_sigchld_was_blocked_or_ignored() {
     for inherited in ["--block-signal=CHLD", "--ignore-signal=CHLD"] {
         let trio = Trio::new();

@@ -97,6 +97,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn memory_and_processor_time_of_a_process_grow_with_what_it_does() {
         testkit::isolated(|| {
             let pid = i32::try_from(process::id()).unwrap();

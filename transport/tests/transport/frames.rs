@@ -98,6 +98,7 @@ fn a_batch_written_in_place_to_a_reader_that_is_stuck_is_finished_later() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn an_urgent_message_overtakes_bulk_even_where_the_other_end_reads_nothing_for_a_while() {
     let mut a = Member::new(1);
     let mut raw = Raw::link(&a.address(), &Hello::new(2));

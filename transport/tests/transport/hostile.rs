@@ -173,6 +173,7 @@ fn a_hello_that_claims_more_than_it_has_is_refused() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_length_of_four_gibibytes_is_cut_before_and_after_the_handshake() {
     testkit::isolated(|| {
         let before = status_kib("VmPeak");
@@ -202,6 +203,7 @@ fn a_frame_of_an_unknown_kind_is_malformed() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn pieces_without_end_are_malformed_and_are_not_kept() {
     testkit::isolated(|| {
         let before = status_kib("VmRSS");

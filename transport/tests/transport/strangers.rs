@@ -134,7 +134,7 @@ fn connect_from(ip: [u8; 4], to: &Address) -> TcpStream {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_crowd_from_one_address_does_not_push_out_a_member_from_another() {
     let (chat, hello) = (Chat::start(1, 2), Hello::new(3));
     let mut member = Raw::over(connect_from([127, 0, 0, 2], &chat.target));

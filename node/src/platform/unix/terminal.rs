@@ -167,6 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_closed_pipe_is_noticed_without_a_write() {
         let (reader, writer) = io::pipe().unwrap();
         drop(reader);

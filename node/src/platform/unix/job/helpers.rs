@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg(target_os = "linux")]
+    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_proxy_has_a_pipe_in_each_direction_and_a_compressor_only_one() {
         use std::process::{Command, Stdio};
         for (output, is_proxy) in [(Stdio::piped(), true), (Stdio::null(), false)] {
