@@ -50,9 +50,9 @@ impl World {
         let Some(took) = self.settle() else {
             self.fail(&format!("no rest: {}", self.agreed().err().unwrap_or_default()));
         };
-        // The log may still grow, because changes of the voters take longer.
-        let without_log = |process: &Process| Stand { log: Confirmed::default(), ..process.stand() };
-        let stands = |world: &Self| world.processes.iter().map(without_log).collect::<Vec<_>>();
+        // The log may still grow, because changes of the voters take longer. A job may still wait for its lease.
+        let at_rest = |process: &Process| Stand { log: Confirmed::default(), is_working: false, ..process.stand() };
+        let stands = |world: &Self| world.processes.iter().map(at_rest).collect::<Vec<_>>();
         let before = stands(self);
         self.run(Duration::from_secs(5));
         if let Some((before, after)) = before.iter().zip(&stands(self)).find(|(before, after)| before != after) {
