@@ -2,6 +2,7 @@
 
 use chat::Person;
 use group::Ended;
+use history::MessageId;
 use member::CallId;
 use member::personal::{Changes, Device, Report};
 
@@ -65,6 +66,11 @@ impl Devices<'_> {
         self.node
             .call(move |cx| after.map(|version| cx.member.record_changes(person, version).unwrap_or_default()))
             .await
+    }
+
+    /// Notes that a guest's device has received the private messages up to this one, and waits until that has taken effect.
+    pub async fn acknowledge(self, person: Person, id: MessageId) -> Result<(), Ended> {
+        self.node.call(move |cx| cx.member.handle_report(person, Report::Received(id), cx.now)).await
     }
 
     /// Passes on what a guest's device reports.

@@ -18,7 +18,6 @@ use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
 use futures::future::Either;
 use futures::task::LocalSpawnExt as _;
-use member::personal::Report;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use transport::OtherEnd;
@@ -191,7 +190,9 @@ impl Commands {
             self.journal.borrow_mut().acknowledge_message(reader, id);
         }
         if let Caller::Guest(guest) = caller {
-            self.node.devices().report_for(guest.person, Report::Received(id));
+            // The answer must wait for this, or a bot that reconnects at once could get the message again. If the member has
+            // left, the message stays unacknowledged.
+            let _ = self.node.devices().acknowledge(guest.person, id).await;
             if from.is_some()
                 && let Some(home) = self.home(guest.person, from).await
             {
