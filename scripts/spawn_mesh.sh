@@ -2,16 +2,12 @@
 #
 # Starts a mesh of peers on this machine and stays with it: see --help.
 #
-# Each peer writes its JSON events into a file of its own, and this script follows those files. It needs nothing but
-# bash and coreutils, and cargo to build the program.
+# Each peer writes its JSON events into a file of its own, and this script follows those files.
+#
+# It must run on a stock Mac, which has bash 3.2 and BSD's tools. So it uses no associative arrays and none of GNU's
+# options. CONTRIBUTING.md says how to test it with that bash.
 
 set -euo pipefail
-
-# macOS has bash 3.2, which knows no associative arrays.
-if ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] < 404)); then
-  printf 'spawn_mesh.sh: bash %s is too old: install bash 5 (macOS: brew install bash)\n' "$BASH_VERSION" >&2
-  exit 1
-fi
 
 # How long the peers may take to agree once all have started, in seconds.
 readonly PATIENCE=20
@@ -21,6 +17,13 @@ readonly FAREWELL=22
 readonly TRIES=50
 # More would be too many for one machine.
 readonly MOST_PEERS=200
+# The port at which the README's join command looks for the mesh, and the one that it listens on itself.
+readonly README_PORT=8000 ALICES_PORT=8001
+# The events of peer 0 are read from this descriptor, and those of the others from the following ones. Bash takes the
+# descriptors from 10 on for itself.
+readonly FIRST_DESCRIPTOR=30
+# These match the fields of an event. Text that people wrote has its quotes escaped there, so it never matches.
+readonly EVENT_FIELD='"event":"([a-z]+)"' ID_FIELD='"id":"([0-9a-f-]+)"' EPOCH_FIELD='"epoch":([0-9]+)'
 # The name alice stays free for the reader of the README.
 readonly NAMES=(ada bob carol dave erin frank grace heidi ivan judy kim leo mia nina oscar peggy quinn rupert sybil
   trent uma victor wendy xena yuri zoe)
@@ -44,20 +47,28 @@ The program is built first (cargo build). MESH_NODE=PATH runs that one instead.
 EOF
 }
 
-# The facts about each peer, by its name; `fd` and `partial` are how far its events have been read.
-declare -A port=() pid=() id=() seat=() fd=() partial=() is_ready=() exit_code=() tries=()
-# `here` or `gone`, by the ids of all members, guests included; their names; and `PEER/ID` for each that a peer lists.
-declare -A presence=() name_of=() lists=()
-peers=()
+# The peers are numbered from 0, and these arrays hold the facts about each.
+name=() port=() pid=() id=() is_ready=() exit_code=()
+# Whom the peer follows, as "EPOCH ID", and that leader's name.
+seat=() leader_name=()
+# The set of members that the peer lists. A set is a text in which each id follows a space.
+listed=()
+# The start of a line that the peer has not finished writing.
+partial=()
+# How often a killed peer may still be started again. Other peers have no entry.
+tries=()
+# The set of members, guests included, that are here as far as the user has been told.
+present=''
 # The leader that was told of last: its epoch and its id.
 told_epoch=-1 told_id=''
-count='' base_port=8000 reserved_port=8001 kill_every='' group="mesh-$$" profile=dev
+count='' base_port=$README_PORT reserved_port=$ALICES_PORT kill_every='' group="mesh-$$" profile=dev
 program='' directory='' invitations='' staying='' REPLY=''
 
 main() {
   parse "$@"
   # The peers take no options but those of this script.
-  unset "${!FOLKMOOT_@}"
+  local variable
+  for variable in ${!FOLKMOOT_*}; do unset "$variable"; done
   find_program
   directory=$(mktemp -d "${TMPDIR:-/tmp}/mesh.XXXXXX")
   trap finish EXIT
@@ -65,12 +76,14 @@ main() {
   # Others on this machine stay out unless they know this file.
   "$program" secret new "$directory/secret" >/dev/null || fail 'the group got no secret: see above'
   prepare_invitations
-  exec {errors}>&2
+  # Descriptor 3 stays the real stderr.
+  exec 3>&2
 
-  local i
-  for ((i = 0; i < count; i++)); do
-    peers+=("${NAMES[i]:-peer-$((i + 1))}")
-    start_on_a_free_port "${peers[i]}"
+  local peer
+  for ((peer = 0; peer < count; peer++)); do
+    name[peer]=${NAMES[peer]:-peer-$((peer + 1))}
+    follow_events "$peer"
+    start_on_a_free_port "$peer"
   done
   await_agreement
   print_table
@@ -142,13 +155,13 @@ find_program() {
     program=$MESH_NODE
     return
   fi
-  local root messages
+  local root messages executable_field='"executable":"([^"]+)"'
   root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
   command -v cargo >/dev/null || fail 'cargo is missing: install Rust (https://rustup.rs), or set MESH_NODE'
   # Cargo knows whether there is something to do, and where the program ends up (CARGO_TARGET_DIR, configuration).
   messages=$(cargo build --profile "$profile" --package node --bin node --manifest-path "$root/Cargo.toml" \
     --message-format json-render-diagnostics) || fail 'the program could not be built: see above'
-  [[ $messages =~ \"executable\":\"([^\"]+)\" ]] || fail 'cargo did not say where it put the program'
+  [[ $messages =~ $executable_field ]] || fail 'cargo did not say where it put the program'
   program=${BASH_REMATCH[1]}
 }
 
@@ -181,55 +194,58 @@ invite() (
 
 # --- starting --------------------------------------------------------------------------------------------------------
 
-# start NAME: on the port that is noted for it, through all that live
+# Creates the file for a peer's events, and opens it for all of the peer's runs: bash 3.2 cannot reopen a descriptor above 9.
+follow_events() {
+  local file=$directory/${name[$1]}.json
+  : >"$file"
+  # Only `eval` can open a descriptor whose number is computed.
+  eval "exec $((FIRST_DESCRIPTOR + $1))<\"\$file\""
+}
+
+# start PEER: starts it on the port that is noted for it. It joins through all the others that live.
 start() {
-  local name=$1 other key
-  local -a leaders=()
-  for other in "${peers[@]}"; do
-    if [[ $other != "$name" && -n ${is_ready[$other]:-} ]] && is_alive "$other"; then
-      leaders+=(--leader "127.0.0.1:${port[$other]}")
+  local peer=$1 other
+  local files=$directory/${name[peer]}
+  local -a options
+  options=(--headless --json --control none --name "${name[peer]}" --group "$group" --secret-file "$directory/secret"
+    --port "${port[peer]}")
+  for other in "${!name[@]}"; do
+    if ((other != peer)) && [[ -n ${is_ready[other]} ]] && is_alive "$other"; then
+      options+=(--leader "127.0.0.1:${port[other]}")
     fi
   done
-  for key in "${!lists[@]}"; do
-    if [[ $key == "$name/"* ]]; then unset "lists[$key]"; fi
-  done
-  id[$name]='' seat[$name]='' partial[$name]='' is_ready[$name]='' exit_code[$name]=''
-  local events=${fd[$name]:-}
-  if [[ -n $events ]]; then exec {events}<&-; fi
-  : >"$directory/$name.json"
-  exec {events}<"$directory/$name.json"
-  fd[$name]=$events
-  "$program" --headless --json --control none --name "$name" --group "$group" --secret-file "$directory/secret" \
-    --port "${port[$name]}" "${leaders[@]}" \
-    </dev/null >>"$directory/$name.json" 2>"$directory/$name.err" {errors}>&- &
-  pid[$name]=$!
+  id[peer]='' seat[peer]='' listed[peer]='' partial[peer]='' is_ready[peer]='' exit_code[peer]=''
+  # The file may still end with events of this peer's last run.
+  while read -r -u $((FIRST_DESCRIPTOR + peer)); do :; done
+  "$program" "${options[@]}" </dev/null >>"$files.json" 2>"$files.err" 3>&- &
+  pid[peer]=$!
 }
 
 start_on_a_free_port() {
-  local name=$1
-  port[$name]=${next_port:-$base_port}
+  local peer=$1
+  port[peer]=${next_port:-$base_port}
   while true; do
-    if ((port[$name] == reserved_port)); then port[$name]=$((reserved_port + 1)); fi
-    ((port[$name] <= 65535)) || fail "there is no free port from $base_port to 65535 for $name"
-    invite "${port[$name]}"
-    start "$name"
-    next_port=$((port[$name] + 1))
-    until [[ -n ${is_ready[$name]} || -n ${exit_code[$name]} ]]; do look && pause 0.02; done
-    [[ -n ${exit_code[$name]} ]] || return 0
-    # 5: it could not listen there.
-    ((exit_code[$name] == 5)) || fail "$name ended ($(ending "$name"))"
-    if [[ -n $invitations ]]; then rm -f "$invitations/${port[$name]}"; fi
-    port[$name]=$next_port
+    if ((port[peer] == reserved_port)); then port[peer]=$((reserved_port + 1)); fi
+    ((port[peer] <= 65535)) || fail "there is no free port from $base_port to 65535 for ${name[peer]}"
+    invite "${port[peer]}"
+    start "$peer"
+    next_port=$((port[peer] + 1))
+    until [[ -n ${is_ready[peer]} || -n ${exit_code[peer]} ]]; do look && pause 0.02; done
+    if is_alive "$peer"; then return; fi
+    # Exit code 5 means that it could not listen on that port.
+    ((exit_code[peer] == 5)) || fail "${name[peer]} ended ($(ending "$peer"))"
+    if [[ -n $invitations ]]; then rm -f "$invitations/${port[peer]}"; fi
+    port[peer]=$next_port
   done
 }
 
 await_agreement() {
-  local deadline=$((SECONDS + PATIENCE)) name
+  local deadline=$((SECONDS + PATIENCE)) peer
   until all_agree; do
     if ((SECONDS >= deadline)); then
-      for name in "${peers[@]}"; do
-        printf '%s follows: %s\n' "$name" "${seat[$name]:-nobody}" >&2
-        sed "s/^/$name: /" "$directory/$name.err" >&2
+      for peer in "${!name[@]}"; do
+        printf '%s follows: %s\n' "${name[peer]}" "${seat[peer]:-nobody}" >&2
+        sed "s/^/${name[peer]}: /" "$directory/${name[peer]}.err" >&2
       done
       fail "the peers did not agree within $PATIENCE s"
     fi
@@ -240,29 +256,33 @@ await_agreement() {
 
 # Succeeds if every peer that lives follows the same leader and lists every other.
 all_agree() {
-  local first='' name other
-  for name in "${peers[@]}"; do
-    is_alive "$name" || continue
-    first=${first:-${seat[$name]}}
-    [[ -n $first && ${seat[$name]} == "$first" ]] || return 1
-    for other in "${peers[@]}"; do
-      if is_alive "$other" && [[ -z ${lists["$name/${id[$other]}"]:-} ]]; then return 1; fi
+  local first='' peer other
+  for peer in "${!name[@]}"; do
+    is_alive "$peer" || continue
+    first=${first:-${seat[peer]}}
+    [[ -n $first && ${seat[peer]} == "$first" ]] || return 1
+    for other in "${!name[@]}"; do
+      if is_alive "$other" && ! contains "${listed[peer]}" "${id[other]}"; then return 1; fi
     done
   done
 }
 
 print_table() {
-  local name
+  local peer
   printf '%-12s %5s %9s  %s\n' name port process leader
-  for name in "${peers[@]}"; do
-    printf '%-12s %5s %9s  %s\n' "$name" "${port[$name]}" "${pid[$name]}" "${name_of[${seat[$name]#* }]:-?}"
+  for peer in "${!name[@]}"; do
+    printf '%-12s %5s %9s  %s\n' "${name[peer]}" "${port[peer]}" "${pid[peer]}" "${leader_name[peer]:-?}"
   done
   printf '\nJoin with a terminal (any of the ports will do):\n\n  %q --name YOU --port 0 --group %q --secret-file %q' \
     "$program" "$group" "$directory/secret"
   # Two, so that the command still works when the first peer is dead.
-  printf ' --leader localhost:%s' "${port[${peers[0]}]}" ${peers[1]:+"${port[${peers[1]}]}"}
+  printf ' --leader localhost:%s' "${port[@]:0:2}"
   printf '\n\n'
   if [[ -n $invitations ]]; then printf 'As the same user, you can leave out --group and --secret-file.\n'; fi
+  if ((base_port == README_PORT && port[0] != README_PORT)); then
+    printf "Port %s is taken, so the README's join command will not reach this mesh. Use --leader localhost:%s in it.\n" \
+      "$README_PORT" "${port[0]}"
+  fi
   printf 'Ctrl-C ends the peers.\n\n'
 }
 
@@ -283,66 +303,76 @@ stay() {
 }
 
 kill_leader() {
-  local name
+  local peer
   all_agree || return 0
-  for name in "${peers[@]}"; do
-    if [[ ${id[$name]} == "$told_id" ]] && is_alive "$name"; then
-      tell "kill $name (process ${pid[$name]})"
-      tries[$name]=$TRIES
-      kill -KILL "${pid[$name]}" || true
+  for peer in "${!name[@]}"; do
+    if [[ ${id[peer]} == "$told_id" ]] && is_alive "$peer"; then
+      tell "kill ${name[peer]} (process ${pid[peer]})"
+      tries[peer]=$TRIES
+      kill -KILL "${pid[peer]}" || true
       return 0
     fi
   done
   tell 'the leader is none of these peers, and is left alone'
 }
 
-# A peer with tries left is to live again, under its name and on its port.
+# Starts each killed peer again, under its name and on its port.
 replace_the_killed() {
-  local name
-  for name in "${!tries[@]}"; do
-    if [[ -n ${is_ready[$name]} ]] && is_alive "$name"; then
-      tell "$name is replaced (process ${pid[$name]}, port ${port[$name]})"
-      unset "tries[$name]"
-    elif ! is_alive "$name"; then
-      if ((tries[$name]-- > 0)); then
-        start "$name"
-      else
-        tell "$name cannot be replaced: $(ending "$name")"
-        unset "tries[$name]"
+  local peer
+  for peer in "${!name[@]}"; do
+    [[ -n ${tries[peer]:-} ]] || continue
+    if is_alive "$peer"; then
+      if [[ -n ${is_ready[peer]} ]]; then
+        tell "${name[peer]} is replaced (process ${pid[peer]}, port ${port[peer]})"
+        tries[peer]=''
       fi
+    elif ((tries[peer] > 0)); then
+      tries[peer]=$((tries[peer] - 1))
+      start "$peer"
+    else
+      tell "${name[peer]} cannot be replaced: $(ending "$peer")"
+      tries[peer]=''
     fi
   done
+}
+
+# is_being_replaced NAME
+is_being_replaced() {
+  local peer
+  for peer in "${!name[@]}"; do
+    if [[ ${name[peer]} == "$1" && -n ${tries[peer]:-} ]]; then return 0; fi
+  done
+  return 1
 }
 
 # --- what the peers report -------------------------------------------------------------------------------------------
 
 # Takes note of all that happened since the last look.
 look() {
-  local name line
+  local peer line
   notice_the_ended
-  for name in "${peers[@]}"; do
-    while IFS= read -r -u "${fd[$name]}" line; do
-      handle_event "$name" "${partial[$name]}$line"
-      partial[$name]=''
+  for peer in "${!name[@]}"; do
+    while IFS= read -r -u $((FIRST_DESCRIPTOR + peer)) line; do
+      handle_event "$peer" "${partial[peer]}$line"
+      partial[peer]=''
     done
-    partial[$name]+=$line
+    partial[peer]+=$line
   done
 }
 
-# The shell's own children, by its own book: an id of which is never another process.
+# Asks the shell for its running children. `kill -0` could find another process that has since got a dead peer's id.
 notice_the_ended() {
-  local -A running=()
-  local name process code
+  local running='' peer process code
   jobs -rp >"$directory/running"
-  while read -r process; do running[$process]=yes; done <"$directory/running"
-  for name in "${!pid[@]}"; do
-    if [[ -z ${exit_code[$name]} && -z ${running[${pid[$name]}]:-} ]]; then
+  while read -r process; do running+=" $process"; done <"$directory/running"
+  for peer in "${!name[@]}"; do
+    if is_alive "$peer" && ! contains "$running" "${pid[peer]}"; then
       code=0
-      wait "${pid[$name]}" || code=$?
-      exit_code[$name]=$code
-      if [[ -n ${is_ready[$name]} ]]; then
-        presence[${id[$name]:-none}]=gone
-        report "$name (process ${pid[$name]}, port ${port[$name]}) is lost: $(ending "$name")"
+      wait "${pid[peer]}" || code=$?
+      exit_code[peer]=$code
+      if [[ -n ${is_ready[peer]} ]]; then
+        present=${present/ ${id[peer]:-none}/}
+        report "${name[peer]} (process ${pid[peer]}, port ${port[peer]}) is lost: $(ending "$peer")"
       fi
     fi
   done
@@ -352,86 +382,92 @@ is_alive() {
   [[ -z ${exit_code[$1]} ]]
 }
 
-# How a peer ended: the signal, or the exit code and its last words.
+# contains SET ID
+contains() {
+  [[ -n $2 && "$1 " == *" $2 "* ]]
+}
+
+# Prints how a peer ended: the signal, or the exit code and its last words.
 ending() {
   local code=${exit_code[$1]}
   if ((code > 128)); then
     printf 'killed by SIG%s' "$(kill -l "$code")"
   else
     printf 'exit code %s' "$code"
-    sed -n '$s/^/: /p' "$directory/$1.err"
+    sed -n '$s/^/: /p' "$directory/${name[$1]}.err"
   fi
 }
 
-# handle_event PEER LINE. Whatever people wrote stands in the line with its quotes escaped, and matches none of this.
+# handle_event PEER LINE
 handle_event() {
-  local name=$1 line=$2 member epoch
-  [[ $line =~ \"event\":\"([a-z]+)\" ]] || return 0
+  [[ $2 =~ $EVENT_FIELD ]] || return 0
   case ${BASH_REMATCH[1]} in
-    ready)
-      is_ready[$name]=yes
-      while [[ $line =~ \"id\":\"([0-9a-f-]+)\" ]]; do
-        lists["$name/${BASH_REMATCH[1]}"]=yes
-        line=${line#*"${BASH_REMATCH[0]}"}
-      done
-      ;;
-    joined)
-      id_in "$line"
-      member=$REPLY
-      lists["$name/$member"]=yes
-      text_in "$line" name
-      name_of[$member]=$REPLY
-      # First of all a peer tells of its own joining.
-      id[$name]=${id[$name]:-$member}
-      if [[ ${presence[$member]:-} != here ]] && is_reporter "$name"; then
-        presence[$member]=here
-        [[ -n ${tries[$REPLY]:-} ]] || report "$REPLY joins"
-      fi
-      ;;
-    left)
-      id_in "$line"
-      member=$REPLY
-      lists["$name/$member"]=''
-      if [[ ${presence[$member]:-} == here ]] && is_reporter "$name"; then
-        notice_the_ended
-        tell_loss "$member" "$line"
-      fi
-      ;;
-    leader)
-      seat[$name]=''
-      [[ $line =~ \"epoch\":([0-9]+) ]] || return 0
-      epoch=${BASH_REMATCH[1]}
-      id_in "$line"
-      [[ -n $REPLY ]] || return 0
-      member=$REPLY
-      seat[$name]="$epoch $member"
-      if ((epoch > told_epoch)) || { ((epoch == told_epoch)) && [[ $member > $told_id ]]; }; then
-        tell_leader "$epoch" "$member" "$line"
-      fi
-      ;;
+    ready) handle_ready "$@" ;;
+    joined) handle_joined "$@" ;;
+    left) handle_left "$@" ;;
+    leader) handle_leader "$@" ;;
   esac
 }
 
-tell_leader() {
-  local reason
-  told_epoch=$1 told_id=$2
-  text_in "$3" reason
-  reason=$REPLY
-  text_in "$3" name
-  name_of[$told_id]=$REPLY
-  report "$REPLY leads (epoch $told_epoch): $reason"
+# The event `ready` lists the members that were there when the peer was admitted.
+handle_ready() {
+  local peer=$1 rest=$2
+  is_ready[peer]=yes
+  while [[ $rest =~ $ID_FIELD ]]; do
+    listed[peer]+=" ${BASH_REMATCH[1]}"
+    rest=${rest#*"${BASH_REMATCH[0]}"}
+  done
 }
 
-tell_loss() {
-  local member=$1 reason
-  [[ ${presence[$member]} == here ]] || return 0
-  presence[$member]=gone
-  text_in "$2" reason
+handle_joined() {
+  local peer=$1 line=$2 member
+  id_in "$line"
+  member=$REPLY
+  listed[peer]+=" $member"
+  # First of all a peer tells of its own joining.
+  id[peer]=${id[peer]:-$member}
+  if ! contains "$present" "$member" && is_reporter "$peer"; then
+    present+=" $member"
+    text_in "$line" name
+    is_being_replaced "$REPLY" || report "$REPLY joins"
+  fi
+}
+
+handle_left() {
+  local peer=$1 line=$2 member reason
+  id_in "$line"
+  member=$REPLY
+  listed[peer]=${listed[peer]// $member/}
+  is_reporter "$peer" || return 0
+  # If the member was one of the peers and its process has ended, that says more than the event does.
+  notice_the_ended
+  contains "$present" "$member" || return 0
+  present=${present/ $member/}
+  text_in "$line" reason
   reason=$REPLY
+  text_in "$line" name
   if [[ $reason == left ]]; then
-    report "${name_of[$member]:-$member} left"
+    report "$REPLY left"
   else
-    report "${name_of[$member]:-$member} is lost: it cannot be reached"
+    report "$REPLY is lost: it cannot be reached"
+  fi
+}
+
+handle_leader() {
+  local peer=$1 line=$2 member epoch
+  seat[peer]='' leader_name[peer]=''
+  [[ $line =~ $EPOCH_FIELD ]] || return 0
+  epoch=${BASH_REMATCH[1]}
+  id_in "$line"
+  member=$REPLY
+  [[ -n $member ]] || return 0
+  text_in "$line" name
+  seat[peer]="$epoch $member" leader_name[peer]=$REPLY
+  # Every peer reports each leader, and some do so late. The user is told only of one that is newer than the last.
+  if ((epoch > told_epoch)) || { ((epoch == told_epoch)) && [[ $member > $told_id ]]; }; then
+    told_epoch=$epoch told_id=$member
+    text_in "$line" reason
+    report "${leader_name[peer]} leads (epoch $epoch): $REPLY"
   fi
 }
 
@@ -439,10 +475,10 @@ tell_loss() {
 # not at the same time, and one that hung believes for a while that the others did.
 is_reporter() {
   local other first=''
-  for other in "${peers[@]}"; do
+  for other in "${!name[@]}"; do
     is_alive "$other" || continue
     first=${first:-$other}
-    if [[ -n $told_id && ${id[$other]} == "$told_id" ]]; then
+    if [[ -n $told_id && ${id[other]} == "$told_id" ]]; then
       [[ $other == "$1" ]]
       return
     fi
@@ -452,7 +488,7 @@ is_reporter() {
 
 # Sets REPLY to the first id in a line, or to nothing.
 id_in() {
-  if [[ $1 =~ \"id\":\"([0-9a-f-]+)\" ]]; then REPLY=${BASH_REMATCH[1]}; else REPLY=''; fi
+  if [[ $1 =~ $ID_FIELD ]]; then REPLY=${BASH_REMATCH[1]}; else REPLY=''; fi
 }
 
 # Sets REPLY to the text of a field, or to nothing.
@@ -467,7 +503,7 @@ report() {
 }
 
 tell() {
-  printf '%(%T)T  %s\n' -1 "$1"
+  printf '%s  %s\n' "$(date +%T)" "$1"
 }
 
 # `read -t` would save a process, but bash 5.2 can crash if a trap interrupts it, which leaves the peers running.
@@ -488,7 +524,7 @@ finish() {
   done
   signal_children KILL
   wait 2>/dev/null
-  if ((code != 0)) && [[ -s $directory/bash.err ]]; then cat "$directory/bash.err" >&"$errors"; fi
+  if ((code != 0)) && [[ -s $directory/bash.err ]]; then cat "$directory/bash.err" >&3; fi
   rm -rf "$directory" ${invitations:+"$invitations"}
   exit "$code"
 }

@@ -28,7 +28,6 @@ fn it_starts_a_mesh_and_a_signal_to_it_alone_ends_all() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_line_it_prints_lets_somebody_join() {
     let mesh = spawn_mesh(&["2", "--base-port", &ports::free_row(2).to_string()]);
     let join = mesh.line("how to join", |line| line.contains("--leader"));
@@ -39,7 +38,6 @@ fn the_line_it_prints_lets_somebody_join() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_port_that_is_taken_is_passed_over() {
     let base = ports::free_row(3);
     let _taken = std::net::TcpListener::bind(("127.0.0.1", base)).unwrap();
@@ -66,7 +64,6 @@ fn a_peer_that_is_killed_is_told_of_and_the_rest_stays() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn it_kills_the_leader_again_and_again_if_asked() {
     let base = ports::free_row(3).to_string();
     let mesh = spawn_mesh(&["3", "--base-port", &base, "--kill-leader", "1"]);
@@ -79,7 +76,6 @@ fn it_kills_the_leader_again_and_again_if_asked() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn it_says_how_it_is_used() {
     let outcome = run(&["--help"]);
     let text = outcome.stdout.join("\n");
@@ -91,7 +87,6 @@ fn it_says_how_it_is_used() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn wrong_arguments_end_it_with_2_and_one_line() {
     let wrong: [&[&str]; 9] = [
         &[],
@@ -111,7 +106,6 @@ fn wrong_arguments_end_it_with_2_and_one_line() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn when_the_ports_run_out_it_says_so_and_leaves_nothing_behind() {
     let outcome = run(&["3", "--base-port", "65535"]);
     assert_eq!(outcome.code, 1, "{outcome:?}");

@@ -1,9 +1,11 @@
 //! Joining the mesh of `scripts/spawn_mesh.sh` with nothing but its address.
 
 use std::fs::{self, Permissions};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
+use std::thread;
 use std::time::Duration;
 
 use mesh_tests::places::eventually_within;
@@ -52,6 +54,7 @@ fn follow_the_readme(prebuilt: Option<&Path>) {
     let mesh = script::start(&mut typed(&format!("exec {}", line("scripts/spawn_mesh.sh 5"))));
     until_built(&mesh);
     mesh.line("the table", |line| line.contains("Ctrl-C"));
+    assert!(!mesh.stdout().concat().contains("is taken"));
     let peers = table(&mesh);
     assert_eq!(peers.iter().map(|peer| peer.port).collect::<Vec<_>>(), [8000, 8002, 8003, 8004, 8005]);
     let through_cargo = "cargo run -p node --";
@@ -70,6 +73,23 @@ fn follow_the_readme(prebuilt: Option<&Path>) {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn the_script_says_when_the_readme_s_port_is_taken() {
+    let Some(network) = Network::of(["laptop"]) else { return };
+    let take_port = || {
+        network.enter("laptop").unwrap();
+        TcpListener::bind(("127.0.0.1", 8000)).unwrap()
+    };
+    let _taken = thread::scope(|scope| scope.spawn(take_port).join().unwrap());
+    let user = User::new();
+    let [ip, within @ ..] = network.within("laptop");
+    let mut command = user.program(ip);
+    command.args(within).arg(program::root().join("scripts/spawn_mesh.sh")).arg("1").env("MESH_NODE", program::node());
+    let mesh = script::start(&mut command);
+    let notice = mesh.line("the notice", |line| line.contains("Port 8000 is taken"));
+    assert!(notice.contains("--leader localhost:8002"), "{notice}");
+}
+
+#[test]
 fn the_invitation_is_only_for_its_user_and_for_members_without_a_group_of_their_own() {
     let user = User::new();
     let (_mesh, port) = spawn_mesh(&user, ports::free_row(2));
@@ -89,7 +109,6 @@ fn the_invitation_is_only_for_its_user_and_for_members_without_a_group_of_their_
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_same_command_works_before_the_mesh_is_up_and_after_its_first_peer_has_died() {
     let user = User::new();
     let port = ports::free_row(2);
@@ -105,7 +124,6 @@ fn the_same_command_works_before_the_mesh_is_up_and_after_its_first_peer_has_die
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_stale_invitation_changes_nothing() {
     let user = User::new();
     let (mesh, port) = spawn_mesh(&user, ports::free_row(2));
