@@ -147,7 +147,7 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
     let (partial, unwritable) = (partial(path), |error| BackupError::Write(path.into(), error));
     let file = crate::platform::private_file().write(true).create_new(true).open(&partial).map_err(unwritable)?;
     let publish = || {
-        file.sync_all()?;
+        crate::platform::sync_file(&file)?;
         // Unlike a rename, a link never replaces a file. Some file systems have no links.
         match fs::hard_link(&partial, path) {
             Ok(()) => fs::remove_file(&partial)?,

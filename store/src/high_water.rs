@@ -18,7 +18,7 @@ use std::time::Duration;
 use fnv::FnvHasher;
 use overlay::PeerId;
 
-use crate::platform::{sync_directory, write_at_start};
+use crate::platform::{sync_content, sync_directory, write_at_start};
 
 /// The time from a change of the mark to its sync. One sync covers all commits meanwhile.
 const SYNC_DELAY: Duration = Duration::from_millis(800);
@@ -94,7 +94,7 @@ impl HighWaterFile {
         let found = HighWater::read(path)?;
         let file = mark.write_to(path)?;
         if found != Some(mark) {
-            file.sync_data()?;
+            sync_content(&file)?;
         }
         if found.is_none_or(|found| found.id != mark.id) {
             sync_directory(&path.with_file_name("."))?;
@@ -122,7 +122,7 @@ impl HighWaterFile {
         let file = state.mark.write_to(&self.0.path)?;
         state.file = file.clone();
         drop(state);
-        file.sync_data()?;
+        sync_content(&file)?;
         sync_directory(&self.0.path.with_file_name("."))?;
         Ok(true)
     }
@@ -142,7 +142,7 @@ impl HighWaterFile {
             }
             let file = state.file.clone();
             drop(state);
-            if let Err(error) = file.sync_data() {
+            if let Err(error) = sync_content(&file) {
                 tracing::debug!(%error, "the mark beside the database was not synced");
             }
         }

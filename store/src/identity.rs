@@ -28,7 +28,7 @@ pub(super) fn write(path: &Path, identity: &Identity) -> io::Result<()> {
     }
     let mut file = platform::private_file().write(true).create_new(true).open(&new)?;
     file.write_all(identity.to_text().as_bytes()).and_then(|()| file.write_all(b"\n"))?;
-    file.sync_all()?;
+    platform::sync_file(&file)?;
     fs::rename(&new, path)?;
     path.parent().map_or(Ok(()), platform::sync_directory)
 }

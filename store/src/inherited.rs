@@ -11,7 +11,7 @@ use std::thread;
 use tracing::warn;
 
 use super::files::Files;
-use crate::platform::sync_directory;
+use crate::platform::{sync_directory, sync_file};
 
 /// Syncs the directory and its own name, the database and its mark, the keys, the snapshots, and the names in `files`.
 /// The contents of those could take long, and other members have copies.
@@ -51,7 +51,8 @@ fn sync_if_present(path: &Path) -> io::Result<()> {
         Ok(found) if found.is_dir() => sync_directory(path),
         // Windows syncs only files that are open for writing.
         Ok(found) if found.is_file() => {
-            File::options().write(true).open(path).or_else(|_| File::open(path))?.sync_all()
+            let file = File::options().write(true).open(path).or_else(|_| File::open(path))?;
+            sync_file(&file)
         }
         _ => Ok(()),
     }

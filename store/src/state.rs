@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use group::service::Position;
 use tracing::error;
 
-use crate::platform::sync_directory;
+use crate::platform::{sync_directory, sync_file};
 
 const MARK: &[u8] = b"folkmoot state 1\n";
 const HASH_BYTES: u64 = blake3::OUT_LEN as u64;
@@ -123,7 +123,7 @@ impl States {
     ///
     /// The disk fails, or the draft is damaged. The earlier snapshot then stays.
     pub fn publish(&self, draft: Draft) -> io::Result<StateFile> {
-        draft.file.sync_all()?;
+        sync_file(&draft.file)?;
         let state = StateFile::verify(draft.file.try_clone()?)?;
         let hash = u64::from_be_bytes(*state.position.hash().bytes().first_chunk().expect("a hash has 32 bytes"));
         let path = self.0.join(format!("{:020}-{hash:016x}.snapshot", state.position.index()));

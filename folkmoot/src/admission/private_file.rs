@@ -8,7 +8,7 @@ use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use secure::Zeroizing;
-use store::platform::{private_file, sync_directory};
+use store::platform::{private_file, sync_directory, sync_file};
 use thiserror::Error;
 
 use crate::admission::input;
@@ -191,7 +191,7 @@ fn link_whole(path: &Path, text: &str) -> io::Result<()> {
     let beside = path.with_file_name(format!(".{:016x}.unfinished", rand::random::<u64>()));
     let mut file = private_file().write(true).create_new(true).open(&beside)?;
     let linked =
-        file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).and_then(|()| fs::hard_link(&beside, path));
+        file.write_all(text.as_bytes()).and_then(|()| sync_file(&file)).and_then(|()| fs::hard_link(&beside, path));
     drop(file);
     let _ = fs::remove_file(&beside);
     linked
@@ -223,7 +223,7 @@ fn write_beside(path: &Path, beside: &Path, text: &str) -> io::Result<()> {
     let mut file = private_file().write(true).create_new(true).open(beside)?;
     platform::copy_access(&before, &file)?;
     file.write_all(text.as_bytes())?;
-    file.sync_all()?;
+    sync_file(&file)?;
     fs::rename(beside, path)?;
     let folder = path.parent().unwrap_or(Path::new("/"));
     sync_directory(folder)

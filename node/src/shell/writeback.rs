@@ -5,6 +5,8 @@ use std::io::{self, Write as _};
 use std::sync::mpsc::{self, SyncSender};
 use std::thread::{self, JoinHandle};
 
+use store::platform::sync_content;
+
 /// The bytes between two syncs.
 const SYNC_BYTES: usize = 8 << 20;
 
@@ -19,7 +21,7 @@ impl<'a> Writeback<'a> {
     pub(super) fn new(file: &'a File) -> io::Result<Self> {
         let (requests, requested) = mpsc::sync_channel(1);
         let same = file.try_clone()?;
-        let syncer = thread::Builder::new().spawn(move || requested.iter().try_for_each(|()| same.sync_data()))?;
+        let syncer = thread::Builder::new().spawn(move || requested.iter().try_for_each(|()| sync_content(&same)))?;
         Ok(Self { file, unsynced: 0, requests, syncer })
     }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use chat::FileId;
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest};
 
-use crate::platform::{private_file, sync_directory};
+use crate::platform::{private_file, sync_directory, sync_file};
 
 /// A folder of shared files. Each is named by its id, which is a hash of its content, so backups can share one folder.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ impl FileFolder {
         let partial = self.0.join(".folkmoot.part");
         let _ = fs::remove_file(&partial);
         let mut file = private_file().write(true).create_new(true).open(&partial)?;
-        let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&partial, path));
+        let written = file.write_all(bytes).and_then(|()| sync_file(&file)).and_then(|()| fs::rename(&partial, path));
         written.inspect_err(|_| _ = fs::remove_file(&partial))
     }
 

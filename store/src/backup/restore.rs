@@ -15,7 +15,7 @@ use super::FileFolder;
 use crate::error::Unusable;
 use crate::files::Files;
 use crate::lock::{DirectoryLock, LockError};
-use crate::platform::{create_private_directory, inherit_owner, private_file, sync_directory};
+use crate::platform::{create_private_directory, inherit_owner, private_file, sync_directory, sync_file};
 
 const PLACEHOLDER: &[u8] = b"A restore of this directory has not finished. Run `folkmoot restore` again.\n";
 
@@ -128,7 +128,7 @@ impl Restore {
     }
 
     fn publish_staged(&self) -> io::Result<()> {
-        File::options().write(true).open(self.staged())?.sync_all()?;
+        sync_file(&File::options().write(true).open(self.staged())?)?;
         fs::rename(self.staged(), self.files.history())?;
         sync_directory(&self.files.directory)
     }

@@ -37,7 +37,37 @@ pub fn create_private_directory(path: &Path) -> io::Result<()> {
 ///
 /// The directory cannot be opened, or the disk fails.
 pub fn sync_directory(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
+    sync_file(&File::open(path)?)
+}
+
+/// Makes the content and the metadata of a file survive a loss of power. Use it in place of [`File::sync_all`].
+///
+/// # Errors
+///
+/// The disk fails or is full.
+pub fn sync_file(file: &File) -> io::Result<()> {
+    or_plain_fsync(file, file.sync_all())
+}
+
+/// Makes the content of a file survive a loss of power. Use it in place of [`File::sync_data`].
+///
+/// # Errors
+///
+/// The disk fails or is full.
+pub fn sync_content(file: &File) -> io::Result<()> {
+    or_plain_fsync(file, file.sync_data())
+}
+
+/// Repeats a sync as a plain `fsync` if the file system does not support the first kind.
+///
+/// On macOS, the standard library syncs with `F_FULLFSYNC`, which SMB, WebDAV and ZFS refuse, each with an error of its
+/// own. Any other error stands: the system reports lost data only once, so a second sync could succeed falsely.
+fn or_plain_fsync(file: &File, first: io::Result<()>) -> io::Result<()> {
+    let error = first.as_ref().err().and_then(Errno::from_io_error);
+    match error {
+        Some(Errno::NOTSUP | Errno::INVAL | Errno::NOTTY) => Ok(rustix::fs::fsync(file)?),
+        _ => first,
+    }
 }
 
 /// Raises the limit of open files as far as possible, and returns it unless there is none.

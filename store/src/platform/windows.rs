@@ -12,7 +12,11 @@ pub(crate) const NULL_DEVICE: &str = "NUL";
 
 const FILE_FLAG_BACKUP_SEMANTICS: u32 = 0x0200_0000;
 const FILE_FLAG_OPEN_REPARSE_POINT: u32 = 0x0020_0000;
+const ERROR_INVALID_FUNCTION: i32 = 1;
 const ERROR_TOO_MANY_OPEN_FILES: i32 = 4;
+const ERROR_ACCESS_DENIED: i32 = 5;
+const ERROR_NOT_SUPPORTED: i32 = 50;
+const ERROR_INVALID_PARAMETER: i32 = 87;
 const WSAEMFILE: i32 = 10_024;
 
 /// Returns the options for a file that is as private as its directory.
@@ -33,10 +37,37 @@ pub fn create_private_directory(path: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// There is no such directory.
+/// There is no such directory, or the disk fails.
 pub fn sync_directory(path: &Path) -> io::Result<()> {
     let opened = OpenOptions::new().write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS).open(path);
-    opened.and_then(|directory| directory.sync_all()).or_else(|_| fs::metadata(path).map(drop))
+    let Ok(directory) = opened else {
+        // The user may write files there without having the right to change the directory itself.
+        return fs::metadata(path).map(drop);
+    };
+    let Err(error) = directory.sync_all() else { return Ok(()) };
+    match error.raw_os_error() {
+        // Network shares and some other file systems cannot flush a directory.
+        Some(ERROR_INVALID_FUNCTION | ERROR_ACCESS_DENIED | ERROR_NOT_SUPPORTED | ERROR_INVALID_PARAMETER) => Ok(()),
+        _ => Err(error),
+    }
+}
+
+/// Makes the content and the metadata of a file survive a loss of power.
+///
+/// # Errors
+///
+/// The disk fails or is full.
+pub fn sync_file(file: &File) -> io::Result<()> {
+    file.sync_all()
+}
+
+/// Makes the content of a file survive a loss of power.
+///
+/// # Errors
+///
+/// The disk fails or is full.
+pub fn sync_content(file: &File) -> io::Result<()> {
+    file.sync_data()
 }
 
 /// Returns the limit of open files: there is none.

@@ -329,11 +329,14 @@ impl Drop for Turn {
 
 /// Moves a fetched file from its `partial` path to its final one, where it survives a loss of power.
 pub fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Result<()> {
-    part.sync_all()?;
+    store::platform::sync_file(part)?;
     fs::rename(partial, path)?;
-    // The user may have chosen a directory that cannot be read or synced. The file is whole all the same.
-    let _ = store::platform::sync_directory(&path.with_file_name("."));
-    Ok(())
+    let Err(error) = store::platform::sync_directory(&path.with_file_name(".")) else { return Ok(()) };
+    match error.kind() {
+        // The user may have chosen a directory that cannot be read, or a file system that has no syncs for directories.
+        io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported => Ok(()),
+        _ => Err(error),
+    }
 }
 
 /// Returns true if a path has the wanted file, and false if it has nothing that would be lost. `is_wanted` gets the size

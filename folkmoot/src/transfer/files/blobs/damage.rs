@@ -41,5 +41,5 @@ fn mend(path: &Path, manifest: &[u8]) -> io::Result<()> {
     let mut file = open_private(path)?;
     file.write_all(manifest)?;
     file.set_len(manifest.len() as u64)?;
-    file.sync_all()
+    store::platform::sync_file(&file)
 }

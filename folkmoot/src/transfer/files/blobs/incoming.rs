@@ -92,7 +92,8 @@ impl<'a> Incoming<'a> {
         let (id, mut hashes) = (manifest.id(), open_private(&path(manifest.id(), ".manifest")?)?);
         let encoded = manifest.encode();
         hashes.write_all(&encoded).and_then(|()| hashes.set_len(encoded.len() as u64))?;
-        hashes.sync_all().and_then(|()| part.sync_all())?;
+        store::platform::sync_file(&hashes)?;
+        store::platform::sync_file(part)?;
         fs::rename(path(self.name, ".part")?, path(id, "")?)?;
         let _ = fs::remove_file(path(id, ".expired")?);
         let _ = fs::remove_file(path(id, ".damaged")?);
