@@ -19,15 +19,15 @@ pub(super) struct Connection {
 impl Connection {
     pub(super) fn open(path: &Path) -> io::Result<Self> {
         let stream = socket::connect(path)?;
-        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        unless_closed(stream.set_read_timeout(Some(ANSWER_TIMEOUT)))?;
         Ok(Self { stream, path: path.into(), is_watched: false })
     }
 
     /// From now on, every read and write waits for as long as the member answers on another connection.
     pub(super) fn watch(&mut self) -> io::Result<()> {
         self.is_watched = true;
-        self.stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        self.stream.set_write_timeout(Some(ANSWER_TIMEOUT))
+        unless_closed(self.stream.set_read_timeout(Some(ANSWER_TIMEOUT)))?;
+        unless_closed(self.stream.set_write_timeout(Some(ANSWER_TIMEOUT)))
     }
 
     /// Lets [`set_read_timeout`](Self::set_read_timeout) take effect again.
@@ -45,7 +45,7 @@ impl Connection {
 
     /// Limits the following reads, unless the connection is watched.
     pub(super) fn set_read_timeout(&self, limit: Option<Duration>) -> io::Result<()> {
-        if self.is_watched { Ok(()) } else { self.stream.set_read_timeout(limit) }
+        if self.is_watched { Ok(()) } else { unless_closed(self.stream.set_read_timeout(limit)) }
     }
 
     fn patiently(&mut self, mut attempt: impl FnMut(&mut UnixStream) -> io::Result<usize>) -> io::Result<usize> {
@@ -61,6 +61,15 @@ impl Connection {
                 outcome => return outcome,
             }
         }
+    }
+}
+
+/// Takes the result of setting a timeout, and drops the error with which macOS refuses that once the member has closed the
+/// connection. Its last lines are still there to be read, and nothing can block any longer.
+fn unless_closed(result: io::Result<()>) -> io::Result<()> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(()),
+        other => other,
     }
 }
 

@@ -11,7 +11,6 @@ use rustix::process::Signal;
 use serde_json::json;
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_peer_whose_stdout_is_closed_leaves() {
     let mesh = Cluster::of(["alice"]);
     let bob = Process::start_unread("bob", &mut mesh.through_first("bob").json());

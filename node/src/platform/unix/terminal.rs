@@ -5,6 +5,7 @@ use std::os::fd::AsFd;
 
 use nix::sys::signal::{SIGINT, SIGWINCH, SigSet};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{FileType, fstat};
 use rustix::io::Errno;
 use rustix::stdio::{stdin, stdout};
 use rustix::termios::{
@@ -152,12 +153,16 @@ fn write_all(file: impl AsFd, mut bytes: &[u8]) -> io::Result<()> {
 
 /// Waits until somebody closes the other end of a pipe or socket. Returns false if the system cannot report that.
 fn wait_until_closed(file: impl AsFd) -> bool {
+    // Linux reports the end without being asked, but macOS watches nothing unless it is asked for an event. There, `HUP`
+    // on a socket would also mean that the other end has merely stopped writing, so only pipes ask for it.
+    let is_pipe = fstat(&file).is_ok_and(|found| FileType::from_raw_mode(found.st_mode) == FileType::Fifo);
+    let wanted = if is_pipe { PollFlags::HUP } else { PollFlags::empty() };
     loop {
-        let mut watched = [PollFd::new(&file, PollFlags::empty())];
+        let mut watched = [PollFd::new(&file, wanted)];
         match poll(&mut watched, None) {
-            Ok(_) if watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP) => return true,
-            Ok(_) | Err(Errno::INTR) if !watched[0].revents().contains(PollFlags::NVAL) => {}
-            _ => return false,
+            Ok(_) => return watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP),
+            Err(Errno::INTR) => {}
+            Err(_) => return false,
         }
     }
 }
@@ -167,7 +172,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
     fn a_closed_pipe_is_noticed_without_a_write() {
         let (reader, writer) = io::pipe().unwrap();
         drop(reader);
