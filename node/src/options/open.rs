@@ -12,8 +12,7 @@ use super::member::{Opening, Options};
 use super::values::address;
 use crate::discovery;
 use crate::process::exit::Failure;
-use crate::settings::saved::SecretChange;
-use crate::settings::{directories, saved};
+use crate::settings::saved::{self, SecretChange};
 
 pub(super) const HELP: &str = "\
 Creates, joins or resumes a saved group. The first time, it asks for your name
@@ -79,7 +78,7 @@ impl OpenArguments {
         }
         let directory = match member.data_dir.take() {
             Some(given) => given,
-            None => directories::data()?.join(&group),
+            None => saved::directory_of(&group)?,
         };
         member.data_dir = Some(directory.clone());
         let invite_file = member.admission.invite_file.take();

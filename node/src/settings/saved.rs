@@ -88,6 +88,32 @@ impl Profile {
     }
 }
 
+/// Returns the directory in which a group is saved, or will be.
+///
+/// # Errors
+///
+/// The user has no home directory, or the directory belongs to a group whose name differs only in case.
+pub(crate) fn directory_of(group: &str) -> Result<PathBuf, Failure> {
+    let data = directories::data()?;
+    let directory = data.join(group);
+    // `crew` and `Crew` are two groups, but macOS and Windows find one folder under both names. Its canonical path has
+    // the spelling with which it was created.
+    let (Ok(real_data), Ok(real_directory)) = (data.canonicalize(), directory.canonicalize()) else {
+        return Ok(directory);
+    };
+    // A link may lead to a folder of any name on another disk.
+    let Ok(owner) = real_directory.strip_prefix(&real_data) else { return Ok(directory) };
+    let owner = owner.to_string_lossy();
+    if owner != group && owner.to_lowercase() == group.to_lowercase() {
+        return Err(Failure::Arguments(format!(
+            "{} is the folder of the group {owner}, and {group} would be another group: run `folkmoot open {owner}`, or \
+             give {group} a folder of its own with --data-dir",
+            data.join(&*owner).display()
+        )));
+    }
+    Ok(directory)
+}
+
 /// Returns the directories of the user's saved groups, without those that were never opened successfully.
 pub(crate) fn all() -> Vec<PathBuf> {
     let mut all = directories::data().map(directories::entries).unwrap_or_default();
