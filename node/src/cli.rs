@@ -1,6 +1,7 @@
 //! The program's entry point, which chooses a subcommand or a front end.
 
 use std::process::ExitCode;
+use std::thread;
 
 use folkmoot::Shortage;
 
@@ -15,6 +16,10 @@ use crate::stdio::{stderr, stdout};
 use crate::{console, headless, json, notify, platform, session, shell, start, web};
 
 const LOG_TARGET: &str = "node::cli";
+
+/// The size of the stack on which a member starts and its front end runs. An unoptimised build needs more than 1 MiB,
+/// which is all that Windows gives the main thread. This is what Linux and macOS usually give it.
+const MEMBER_STACK_BYTES: usize = 8 << 20;
 
 /// Runs the program with the arguments and environment of this process.
 pub fn main() -> ExitCode {
@@ -56,11 +61,19 @@ fn prepare() -> Result<(), Failure> {
     platform::process::prepare().map_err(|source| Failure::System { what: "block signals", source })
 }
 
-fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
+fn run_member(options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
+    // Signals are blocked before the next thread starts, so that they are blocked in all threads.
     prepare()?;
     if options.mode == Mode::Console && console::terminal::is_present() {
         platform::terminal::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
     }
+    let builder = thread::Builder::new().name("front end".into()).stack_size(MEMBER_STACK_BYTES);
+    let front_end = builder.spawn(move || run_front_end(options, job)).map_err(Failure::no_thread)?;
+    front_end.join().expect("a panic ends the whole process")
+}
+
+/// Starts a member, and runs the chosen front end until the member has left.
+fn run_front_end(mut options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
     diagnostics::start(options.verbosity, options.wants_colours());
     options.warnings.iter().for_each(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
     Shortage::check()?;
