@@ -366,7 +366,8 @@ async fn member_at(addresses: &[SocketAddr], me: Option<PeerId>, config: &Config
 }
 
 fn unreachable(why: &str) -> String {
-    format!("a member of the group announces itself, but cannot be reached ({why}): look at its firewall")
+    let advice = crate::platform::socket::UNREACHABLE_ADVICE;
+    format!("a member of the group announces itself, but cannot be reached ({why}): {advice}")
 }
 
 /// Returns the tags by which members of the group recognise each other's announcements. Strangers learn nothing from

@@ -13,6 +13,13 @@ use transport::runtime;
 /// The longest `TMPDIR` below which the path of a socket still fits into 104 bytes. `scripts/spawn_mesh.sh` has it too.
 const MAX_TMPDIR_BYTES: usize = 60;
 
+/// What to do about a neighbour that cannot be reached. Without its permission, macOS says "No route to host".
+pub(crate) const UNREACHABLE_ADVICE: &str = if cfg!(target_os = "macos") {
+    "allow your terminal in System Settings > Privacy & Security > Local Network, or look at that member's firewall"
+} else {
+    "look at its firewall"
+};
+
 /// Why there is no [`directory`], and the remedy.
 pub(crate) const NO_DIRECTORY: &str = "no such member was found: start `folkmoot open GROUP` or `folkmoot dev`; since \
     XDG_RUNTIME_DIR names no directory, any other member needs --config FILE or --control PATH, both at its start and here";

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 
 use transport::runtime::UnixListener;
 
+/// What to do about a neighbour that cannot be reached.
+pub(crate) const UNREACHABLE_ADVICE: &str = "look at its firewall";
+
 /// Why there is no [`directory`], and the remedy.
 pub(crate) const NO_DIRECTORY: &str =
     "Windows has no control socket: use the member's console, --json or --web instead";
