@@ -122,3 +122,20 @@ fn a_windows_member_joins_takes_the_lead_and_keeps_its_history() {
     console.write(b"@calc 6*7\r\n");
     console.line("the answer", |line| line.contains("42"));
 }
+
+#[test]
+fn a_windows_member_shows_local_times() {
+    let (wine, mesh) = (Wine::start(), Cluster::empty());
+    let hour_in_tokyo = || {
+        let date = Outcome::of("date", Command::new("date").env("TZ", "Asia/Tokyo").arg("+%F %H:"));
+        date.expect_success("date").trim().to_owned()
+    };
+    let launch = mesh.launch("alice").using(&wine.program()).env("TZ", "Asia/Tokyo");
+    let alice = Process::spawn("alice", &mut launch.command());
+    let before = hour_in_tokyo();
+    alice.write(b"@topic the weather\r\n");
+    alice.line("the new topic", |line| line.contains("the weather"));
+    alice.write(b"@topic\r\n");
+    let after = hour_in_tokyo();
+    alice.line("the topic's time", |line| line.contains(&before) || line.contains(&after));
+}
