@@ -18,6 +18,7 @@ mod load;
 mod locks;
 mod observers;
 mod one_at_a_time;
+mod other_systems;
 mod outages;
 mod power;
 mod preload;

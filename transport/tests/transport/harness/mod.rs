@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use overlay::{Address, Class, Farewell, Incarnation, PeerId, Unreachable};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use secure::Identity;
 use transport::runtime::{block_on, timeout};
 use transport::{Config, Event, Events, Mesh, SendError};
@@ -64,10 +65,17 @@ pub fn config(n: u128) -> Config {
 fn on_unused_port<T, E: Debug>(listen: impl Fn(SocketAddr) -> Result<T, E>) -> T {
     const RETRIES: usize = 100;
     static TRIED: AtomicU16 = AtomicU16::new(0);
+    raise_file_limit();
     // Each process has its own block, below the ports that the system hands out.
     let first = 10_000 + (std::process::id() % 20) as u16 * 1_000;
     let attempt = || listen(([127, 0, 0, 1], first + TRIED.fetch_add(1, Ordering::Relaxed)).into());
     (0..RETRIES).find_map(|_| attempt().ok()).unwrap_or_else(|| attempt().unwrap())
+}
+
+/// Makes room for the sockets of all tests. A Mac's shell allows only 256 open files, and its system refuses over 10,240.
+fn raise_file_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum.or(Some(10_240)), ..limit });
 }
 
 /// A mesh, its events, and all that were seen.
