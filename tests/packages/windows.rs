@@ -127,15 +127,21 @@ fn a_windows_member_joins_takes_the_lead_and_keeps_its_history() {
 fn a_windows_member_shows_local_times() {
     let (wine, mesh) = (Wine::start(), Cluster::empty());
     let hour_in_tokyo = || {
-        let date = Outcome::of("date", Command::new("date").env("TZ", "Asia/Tokyo").arg("+%F %H:"));
+        let date = Outcome::of("date", Command::new("date").env("TZ", "Asia/Tokyo").arg("+%H"));
         date.expect_success("date").trim().to_owned()
     };
     let launch = mesh.launch("alice").using(&wine.program()).env("TZ", "Asia/Tokyo");
-    let alice = Process::spawn("alice", &mut launch.command());
+    // Only a terminal gets local times.
+    let mut command = launch.command();
+    command.env("TERM", "xterm");
+    let mut alice = rexpect::session::spawn_command(command, Some(30_000)).unwrap();
+    alice.exp_string("alice>").unwrap();
     let before = hour_in_tokyo();
-    alice.write(b"@topic the weather\r\n");
-    alice.line("the new topic", |line| line.contains("the weather"));
-    alice.write(b"@topic\r\n");
-    let after = hour_in_tokyo();
-    alice.line("the topic's time", |line| line.contains(&before) || line.contains(&after));
+    alice.send("@topic weather\r").unwrap();
+    alice.flush().unwrap();
+    alice.exp_string("topic:").unwrap();
+    alice.send("@topic\r").unwrap();
+    alice.flush().unwrap();
+    let (_, time) = alice.exp_regex(r"\d\d:\d\d\)").unwrap();
+    assert!(time.starts_with(&before) || time.starts_with(&hour_in_tokyo()), "{time} is not {before} in Tokyo");
 }
