@@ -204,7 +204,7 @@ follow_events() {
 
 # start PEER: starts it on the port that is noted for it. It joins through all the others that live.
 start() {
-  local peer=$1 other
+  local peer=$1 other is_founder=yes
   local files=$directory/${name[peer]}
   local -a options
   options=(--headless --json --control none --name "${name[peer]}" --group "$group" --secret-file "$directory/secret"
@@ -212,8 +212,11 @@ start() {
   for other in "${!name[@]}"; do
     if ((other != peer)) && [[ -n ${is_ready[other]} ]] && is_alive "$other"; then
       options+=(--leader "127.0.0.1:${port[other]}")
+      is_founder=''
     fi
   done
+  # A new group counts its epochs from the start.
+  if [[ -n $is_founder ]]; then told_epoch=-1; fi
   id[peer]='' seat[peer]='' listed[peer]='' partial[peer]='' is_ready[peer]='' exit_code[peer]=''
   # The file may still end with events of this peer's last run.
   while read -r -u $((FIRST_DESCRIPTOR + peer)); do :; done
