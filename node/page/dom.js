@@ -131,6 +131,9 @@ export async function modal(dialog) {
   return dialog.returnValue;
 }
 
+/** True until the open question has its answer. That comes a moment after its dialog has closed. */
+let isAsking = false;
+
 /**
  * Asks a question, or only shows something if there is no `yes`. Resolves to true if the person agrees.
  * @param {string} title
@@ -141,12 +144,17 @@ export async function modal(dialog) {
 export async function ask(title, content, yes = '', { enterAgrees = false } = {}) {
   const dialog = find(HTMLDialogElement, '#ask');
   // A question that comes late, such as after reading a file, must not share the answer to an open one.
-  while (dialog.open) await closing(dialog);
+  while (isAsking) await closing(dialog);
   $('#ask h2').textContent = title;
   $('#ask div').replaceChildren(...content);
   $('#ask .buttons .quiet').textContent = yes ? 'Cancel' : 'Close';
   Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes, autofocus: enterAgrees });
-  return (await modal(dialog)) === 'yes';
+  isAsking = true;
+  try {
+    return (await modal(dialog)) === 'yes';
+  } finally {
+    isAsking = false;
+  }
 }
 
 /**

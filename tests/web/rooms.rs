@@ -126,11 +126,24 @@ fn a_refusal_says_why_and_keeps_what_was_typed() {
     (1..100).for_each(|number| create(alice, &[&format!("room{number}")]));
     for (name, reason) in [("9 lives", "letter"), ("DB", "already"), ("more", "100")] {
         click(&browser, "#new-room");
+        browser.until("document.querySelector('#ask').open");
         browser.types("#ask [name=room]", &format!("{name}\n"));
         browser.until(&format!("document.querySelector('#ask[open] .wrong')?.textContent.includes('{reason}')"));
         assert_eq!(browser.run("return document.activeElement.value"), name);
         click(&browser, "#ask .buttons .quiet");
     }
+}
+
+#[test]
+fn a_question_right_after_a_cancelled_one_gets_its_own_answer() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    click(&browser, "#new-room");
+    // The browser reports that the first dialog has closed only after this script.
+    browser.run("document.querySelector('#ask .buttons .quiet').click(); document.querySelector('#new-room').click()");
+    browser.until("document.querySelector('#ask').open");
+    browser.types("#ask [name=room]", "db\n");
+    browser.until("location.search === '?room=db'");
 }
 
 #[test]
