@@ -1,31 +1,43 @@
-//! The id of a lock's session, which is also the handle with which its holder resumes it.
+//! Makes the id of a lock's session, which is also the secret *handle* with which its holder resumes the lock after a
+//! restart of its member.
 //!
-//! A waiter that is queued before a takeover can get the lock in both histories, with different tokens. A holder that
-//! returns shows only its handle, so that has to say in which history it was made.
+//! A *takeover* is a person's decision to go on without lost voters. It begins a new history, while the old one may go
+//! on elsewhere for a time. Suppose that Ana waits for a lock when that happens. Her session is then in the queue of
+//! both histories, and each can grant it the lock, with different fencing tokens. If she got the old history's token,
+//! she must not resume the lock in the new history as if nothing had happened.
+//!
+//! She shows only her handle, so the handle has to say in which history it was made. Its 16 bytes are therefore 12
+//! random ones, and a checksum of those and of the number of takeovers so far.
 
 use keyspace::{Fence, SessionId};
 use uuid::Uuid;
 
-/// The random part of an id. The other four bytes are a checksum of it and of the number of takeovers.
+/// The random part of an id.
 type Secret = [u8; 12];
 
-/// Returns an id for the history of this watcher. It does not follow from the ids of other sessions.
+/// Returns a new id for the history of `watcher`, the ballot of the leader that runs the sessions' timers. `seed` is
+/// random, and `counter` differs for each id.
 pub(super) fn create(seed: u64, counter: u64, watcher: Fence) -> SessionId {
+    // Whoever knows an id can act as its holder, so the hash keeps one id from giving away the others.
     let hash = blake3::derive_key("folkmoot lock session v1", Uuid::from_u64_pair(seed, counter).as_bytes());
     with_checksum(*hash.first_chunk().expect("a hash has 32 bytes"), takeovers(watcher))
 }
 
-/// Returns true if a session was created in an earlier history than its token. The ids of 0.1.3 have no checksum, and
-/// pass.
+/// Returns true if a session was created in an earlier history than the one that issued its token.
+///
+/// It looks for a match with each earlier history, rather than for a mismatch with the token's own. So the ids of
+/// version 0.1.3, which have no checksum, stay usable.
 pub(super) fn predates(id: SessionId, token: Fence) -> bool {
     let secret = *id.0.as_bytes().first_chunk().expect("an id has 16 bytes");
     (0..takeovers(token)).any(|earlier| with_checksum(secret, earlier) == id)
 }
 
+/// Returns the number of takeovers before a ballot's history, without the time stamp that shares that field.
 fn takeovers(fence: Fence) -> u64 {
     fence.regime.unstamped().number
 }
 
+/// Returns the id that consists of `secret` and four bytes of checksum.
 fn with_checksum(secret: Secret, takeovers: u64) -> SessionId {
     let hash = blake3::Hasher::new().update(&secret).update(&takeovers.to_be_bytes()).finalize();
     let mut bytes: [u8; 16] = *hash.as_bytes().first_chunk().expect("a hash has 32 bytes");

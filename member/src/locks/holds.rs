@@ -1,60 +1,65 @@
-//! The named locks that this member's callers hold or wait for. Each has a session in the lock's queue, and renews it.
+//! Keeps track of the named locks that this member's callers hold or wait for.
+//!
+//! Suppose that a script on host a asks for the lock `mail`. Its request becomes a *hold*, which goes through these
+//! steps. The caller hears of each through a [`LockEvent`] with the number of its request.
+//!
+//! 1. The hold appends a `Lock` command to the replicated log. That creates a *session* in the lock's queue, which ends
+//!    unless it is renewed within its time to live (TTL).
+//! 2. A [`Ticket`] follows that session, renews it, and says when the lock is granted or lost. If the session ends
+//!    while the caller still waits, the hold takes another ticket.
+//! 3. Once the script's work has stopped, it releases the lock, and an `Unlock` command ends the session. If the work
+//!    may still be running, the hold is *abandoned* instead, and the session is left to expire.
+//!
+//! If a's member restarts meanwhile, it forgets its holds, but the session lives on in the keyspace. The script can
+//! then *resume* the hold by showing its *handle*, which is the session's id. See decision 33 in `docs/decisions`.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use group::service::Level;
 use group::{Ended, Group, Now};
 use keyspace::reserve::Crowd;
-use keyspace::{Command, MAX_SESSIONS, MAX_TTL, Outcome, Refusal, Session, SessionId, Terms};
+use keyspace::{Command, MAX_SESSIONS, Outcome, Refusal, Session, SessionId, Terms};
 use tracing::info;
 
 use super::context::{Context, REQUEST_TIMEOUT};
 use super::handle;
-use super::renewals::{Attempt, Renewals};
+use super::renewals::{Attempt, Renewals, SessionKind};
 use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
 use crate::guards::fence_text;
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, LockEvent};
 
-/// The default TTL is at least so many of the group's timeouts, or a pause that the group sits out would end every lock.
-const TTL_TIMEOUTS: u32 = 3;
-
-/// The most holds that wait to be resumed, and the most that wait to be released. No group has as many sessions.
+/// The most handles that wait to be resumed, and the most that wait to be released. It bounds what callers with made-up
+/// handles can pile up, and is well above the limit on a group's sessions.
 const MAX_RETURNING: usize = 2 * MAX_SESSIONS;
 
-/// The terms on which a named lock is held.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct LockOptions {
-    /// How long it lasts without a renewal: from 1 s to 24 h, by default 5 s.
-    pub ttl: Duration,
-    /// How long the work may take to stop after that, for which a successor waits: up to 60 s, by default 2 s.
-    pub stop_after: Duration,
-    /// False to fail if somebody holds it. By default the caller waits its turn.
-    pub waits: bool,
-}
-
+/// The holds of all callers of this member.
 #[derive(Clone, Debug)]
 pub(crate) struct Holds {
+    /// The holds by the number of their request.
     holds: BTreeMap<u64, Hold>,
     resuming: BTreeMap<SessionId, Resumption>,
-    /// The sessions whose `Unlock` waits for a quorum or for room.
-    unwanted: Vec<SessionId>,
-    /// The releases that wait for their confirmation, each with its request and deadline.
-    releases: BTreeMap<SessionId, (u64, Instant)>,
-    /// A random number for this run, and a counter.
-    last_id: (u64, u64),
-    /// True once the waiters that an earlier run of this member left behind are out of their queues.
-    has_swept: bool,
+    /// The sessions whose `Unlock` has yet to be appended, which needs a quorum and room in the backlog.
+    to_unlock: Vec<SessionId>,
+    releases: BTreeMap<SessionId, Release>,
+    /// The random number of this run of the member from which the ids of its sessions are derived.
+    id_seed: u64,
+    /// A counter that makes each of those ids different.
+    id_counter: u64,
+    /// True once the waiters that an earlier run of this member left behind are being taken out of their queues.
+    has_dequeued_orphans: bool,
     is_leaving: bool,
 }
 
+/// One caller's request for a lock, from the asking to the release.
 #[derive(Clone, Debug)]
 struct Hold {
     terms: Terms,
+    /// False if the caller would rather fail than wait for another holder.
     waits: bool,
     asked_at: Instant,
+    /// Its place in the lock's queue, once the `Lock` command has been appended.
     ticket: Option<Ticket>,
 }
 
@@ -63,31 +68,14 @@ struct Hold {
 struct Resumption {
     request: u64,
     asked_at: Instant,
-    attempt: Attempt,
+    attempt: Option<Attempt>,
 }
 
-impl Default for LockOptions {
-    fn default() -> Self {
-        Self { ttl: Duration::from_secs(5), stop_after: Duration::from_secs(2), waits: true }
-    }
-}
-
-impl LockOptions {
-    /// Returns the defaults for a group: the TTL grows to three of its timeouts.
-    pub fn for_group(group: &Group) -> Self {
-        let usual = Self::default();
-        Self { ttl: (group.patience() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
-    }
-
-    /// Returns the terms of the session with which a member holds a lock.
-    ///
-    /// # Errors
-    ///
-    /// The lock's name is not usable, or a time is out of range.
-    pub fn terms(self, name: &str, member: &str) -> Result<Terms, Refusal> {
-        let terms = Terms { name: name.into(), member: member.into(), ttl: self.ttl, delay: self.stop_after };
-        terms.check_for_lock().map(|()| terms)
-    }
+/// A caller that waits to hear that the `Unlock` of its session is confirmed.
+#[derive(Clone, Debug)]
+struct Release {
+    request: u64,
+    deadline: Instant,
 }
 
 impl Holds {
@@ -95,18 +83,22 @@ impl Holds {
         Self {
             holds: BTreeMap::new(),
             resuming: BTreeMap::new(),
-            unwanted: Vec::new(),
+            to_unlock: Vec::new(),
             releases: BTreeMap::new(),
-            last_id: (seed, 0),
-            has_swept: false,
+            id_seed: seed,
+            id_counter: 0,
+            has_dequeued_orphans: false,
             is_leaving: false,
         }
     }
 
+    /// Takes a request for a lock. It joins the lock's queue in a later poll.
     pub(crate) fn add(&mut self, request: u64, terms: Terms, waits: bool, now: Instant) -> Result<(), LockError> {
         if self.is_leaving {
             return Err(Ended.into());
         }
+        // The limit has a reserve, so that a crowd which waits for one lock cannot shut out the callers of other locks.
+        // All holds are users of the same kind, `()`.
         let names = self.holds.values().map(|hold| ((), &hold.terms.name));
         if !Crowd::count(names, &(), &&terms.name).has_room(MAX_SESSIONS) {
             return Err(Refusal::SessionsFull.into());
@@ -115,12 +107,15 @@ impl Holds {
         Ok(())
     }
 
+    /// Takes a request to continue the hold with the handle `id`. The leader's answer to a renewal will decide it.
     pub(crate) fn resume(&mut self, request: u64, id: SessionId, now: Instant) -> Result<(), LockError> {
         if self.is_leaving {
             Err(Ended.into())
-        } else if self.unwanted.contains(&id) || self.releases.contains_key(&id) {
+        } else if self.to_unlock.contains(&id) || self.releases.contains_key(&id) {
+            // The leader might still renew the session, but its `Unlock` would then pass the lock on during the work.
             Err(LockError::StaleHandle)
         } else if self.is_in_use(id) {
+            // Two callers would work under one lock.
             Err(LockError::InUse)
         } else if self.resuming.len() >= MAX_RETURNING {
             Err(LockError::Busy)
@@ -130,58 +125,70 @@ impl Holds {
         }
     }
 
+    /// Releases the lock of a request whose work has stopped, or ends its wait.
     pub(crate) fn release(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
-        let resuming = self.resuming.iter().find(|(_, it)| it.request == request).map(|(id, _)| *id);
-        let held = self.holds.get(&request).map(|hold| hold.ticket.map(|ticket| ticket.id));
+        let resumed = self.resuming.iter().find(|(_, resumption)| resumption.request == request).map(|(id, _)| *id);
+        let hold = self.holds.get(&request);
+        let had_hold = hold.is_some();
+        let session = resumed.or(hold.and_then(Hold::session));
         self.abandon(request);
-        match resuming.or(held.flatten()) {
-            Some(id) => self.unlock(request, id, outbox, now),
-            None => outbox.extend(held.map(|_| Output::Lock(request, LockEvent::Released(true)))),
+        if let Some(id) = session {
+            self.unlock(request, id, outbox, now);
+        } else if had_hold {
+            // It is in no queue, so there is nothing to confirm.
+            outbox.push_back(Output::Lock(request, LockEvent::Released(true)));
         }
     }
 
+    /// Releases a lock by its handle, without resuming it first.
     pub(crate) fn release_earlier(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
-        if self.is_in_use(id) || self.unwanted.len() >= MAX_RETURNING {
+        // If another request uses the session, only that caller knows when its work has stopped.
+        if self.is_in_use(id) || self.to_unlock.len() >= MAX_RETURNING {
             outbox.push_back(Output::Lock(request, LockEvent::Released(false)));
         } else {
             self.unlock(request, id, outbox, now);
         }
     }
 
+    /// Forgets a request without ending its session, which expires unless somebody resumes it.
     pub(crate) fn abandon(&mut self, request: u64) {
         self.holds.remove(&request);
         self.resuming.retain(|_, resumption| resumption.request != request);
     }
 
-    /// Takes the waiters out of their queues. The holders' work may outlast the member, so their sessions stay.
+    /// Takes the waiters out of their queues, because this member leaves. The holders' work may outlast the member, so
+    /// their sessions stay.
     pub(crate) fn leave(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.is_leaving = true;
         self.holds.retain(|request, hold| {
-            let is_granted = hold.ticket.is_some_and(|ticket| ticket.is_granted());
-            if !is_granted {
-                self.unwanted.extend(hold.ticket.map(|ticket| ticket.id));
-                outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
+            if hold.is_granted() {
+                return true;
             }
-            is_granted
+            self.to_unlock.extend(hold.session());
+            outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
+            false
         });
-        self.unwanted.retain(|id| group.append_command(&Command::Unlock(*id).encode(), now).is_err());
+        self.to_unlock.retain(|id| group.append_command(&Command::Unlock(*id).encode(), now).is_err());
     }
 
+    /// Takes the outcome of any member's `Lock` command.
     pub(super) fn handle_queued(&mut self, id: SessionId, outcome: Outcome, outbox: &mut Outbox) {
-        match (self.find(id).filter(|(_, ticket, _)| ticket.phase == Phase::Sent), outcome) {
-            (Some((request, ..)), Outcome::Refused(refusal)) => {
-                if let Some(hold) = self.holds.remove(&request) {
-                    info!(lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
-                }
-                outbox.push_back(Output::Lock(request, LockEvent::Failed(refusal.into())));
-            }
-            (Some((_, ticket, _)), _) => ticket.phase = Phase::Queued,
-            (None, _) => {}
+        let Some((&request, hold)) = self.find(id) else { return };
+        let Some(ticket @ Ticket { phase: Phase::Sent, .. }) = &mut hold.ticket else { return };
+        if let Outcome::Refused(refusal) = outcome {
+            info!(lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
+            self.holds.remove(&request);
+            outbox.push_back(Output::Lock(request, LockEvent::Failed(refusal.into())));
+        } else {
+            ticket.phase = Phase::Queued;
         }
     }
 
+    /// Notes that any member's `Unlock` command has been applied.
     pub(super) fn handle_unlocked(&mut self, id: SessionId, outbox: &mut Outbox) {
-        outbox.extend(self.releases.remove(&id).map(|(request, _)| Output::Lock(request, LockEvent::Released(true))));
+        if let Some(release) = self.releases.remove(&id) {
+            outbox.push_back(Output::Lock(release.request, LockEvent::Released(true)));
+        }
     }
 
     /// Takes the leader's answer to a renewal that was `sent` at this time: the session, unless it has ended.
@@ -192,145 +199,200 @@ impl Holds {
         sent: Instant,
         cx: &mut Context<'_>,
     ) {
-        if let Some((request, ticket, ttl)) = self.find(id) {
-            let event = match session {
-                Some(_) => ticket.handle_renewed(sent, ttl, cx.now.instant),
-                None => ticket.handle_ended(),
-            };
-            if event == Some(LockEvent::Lost) {
-                self.holds[&request].log_loss("the leader says that its session has ended");
-            }
-            return cx.outbox.extend(event.map(|event| Output::Lock(request, event)));
-        }
-        let Some(&Resumption { request, asked_at, .. }) = self.resuming.get(&id) else { return };
-        // Only its own member can tell that nobody else is using a handle.
-        let own = session.filter(|session| session.terms.member == cx.group.name().as_str());
-        let event = match own.and_then(|session| Some((session.token()?, session.terms))) {
-            _ if sent < asked_at => return,
-            Some((_, terms)) if sent + terms.ttl <= cx.now.instant => return,
-            Some((token, _)) if cx.is_renumbered(token) || handle::predates(id, token) => {
-                LockEvent::Failed(LockError::StaleHandle)
-            }
-            Some((token, terms)) => {
-                info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
-                let until = sent + terms.ttl;
-                let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
-                self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
-                LockEvent::Granted(token, until)
-            }
-            None => LockEvent::Failed(LockError::StaleHandle),
+        let Some((&request, hold)) = self.find(id) else { return self.finish_resumption(id, session, sent, cx) };
+        let Some(ticket) = &mut hold.ticket else { return };
+        let event = match session {
+            Some(_) => ticket.handle_renewed(sent, hold.terms.ttl, cx.now.instant),
+            None => ticket.handle_ended(),
         };
-        self.resuming.remove(&id);
-        cx.outbox.push_back(Output::Lock(request, event));
+        if event == Some(LockEvent::Lost) {
+            hold.log_loss("the leader says that its session has ended");
+        }
+        cx.outbox.extend(event.map(|event| Output::Lock(request, event)));
     }
 
+    /// Moves every request on as far as it can go.
     pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
-        self.has_swept = self.has_swept || self.sweep(cx);
-        let Self { holds, resuming, unwanted, releases, last_id, .. } = self;
-        resuming.retain(|id, Resumption { request, asked_at, attempt }| {
-            if cx.is_due(*asked_at + QUEUE_TIMEOUT) {
-                cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(cx.obstacle())));
+        if !self.has_dequeued_orphans {
+            self.has_dequeued_orphans = self.dequeue_orphans(cx);
+        }
+        self.resuming.retain(|id, resumption| {
+            if cx.is_due_or_wake(resumption.asked_at + QUEUE_TIMEOUT) {
+                cx.outbox.push_back(Output::Lock(resumption.request, LockEvent::Failed(cx.obstacle())));
                 return false;
             }
+            // Without the list of the leader's histories, `finish_resumption` could not recognise a changed token.
             if cx.leaders_lineage().is_some() {
-                renewals.renew(*id, false, attempt, cx);
+                renewals.renew(*id, SessionKind::Lock, &mut resumption.attempt, cx);
             }
             true
         });
-        // Releases go first, so that a caller who locks again does not find itself in the way.
-        unwanted.retain(|id| cx.submit(|| Command::Unlock(*id)).is_none());
-        holds.retain(|request, hold| {
-            let failure = hold.failure(cx);
-            if let Some(failure) = &failure {
-                info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
+        // Releases go first, so that a caller who locks again does not find its own former session in the way.
+        self.to_unlock.retain(|id| cx.submit(|| Command::Unlock(*id)).is_none());
+        self.poll_holds(renewals, cx);
+        self.releases.retain(|_, release| {
+            let is_overdue = cx.is_due_or_wake(release.deadline);
+            if is_overdue {
+                cx.outbox.push_back(Output::Lock(release.request, LockEvent::Released(false)));
             }
-            if let Some(ticket) = hold.ticket.take_if(|ticket| failure.is_some() || ticket.is_void(cx)) {
-                unwanted.push(ticket.id);
-                cx.note_work();
-            } else if let Some(ticket) = &mut hold.ticket {
-                let event = ticket.advance(hold.terms.ttl, renewals, cx);
-                if event == Some(LockEvent::Lost) {
-                    let has_ended = cx.keyspace.session(ticket.id).is_none();
-                    hold.log_loss(if has_ended { "it has expired or is revoked" } else { "it could not be renewed" });
-                }
-                cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
-            } else if failure.is_none() {
-                last_id.1 += 1;
-                hold.enqueue(last_id.0, last_id.1, cx);
-            }
-            failure.map(|failure| cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(failure)))).is_none()
-        });
-        releases.retain(|_, (request, deadline)| {
-            let is_overdue = cx.is_due(*deadline);
-            cx.outbox.extend(is_overdue.then_some(Output::Lock(*request, LockEvent::Released(false))));
             !is_overdue
         });
     }
 
-    /// Returns the session and the terms of a hold that has been granted.
+    /// Returns the handle and the terms of a hold that has been granted.
     pub(crate) fn granted(&self, request: u64) -> Option<(SessionId, &Terms)> {
         let hold = self.holds.get(&request)?;
-        Some((hold.ticket.filter(Ticket::is_granted)?.id, &hold.terms))
+        let ticket = hold.ticket.filter(Ticket::is_granted)?;
+        Some((ticket.id, &hold.terms))
     }
 
-    /// Dequeues this member's waiters that have no caller, each of which would block its lock for a TTL. Returns true
-    /// once that is done.
-    fn sweep(&mut self, cx: &mut Context<'_>) -> bool {
+    /// Ends the holds that have failed, advances the tickets of the others, and gets a ticket for each that has none.
+    fn poll_holds(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
+        self.holds.retain(|request, hold| {
+            if let Some(failure) = hold.failure(cx) {
+                info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
+                // Its `Lock` may still be confirmed, and would then block the lock until the session expires.
+                hold.discard_ticket(&mut self.to_unlock, cx);
+                cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(failure)));
+                return false;
+            }
+            let Some(ticket) = &mut hold.ticket else {
+                self.id_counter += 1;
+                hold.enqueue(self.id_seed, self.id_counter, cx);
+                return true;
+            };
+            if ticket.is_void(cx) {
+                hold.discard_ticket(&mut self.to_unlock, cx);
+                return true;
+            }
+            let event = ticket.advance(hold.terms.ttl, renewals, cx);
+            if event == Some(LockEvent::Lost) {
+                let has_ended = cx.keyspace.session(ticket.id).is_none();
+                hold.log_loss(if has_ended { "it has expired or is revoked" } else { "it could not be renewed" });
+            }
+            cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
+            true
+        });
+    }
+
+    /// Grants or refuses the resumption of a session, given the leader's answer to a renewal that was `sent` then.
+    fn finish_resumption(&mut self, id: SessionId, session: Option<Session>, sent: Instant, cx: &mut Context<'_>) {
+        let Some(&Resumption { request, asked_at, .. }) = self.resuming.get(&id) else { return };
+        // The answer to a renewal from before the request may miss a revocation that was confirmed in between.
+        if sent < asked_at {
+            return;
+        }
+        let mut event = LockEvent::Failed(LockError::StaleHandle);
+        // Only a session's own member can tell that nobody else is using its handle. Only a holder has a fencing token.
+        if let Some(session) = session
+            && session.terms.member == cx.group.name().as_str()
+            && let Some(token) = session.token()
+        {
+            let terms = session.terms;
+            let until = sent + terms.ttl;
+            // An answer that has taken a whole TTL gives the caller no time, so it waits for that of a later renewal.
+            if until <= cx.now.instant {
+                return;
+            }
+            // The caller goes on with the token that it was given. After a takeover, the session may have another one.
+            let has_other_token = cx.is_renumbered(token) || handle::predates(id, token);
+            if !has_other_token {
+                info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
+                let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
+                self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
+                event = LockEvent::Granted(token, until);
+            }
+        }
+        self.resuming.remove(&id);
+        cx.outbox.push_back(Output::Lock(request, event));
+    }
+
+    /// Dequeues the waiters that an earlier run of this member left behind. They have no caller, so each would block
+    /// its lock for a TTL when its turn came. Returns true once all those commands are appended.
+    fn dequeue_orphans(&self, cx: &mut Context<'_>) -> bool {
+        // This is done only once, so the keyspace must be up to date. `Dequeue` does not exist below level 3.
         let is_current = cx.applied >= Some(cx.group.confirmed()) && cx.group.level() >= Level::THREE;
         if !is_current || cx.group.readiness(cx.now.instant).is_err() {
             return false;
         }
         let me = cx.group.name().clone();
         let waiters = cx.keyspace.sessions().filter(|session| !session.is_client() && session.token().is_none());
-        waiters
-            .filter(|waiter| waiter.terms.member == me.as_str() && !self.is_in_use(waiter.id))
-            .all(|waiter| cx.submit(|| Command::Dequeue(waiter.id)).is_some())
+        let mut orphans = waiters.filter(|waiter| waiter.terms.member == me.as_str() && !self.is_in_use(waiter.id));
+        // Unlike `Unlock`, `Dequeue` spares a session that has become the holder, whose work might be running.
+        orphans.all(|orphan| cx.submit(|| Command::Dequeue(orphan.id)).is_some())
     }
 
+    /// Ends a session in a later poll, and lets a request wait for the confirmation.
     fn unlock(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
-        if !self.unwanted.contains(&id) {
-            self.unwanted.push(id);
+        if !self.to_unlock.contains(&id) {
+            self.to_unlock.push(id);
         }
-        if let Some((earlier, _)) = self.releases.insert(id, (request, now + REQUEST_TIMEOUT)) {
-            outbox.push_back(Output::Lock(earlier, LockEvent::Released(false)));
+        // Only one request can wait for each session, so an earlier one hears that its release is not confirmed yet.
+        let displaced = self.releases.insert(id, Release { request, deadline: now + REQUEST_TIMEOUT });
+        if let Some(earlier) = displaced {
+            outbox.push_back(Output::Lock(earlier.request, LockEvent::Released(false)));
         }
     }
 
-    fn is_in_use(&mut self, id: SessionId) -> bool {
-        self.resuming.contains_key(&id) || self.find(id).is_some()
+    /// Returns true if a request holds a session, waits with it, or is resuming it.
+    fn is_in_use(&self, id: SessionId) -> bool {
+        self.resuming.contains_key(&id) || self.holds.values().any(|hold| hold.session() == Some(id))
     }
 
-    /// Returns the request, the ticket and the TTL of a session.
-    fn find(&mut self, id: SessionId) -> Option<(u64, &mut Ticket, Duration)> {
-        self.holds.iter_mut().find_map(|(request, hold)| {
-            Some((*request, hold.ticket.as_mut().filter(|ticket| ticket.id == id)?, hold.terms.ttl))
-        })
+    /// Returns the entry of `holds` whose ticket has this session.
+    fn find(&mut self, id: SessionId) -> Option<(&u64, &mut Hold)> {
+        self.holds.iter_mut().find(|(_, hold)| hold.session() == Some(id))
     }
 }
 
 impl Hold {
-    fn log_loss(&self, reason: &str) {
-        info!(lock = self.terms.name, holder = self.terms.member, reason, "a lock is lost");
-    }
-
-    /// Returns why the caller should wait no longer. One that waits for the lock also waits for a quorum.
-    fn failure(&self, cx: &mut Context<'_>) -> Option<LockError> {
-        match self.ticket {
-            Some(ticket) if ticket.is_granted() => None,
-            _ if !self.waits && cx.is_due(self.asked_at + QUEUE_TIMEOUT) => Some(cx.obstacle()),
-            None if cx.is_due(self.asked_at + REQUEST_TIMEOUT) && cx.group.readiness(cx.now.instant).is_ok() => {
-                Some(cx.obstacle()).filter(|obstacle| *obstacle != LockError::NoQuorum)
-            }
-            _ => None,
-        }
-    }
-
-    /// Joins the queue once the present history has a watcher, from which the token takes its first part.
+    /// Appends the `Lock` command, if that is possible yet.
     fn enqueue(&mut self, seed: u64, counter: u64, cx: &mut Context<'_>) {
-        if let Some(watcher) = cx.keyspace.watcher().filter(|watcher| !cx.predates_takeover(*watcher)) {
+        // A fencing token takes its history from the *watcher*, the last leader that has logged that it runs the
+        // timers. Until a leader of the present history has done so, a grant would get a token of an earlier one.
+        if let Some(watcher) = cx.keyspace.watcher()
+            && !cx.predates_takeover(watcher)
+        {
             let id = handle::create(seed, counter, watcher);
             let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits: self.waits });
             self.ticket = sent.map(|_| Ticket::new(id, Phase::Sent, cx.now.instant));
         }
+    }
+
+    /// Gives up a waiter's ticket, and has its session ended in the next poll.
+    fn discard_ticket(&mut self, to_unlock: &mut Vec<SessionId>, cx: &mut Context<'_>) {
+        if let Some(ticket) = self.ticket.take() {
+            to_unlock.push(ticket.id);
+            cx.note_work();
+        }
+    }
+
+    /// Returns why the caller should wait no longer, if there is a reason.
+    fn failure(&self, cx: &mut Context<'_>) -> Option<LockError> {
+        if self.is_granted() {
+            return None;
+        }
+        if !self.waits && cx.is_due_or_wake(self.asked_at + QUEUE_TIMEOUT) {
+            return Some(cx.obstacle());
+        }
+        // A caller that waits for the lock also waits for a quorum. But if the group works and the command still cannot
+        // be appended, for example because a voter lacks `--locks`, then somebody has to act, so the caller is told.
+        let is_stuck = self.ticket.is_none() && cx.is_due_or_wake(self.asked_at + REQUEST_TIMEOUT);
+        if is_stuck && cx.group.readiness(cx.now.instant).is_ok() {
+            return Some(cx.obstacle()).filter(|obstacle| *obstacle != LockError::NoQuorum);
+        }
+        None
+    }
+
+    fn session(&self) -> Option<SessionId> {
+        self.ticket.as_ref().map(|ticket| ticket.id)
+    }
+
+    fn is_granted(&self) -> bool {
+        self.ticket.as_ref().is_some_and(Ticket::is_granted)
+    }
+
+    fn log_loss(&self, reason: &str) {
+        info!(lock = self.terms.name, holder = self.terms.member, reason, "a lock is lost");
     }
 }

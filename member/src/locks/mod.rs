@@ -1,13 +1,27 @@
 //! A member's part in the [`keyspace`]: its clients' requests, its named locks, and the timers if it leads.
 //!
-//! The keyspace is replicated, saved and fetched like a program's state machine. But it never blocks, so the member applies
-//! its entries itself, and the simulator runs every decision about them.
+//! The *keyspace* holds the keys, sessions and locks of a group with `--locks`. Each member has a copy, and applies the
+//! same commands from the log to it. It is replicated, saved and fetched like a program's state machine. But applying
+//! never blocks, so the member does that itself, and the simulator runs every decision that depends on it.
+//!
+//! Suppose that a script on host b asks for the lock `mail`, while a leads. b logs a command that creates a *session*,
+//! the script's place in that lock's queue. The first session in the queue holds the lock. It ends unless it is renewed
+//! within its *time to live* (TTL), so b keeps sending renewals to a, which runs a timer for each session.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `holds`, `ticket`, `handle`, `options` | the named locks of this member's callers |
+//! | `renewals`, `timers` | renewing sessions, and the leader's side of that |
+//! | `reads`, `writes`, `revocations` | the other kinds of [`Request`] |
+//! | `context`, `transition` | what all those share during a poll; diagnostics |
 //!
 //! # Why two holders never overlap
 //!
-//! A holder counts its TTL from the *sending* of its last acknowledged renewal. The leader counts from its *answer*, which is
-//! later, and adds a margin for drift. It answers only after a read barrier has shown that no successor had logged its
-//! `Watch` when the renewal arrived. So a successor's timers begin later too.
+//! A holder counts its TTL from the *sending* of its last acknowledged renewal. The leader counts from its *answer*,
+//! which is later, and adds a margin for the drift of clocks. So the holder stops before that leader ends its session.
+//!
+//! A new leader logs `Watch` before it starts any timers. The old one answers a renewal only after a read barrier has
+//! shown that no successor had done so when the renewal arrived. So a successor's timers begin later too.
 //!
 //! None of this depends on the holder's member, so a holder can resume its session after that has restarted. A
 //! revocation only makes the leader refuse further renewals, and moves no timer.
@@ -15,6 +29,7 @@
 mod context;
 mod handle;
 mod holds;
+mod options;
 mod reads;
 mod renewals;
 mod revocations;
@@ -34,7 +49,7 @@ use serde::Serialize;
 use self::context::Context;
 pub use self::context::REQUEST_TIMEOUT;
 use self::holds::Holds;
-pub use self::holds::LockOptions;
+pub use self::options::LockOptions;
 pub use self::reads::MAX_BLOCK;
 use self::reads::Reads;
 use self::renewals::{Message, Renewals};
@@ -50,7 +65,7 @@ use crate::state::Replica;
 use crate::task::{Image, Outcome, Task};
 use crate::work::Work;
 
-/// The most open requests. Each ends within seconds, even if its caller has gone.
+/// The most open requests. Each ends within seconds even if its caller has gone, so a full table soon has room again.
 const MAX_REQUESTS: usize = 1_024;
 
 /// A client's request. Each is answered within the [`REQUEST_TIMEOUT`].
@@ -61,8 +76,8 @@ pub enum Request {
     Write(Operation),
     /// A linearizable read.
     Read(Query),
-    /// The same, but it waits until the result may have changed after this index, for this long or [`MAX_BLOCK`].
-    /// An index beyond the log is answered at once.
+    /// A linearizable read that waits until the result may have changed after this index, for this long or
+    /// [`MAX_BLOCK`]. An index beyond the log is answered at once.
     Watch(Query, u64, Duration),
     /// The renewal of a client's session.
     Renew(SessionId),
@@ -83,8 +98,10 @@ pub struct LockStatus {
     pub usage: Option<Usage>,
 }
 
+/// A member's copy of the keyspace, and all that waits for it.
 #[derive(Clone, Debug)]
 pub(crate) struct Locks {
+    /// The keyspace, with the position in the log that it has reached.
     image: Image,
     writes: Writes,
     reads: Reads,
@@ -94,56 +111,62 @@ pub(crate) struct Locks {
     timers: Timers,
     /// True if the keyspace has been up to date since the member last fell behind or lost its quorum.
     has_caught_up: bool,
-    /// True while the entries date from before this run, and so are not worth a diagnostic.
+    /// True while the applied entries date from before this run of the member, and so are not worth a diagnostic.
     is_replaying: bool,
     wake_at: Option<Instant>,
 }
 
 impl LockStatus {
+    /// Returns the status, or `None` if neither the group nor any member has to do with `--locks`.
     pub(crate) fn of(image: Option<&Image>, work: &Work, group: &Group) -> Option<Self> {
-        let (begun, usage) = (group.keyspace_origin().is_some(), image.map(|image| image.keyspace.usage()));
+        let begun = group.keyspace_origin().is_some();
+        let usage = image.map(|image| image.keyspace.usage());
         let is_wanted = begun || usage.is_some() || work.machines().any(|machine| machine == Machine::Keyspace);
-        is_wanted.then(|| Self { begun, lacking: machine::lacking(work, group), usage })
+        if is_wanted { Some(Self { begun, lacking: machine::lacking(work, group), usage }) } else { None }
     }
 }
 
 impl Locks {
+    /// Starts from a saved or empty keyspace. `seed` must be random, and differ between the runs of a member.
     pub(crate) fn new(image: Image, seed: u64, now: Instant) -> Self {
-        let (writes, reads, timers, has_caught_up, wake_at) = Default::default();
         Self {
             image,
-            writes,
-            reads,
+            writes: Writes::default(),
+            reads: Reads::default(),
             renewals: Renewals::new(seed, now),
             revocations: Revocations::default(),
             holds: Holds::new(seed),
-            timers,
-            has_caught_up,
+            timers: Timers::default(),
+            has_caught_up: false,
             is_replaying: true,
-            wake_at,
+            wake_at: None,
         }
     }
 
+    /// Takes a client's request. Unless it is refused at once, an [`Output::Answered`] with its number follows.
     pub(crate) fn ask(&mut self, number: u64, request: Request, group: &mut Group, now: Now) -> Result<(), LockError> {
         if self.writes.count() + self.reads.count() + self.renewals.count() + self.revocations.count() >= MAX_REQUESTS {
             return Err(LockError::Busy);
         }
         match request {
             Request::Write(operation) => self.writes.add(number, operation, now.instant)?,
-            Request::Read(query) => self.reads.add(number, query, (0, Duration::ZERO), group, now),
-            Request::Watch(query, index, wait) => self.reads.add(number, query, (index, wait), group, now),
+            Request::Read(query) => self.reads.add(number, query, 0, Duration::ZERO, group, now),
+            Request::Watch(query, index, wait) => self.reads.add(number, query, index, wait, group, now),
             Request::Revoke(name) => self.revocations.add(number, name, &self.image.keyspace, group, now),
             Request::Renew(id) => self.renewals.add(number, id, now.instant),
         }
         Ok(())
     }
 
-    /// Returns true if the input concerns nobody else.
+    /// Takes a message from another member if it is a renewal or the answer to one. Returns true if it was.
     pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        envelope::read(extension, TAG_RENEWAL).map(|(from, message)| self.renewals.receive(from, message)).is_some()
+        let Some((from, message)) = envelope::read(extension, TAG_RENEWAL) else { return false };
+        self.renewals.receive(from, message);
+        true
     }
 
-    /// Applies entries for the replica, and passes its other outputs on to the driver.
+    /// Carries out the tasks of the replica, which keeps any state machine in step with the log. Entries are applied
+    /// here, and whatever needs I/O is passed on to the driver.
     pub(crate) fn run_tasks(
         &mut self,
         tasks: Outbox,
@@ -159,6 +182,7 @@ impl Locks {
                     replica.handle_outcome(Outcome::Applied(self.image.progress.position()), group, outbox, now);
                 }
                 Output::State(Task::Save) => {
+                    // The driver has no keyspace of its own, so it is first given a copy to save.
                     outbox.extend([Output::State(Task::Stage(self.image.clone().into())), task])
                 }
                 _ => outbox.push_back(task),
@@ -166,21 +190,28 @@ impl Locks {
         }
     }
 
-    /// Moves the keyspace, while it is empty, to the start that an outcome has found. One that does not help is removed.
+    /// Looks at the outcome of a task before the replica gets it, and skips the part of the log that has no keyspace.
+    ///
+    /// A group can gain locks long after `--keep` has deleted its first entries. The keyspace is empty up to its
+    /// *origin*, the entry with which it begins, so it can start from any of the log's snapshots before that.
     pub(crate) fn handle_outcome(&mut self, outcome: &mut Outcome, group: &Group) {
-        let Outcome::Start(start) = outcome else { return };
-        let empty = self.image.progress.position().index() + 1..group.keyspace_origin().unwrap_or(0);
-        start
-            .take_if(|it| !empty.contains(&it.position().index()) || it.position().has_diverged(group.history().log()));
-        if let Some(start) = start {
+        let Outcome::Start(Some(start)) = outcome else { return };
+        let position = start.position();
+        let skippable = self.image.progress.position().index() + 1..group.keyspace_origin().unwrap_or(0);
+        if skippable.contains(&position.index()) && !position.has_diverged(group.history().log()) {
             self.image.progress.clone_from(start);
+        } else {
+            // The replica must not skip ahead either. Without a start, it reads on from where it is.
+            *outcome = Outcome::Start(None);
         }
     }
 
-    /// Replaces the keyspace. The outcomes of this member's entries in between are lost.
+    /// Replaces the keyspace by a snapshot. The outcomes of this member's entries in between are lost.
     pub(crate) fn load(&mut self, image: Image) {
-        (self.image, self.timers) = (image, Timers::default());
-        self.reads.handle_jump();
+        self.image = image;
+        // The timers may be waiting for one of those outcomes, so they begin anew.
+        self.timers = Timers::default();
+        self.reads.handle_snapshot();
     }
 
     /// Brings the keyspace up to date, and then acts on it. Returns true if there was work.
@@ -195,10 +226,14 @@ impl Locks {
         let mut tasks = Outbox::new();
         let has_worked = replica.poll(group, &mut tasks, now);
         self.run_tasks(tasks, replica, group, outbox, now);
-        self.is_replaying = self.is_replaying && !self.is_current(group, now.instant);
+        if self.is_replaying && self.is_current(group, now.instant) {
+            self.is_replaying = false;
+        }
+        // While the replica has work, the member polls again. So the requests see all entries that can be applied.
         has_worked || self.serve(work, group, outbox, now)
     }
 
+    /// Handles the received renewals and answers, and moves all requests on. Returns true if there was work.
     fn serve(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let Self { image, writes, reads, renewals, revocations, holds, timers, wake_at, .. } = self;
         let mut cx = Context::new(image, work, group, outbox, now);
@@ -222,13 +257,20 @@ impl Locks {
         cx.has_worked()
     }
 
-    /// Returns true until the member has caught up with its group, and its keyspace with the log.
+    /// Returns true until the member has caught up with its group, and its keyspace with the log. It should not take the
+    /// lead before, because it could renew nothing meanwhile and locks would be lost.
     pub(crate) fn is_loading(&mut self, group: &Group, now: Instant) -> bool {
-        self.has_caught_up &= group.has_quorum() && !group.is_behind(now);
-        self.has_caught_up = self.has_caught_up || self.is_current(group, now);
+        // The keyspace trails each new entry for a moment, so that alone does not count as falling behind.
+        if !group.has_quorum() || group.is_behind(now) {
+            self.has_caught_up = false;
+        }
+        if !self.has_caught_up {
+            self.has_caught_up = self.is_current(group, now);
+        }
         !self.has_caught_up
     }
 
+    /// Returns true if the member is in step with its group, and has applied all confirmed entries.
     fn is_current(&self, group: &Group, now: Instant) -> bool {
         let has_applied =
             group.keyspace_origin().is_none() || group.confirmed() <= self.image.progress.position().index();
@@ -243,19 +285,30 @@ impl Locks {
         &self.image
     }
 
+    /// Applies the commands in a run of confirmed entries, and gives each outcome to the part that may wait for it.
     fn apply(&mut self, excerpt: &Excerpt, group: &Group, outbox: &mut Outbox, now: Instant) {
         let Self { image: Image { progress, keyspace }, writes, reads, holds, timers, is_replaying, .. } = self;
-        // A takeover may have lost the note, and kept a command that followed it.
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
         progress.advance_keyspace(excerpt, |index, id, bytes| {
-            let Some(command) = Command::decode(bytes).filter(|_| origin < index) else { return };
+            // A takeover may have lost the entry that began the keyspace, and kept a command that followed it. A member
+            // that skips ahead as in `handle_outcome` may never see that command, so nobody applies it.
+            if index <= origin {
+                return;
+            }
+            let Some(command) = Command::decode(bytes) else { return };
+            // The rules change at an index of the log, so that all members apply each command under the same ones.
             if group.level_3_origin().is_some_and(|raised| raised < index) {
                 keyspace.enter_level_3();
             }
-            *is_replaying = *is_replaying && id.session != group.history().pool().session();
+            // An entry that this run of the member has written cannot be old.
+            if *is_replaying && id.session == group.history().pool().session() {
+                *is_replaying = false;
+            }
             let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
             let outcome = keyspace.apply(index, id.session, &command);
-            if let Some(transition) = transition.filter(|_| outcome == keyspace::Outcome::Done(true)) {
+            if let Some(transition) = transition
+                && outcome == keyspace::Outcome::Done(true)
+            {
                 transition.log(&command, keyspace);
             }
             reads.handle_applied(&command);

@@ -1,4 +1,18 @@
-//! The renewals that this member sends to the leader. They never enter the log.
+//! Sends the renewals of sessions to the leader, and matches its answers with them.
+//!
+//! A *session* holds a named lock, or the keys of a client of the Consul API. It ends unless it is renewed within its
+//! time to live (TTL). Suppose that host b has a session and a leads:
+//!
+//! ```text
+//! b                              a
+//! | ------ Renew(renewal) -----> |  starts the session's timer again (see `timers`)
+//! | <-- Renewed(renewal, ..) --- |
+//! ```
+//!
+//! b repeats the renewal until it is answered. The answer echoes the renewal, so b knows when that one was *sent*, and
+//! counts the TTL from then. Counting from the answer's arrival could outlast a's timer, and let two holders overlap.
+//!
+//! Renewals never enter the log, because every voter would then keep syncing its disk while nothing happens.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -11,10 +25,11 @@ use super::context::{Context, REQUEST_TIMEOUT};
 use crate::envelope::{self, TAG_RENEWAL};
 use crate::response::Response;
 
-/// The pause before a renewal without an answer is sent again.
+/// The pause before a renewal without an answer is sent again. It is a fifth of the shortest TTL, so a lost message
+/// does not end a session.
 const RETRY: Duration = Duration::from_millis(200);
 
-/// The order of variants and fields is part of the protocol.
+/// A message between a session's member and the leader. The order of variants and fields is part of the protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
     Renew(Renewal),
@@ -22,46 +37,71 @@ pub(super) enum Message {
     Renewed(Renewal, Option<Session>),
 }
 
+/// One attempt to renew a session.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Renewal {
     pub(super) id: SessionId,
     /// False for the session of a named lock, which no client may renew.
     pub(super) is_of_client: bool,
+    /// Its number among the sender's renewals.
     number: u64,
     /// The time from the sender's start to the sending.
     sent: Duration,
 }
 
-/// The last attempt to renew a session: when it was sent, and who ran the timers then.
-pub(super) type Attempt = Option<(Instant, Option<Fence>)>;
-
-#[derive(Clone, Debug)]
-pub(super) struct Renewals {
-    started: Instant,
-    /// The numbers used so far. They begin at random, so that no answer to an earlier run fits.
-    numbers: std::ops::Range<u64>,
-    received: VecDeque<(PeerId, Message)>,
-    open: Vec<Open>,
+/// What a session is for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SessionKind {
+    /// It holds keys for a client, which asks for each renewal.
+    Client,
+    /// It holds or waits for a named lock, and this member renews it by itself.
+    Lock,
 }
 
-/// A client's request.
+/// The last attempt to renew a session.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Attempt {
+    sent_at: Instant,
+    /// The ballot of the leader that ran the timers then.
+    watcher: Option<Fence>,
+}
+
+/// This member's end of the exchange.
 #[derive(Clone, Debug)]
-struct Open {
+pub(super) struct Renewals {
+    /// The start of this run of the member. An `Instant` cannot be sent, so renewals carry the time since this one.
+    started: Instant,
+    /// The numbers used so far. They begin at random, so that an answer to an earlier run, whose times have another
+    /// origin, is not mistaken for one to this run.
+    numbers: std::ops::Range<u64>,
+    /// The messages that wait for the next poll.
+    received: VecDeque<(PeerId, Message)>,
+    requests: Vec<ClientRequest>,
+}
+
+/// A client's request to renew its session.
+#[derive(Clone, Debug)]
+struct ClientRequest {
     request: u64,
     id: SessionId,
-    /// The least number of a renewal that is sent after the request.
-    first: u64,
-    attempt: Attempt,
+    /// The least number of a renewal that is sent after the request. The client counts the TTL from its request, so an
+    /// earlier renewal would promise it too much.
+    first_number: u64,
+    attempt: Option<Attempt>,
     deadline: Instant,
 }
 
 impl Renewals {
     pub(super) fn new(seed: u64, now: Instant) -> Self {
-        Self { started: now, numbers: seed >> 1..seed >> 1, received: VecDeque::new(), open: Vec::new() }
+        // Halving the seed leaves room to count up without an overflow.
+        let first = seed >> 1;
+        Self { started: now, numbers: first..first, received: VecDeque::new(), requests: Vec::new() }
     }
 
+    /// Takes a client's request to renew its session.
     pub(super) fn add(&mut self, request: u64, id: SessionId, now: Instant) {
-        self.open.push(Open { request, id, first: self.numbers.end, attempt: None, deadline: now + REQUEST_TIMEOUT });
+        let deadline = now + REQUEST_TIMEOUT;
+        self.requests.push(ClientRequest { request, id, first_number: self.numbers.end, attempt: None, deadline });
     }
 
     pub(super) fn receive(&mut self, from: PeerId, message: Message) {
@@ -72,7 +112,8 @@ impl Renewals {
         self.received.pop_front()
     }
 
-    /// Answers the clients that wait for a renewal. Returns when it was sent, if it is one of this run for a named lock.
+    /// Takes the leader's answer to a renewal. If the session is a client's, this answers the requests that wait for
+    /// it. If it is a lock's, this returns when the renewal was sent, and the caller passes that on to the hold.
     pub(super) fn handle_answer(
         &mut self,
         renewal: Renewal,
@@ -83,32 +124,40 @@ impl Renewals {
             return None;
         }
         if !renewal.is_of_client {
+            // The time has come back over the network. One in the future cannot be right, and would prolong the hold.
             return self.started.checked_add(renewal.sent).filter(|sent| *sent <= cx.now.instant);
         }
-        for open in self.open.extract_if(.., |open| open.id == renewal.id && open.first <= renewal.number) {
-            cx.answer(open.request, Ok(Response::Renewed(session.cloned())));
+        let is_served = |client: &mut ClientRequest| client.id == renewal.id && client.first_number <= renewal.number;
+        for client in self.requests.extract_if(.., is_served) {
+            cx.answer(client.request, Ok(Response::Renewed(session.cloned())));
         }
         None
     }
 
+    /// Sends or repeats the renewals of clients, and fails the requests that have run out of time.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
-        for mut open in std::mem::take(&mut self.open) {
-            if cx.is_due(open.deadline) {
-                cx.answer(open.request, Err(cx.obstacle()));
+        for mut client in std::mem::take(&mut self.requests) {
+            if cx.is_due_or_wake(client.deadline) {
+                cx.answer(client.request, Err(cx.obstacle()));
             } else {
-                self.renew(open.id, true, &mut open.attempt, cx);
-                self.open.push(open);
+                self.renew(client.id, SessionKind::Client, &mut client.attempt, cx);
+                self.requests.push(client);
             }
         }
     }
 
-    /// Sends a renewal, unless the last attempt may still be answered.
-    pub(super) fn renew(&mut self, id: SessionId, is_of_client: bool, attempt: &mut Attempt, cx: &mut Context<'_>) {
-        let (watcher, now) = (cx.keyspace.watcher(), cx.now.instant);
+    /// Sends a renewal and records it in `last`, unless the attempt that is recorded there may still be answered.
+    pub(super) fn renew(&mut self, id: SessionId, kind: SessionKind, last: &mut Option<Attempt>, cx: &mut Context<'_>) {
         let Some(leader) = cx.group.leader().map(|leader| leader.id) else { return };
-        if attempt.is_none_or(|(at, under)| under != watcher || cx.is_due(at + RETRY)) {
+        let watcher = cx.keyspace.watcher();
+        let now = cx.now.instant;
+        // If another leader has taken over the timers, the last attempt may have gone to its predecessor. The failover
+        // has used up part of the TTL, so there is no pause then.
+        if last.is_none_or(|last| last.watcher != watcher || cx.is_due_or_wake(last.sent_at + RETRY)) {
+            let is_of_client = kind == SessionKind::Client;
             let renewal = Renewal { id, is_of_client, number: self.numbers.end, sent: now - self.started };
-            (self.numbers.end, *attempt) = (renewal.number + 1, Some((now, watcher)));
+            self.numbers.end += 1;
+            *last = Some(Attempt { sent_at: now, watcher });
             self.send(leader, Message::Renew(renewal), cx);
         }
     }
@@ -123,8 +172,9 @@ impl Renewals {
         }
     }
 
+    /// Returns the number of clients' requests that are not answered yet.
     pub(super) fn count(&self) -> usize {
-        self.open.len()
+        self.requests.len()
     }
 }
 

@@ -1,4 +1,16 @@
-//! The session of one caller, from the queue of its lock to the end of its hold.
+//! Follows one caller's place in the queue of a named lock, and decides when the caller holds the lock.
+//!
+//! That place is a *session* in the replicated keyspace, which ends unless it is renewed within its time to live (TTL).
+//! The first session in the queue has the lock's *fencing token*. Suppose that Ben asks for a lock that Ana holds:
+//!
+//! ```text
+//! Sent --the log has it--> Queued --Ana releases--> First --a recent renewal--> Held --runs out--> Lost
+//! ```
+//!
+//! If Ben's member restarts and he comes back for his lock, he gets a ticket that begins at `Resumed`.
+//!
+//! Ben may work until one TTL after the *sending* of the last renewal that the leader has acknowledged. The leader's
+//! timer started later than that, so Ben is told to stop before the lock can pass on, even if he is cut off.
 
 use std::time::{Duration, Instant};
 
@@ -7,41 +19,47 @@ use keyspace::{Command, Session, SessionId};
 
 use super::context::Context;
 use super::handle;
-use super::renewals::{Attempt, Renewals};
+use super::renewals::{Attempt, Renewals, SessionKind};
 use crate::response::LockEvent;
 
-/// The number of renewals in one TTL. So a change of leader has more than half the TTL, whenever it begins.
+/// The number of renewals in one TTL. With four, a change of leader has more than half the TTL, whenever it begins.
 const RENEWALS: u32 = 4;
 
-/// The time after which a caller that is not in the queue yet gives up if it does not wait, and otherwise asks again. The
-/// outcome of its entry is lost if a snapshot covers that.
+/// The longest wait for a quorum by a caller that does not want to wait for the lock, or that resumes one.
+///
+/// Any other caller asks again if its session has not appeared by then. The outcome of its `Lock` command, which may be
+/// a refusal, is lost if this member skips that entry by installing a snapshot.
 pub(super) const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The age at which a hold's start is logged for `folkmoot locks`. A shorter hold is spared that entry.
+/// The age at which a hold's start is logged, so that `folkmoot locks` can show its age. A shorter hold is spared the
+/// cost of that entry.
 const DATE_AFTER: Duration = Duration::from_millis(100);
 
-/// A waiter whose session expires takes another ticket.
+/// One session of a caller. A waiter whose session expires takes another ticket.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ticket {
     pub(super) id: SessionId,
     pub(super) phase: Phase,
-    /// When its creation or its last acknowledged renewal was sent.
+    /// When the `Lock` command or the last acknowledged renewal was sent. The TTL counts from here.
     renewed_at: Instant,
-    attempt: Attempt,
-    /// The time of the grant, until that is logged.
+    attempt: Option<Attempt>,
+    /// The time of the grant, until a `Date` command has put it into the log.
     undated: Option<Now>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Phase {
+    /// The `Lock` command is appended, but not yet applied.
     Sent,
+    /// The session is in the queue, and is renewed while it waits.
     Queued,
-    /// Its turn came at this time. If its last renewal is old, as after a pause, the caller waits for another.
+    /// The session's turn came at this time, but the caller has not been told yet.
     First(Instant),
-    /// It is held on the leader's word alone, while this member's keyspace catches up after a restart.
+    /// The lock is held on the leader's word alone, while this member's keyspace catches up after a restart.
     Resumed,
+    /// The caller may work.
     Held,
-    /// The caller is stopping its work.
+    /// The caller has been told to stop its work. This is final.
     Lost,
 }
 
@@ -50,55 +68,50 @@ impl Ticket {
         Self { id, phase, renewed_at, attempt: None, undated: None }
     }
 
-    /// Takes the time at which an acknowledged renewal was sent.
+    /// Takes the leader's acknowledgement of a renewal that was `sent` at this time.
     pub(super) fn handle_renewed(&mut self, sent: Instant, ttl: Duration, now: Instant) -> Option<LockEvent> {
         let is_held = matches!(self.phase, Phase::Held | Phase::Resumed);
-        if sent <= self.renewed_at || is_held && self.renewed_at + ttl <= now {
+        // An answer that is repeated or overtaken must not shorten the hold. Nor is a hold revived once its time has
+        // run out, because the caller goes by that time and may be stopping its work.
+        if sent <= self.renewed_at || (is_held && self.renewed_at + ttl <= now) {
             return None;
         }
         self.renewed_at = sent;
         self.attempt = None;
-        is_held.then_some(LockEvent::Extended(sent + ttl))
+        if is_held { Some(LockEvent::Extended(sent + ttl)) } else { None }
     }
 
-    /// Takes the leader's answer that the session has ended. In all other phases, the log tells.
+    /// Takes the leader's answer that the session has ended. Only a resumed hold needs it, because in all other phases
+    /// the keyspace shows the end.
     pub(super) fn handle_ended(&mut self) -> Option<LockEvent> {
-        (self.phase == Phase::Resumed).then(|| {
-            self.phase = Phase::Lost;
-            LockEvent::Lost
-        })
+        if self.phase == Phase::Resumed { self.lose() } else { None }
     }
 
-    /// Follows the session, and renews it. Returns what the caller must know.
+    /// Follows the session in the keyspace, and renews it. Returns what the caller must be told.
     pub(super) fn advance(
         &mut self,
         ttl: Duration,
         renewals: &mut Renewals,
         cx: &mut Context<'_>,
     ) -> Option<LockEvent> {
-        let session = cx.keyspace.session(self.id).filter(|_| cx.applied.is_some());
-        let until = self.renewed_at + ttl;
-        let (phase, event) = match (self.phase, session.and_then(Session::token)) {
-            (Phase::Sent, _) if session.is_some() => (Phase::Queued, None),
-            (Phase::Queued, Some(_)) => (Phase::First(cx.now.instant), None),
-            (Phase::First(since), Some(token)) if since <= self.renewed_at + ttl / 3 && !cx.is_due(until) => {
-                self.undated = Some(cx.now);
-                (Phase::Held, Some(LockEvent::Granted(token, until)))
-            }
-            (Phase::Held | Phase::Resumed, _) if cx.is_due(until) => (Phase::Lost, Some(LockEvent::Lost)),
-            (Phase::Held, None) => (Phase::Lost, Some(LockEvent::Lost)),
-            (Phase::Resumed, Some(_)) => (Phase::Held, None),
-            (phase, _) => (phase, None),
-        };
-        if std::mem::replace(&mut self.phase, phase) != phase {
+        let before = self.phase;
+        let event = self.advance_phase(ttl, cx);
+        // A poll takes one step, and the next one may be possible already.
+        if self.phase != before {
             cx.note_work();
         }
-        if !matches!(phase, Phase::Sent | Phase::Lost) && cx.is_due(self.renewed_at + ttl / RENEWALS) {
-            renewals.renew(self.id, false, &mut self.attempt, cx);
+        let is_live = !matches!(self.phase, Phase::Sent | Phase::Lost);
+        if is_live && cx.is_due_or_wake(self.renewed_at + ttl / RENEWALS) {
+            renewals.renew(self.id, SessionKind::Lock, &mut self.attempt, cx);
         }
-        self.undated.take_if(|Now { instant, wall }| {
-            cx.is_due(*instant + DATE_AFTER) && cx.submit(|| Command::Date(self.id, wall.as_millis())).is_some()
-        });
+        if let Some(granted) = self.undated
+            && cx.is_due_or_wake(granted.instant + DATE_AFTER)
+        {
+            let entry = cx.submit(|| Command::Date(self.id, granted.wall.as_millis()));
+            if entry.is_some() {
+                self.undated = None;
+            }
+        }
         event
     }
 
@@ -107,15 +120,51 @@ impl Ticket {
         matches!(self.phase, Phase::Resumed | Phase::Held | Phase::Lost)
     }
 
-    /// Returns true if a waiter needs another session: its own has ended, or dates from before a takeover.
+    /// Returns true if a waiter needs another session, because its own has ended or dates from before a takeover.
     pub(super) fn is_void(&self, cx: &mut Context<'_>) -> bool {
-        match (self.phase, cx.keyspace.session(self.id)) {
-            _ if self.is_granted() => false,
-            (Phase::Sent, None) => cx.is_due(self.renewed_at + QUEUE_TIMEOUT),
-            (_, None) => true,
-            (_, Some(session)) => {
-                session.token().is_some_and(|token| cx.predates_takeover(token) || handle::predates(self.id, token))
-            }
+        // Giving up a ticket releases its session, which is not safe while the work may be running.
+        if self.is_granted() {
+            return false;
         }
+        let Some(session) = cx.keyspace.session(self.id) else {
+            return self.phase != Phase::Sent || cx.is_due_or_wake(self.renewed_at + QUEUE_TIMEOUT);
+        };
+        // A takeover begins a new history without the lost voters. A token of the old history would be below those of
+        // the new one, and a session of the old history may have got the lock there too, with another token.
+        session.token().is_some_and(|token| cx.predates_takeover(token) || handle::predates(self.id, token))
+    }
+
+    /// Moves to the next phase if the keyspace or the time calls for it.
+    fn advance_phase(&mut self, ttl: Duration, cx: &mut Context<'_>) -> Option<LockEvent> {
+        // A copy of the keyspace that has diverged from the leader's history proves nothing.
+        let session = if cx.applied.is_some() { cx.keyspace.session(self.id) } else { None };
+        let token = session.and_then(Session::token);
+        let until = self.renewed_at + ttl;
+        match self.phase {
+            Phase::Sent if session.is_some() => self.phase = Phase::Queued,
+            Phase::Queued if token.is_some() => self.phase = Phase::First(cx.now.instant),
+            Phase::First(since) => {
+                let token = token?;
+                // After a pause the last renewal may be old, and the caller would lose the lock as soon as it had begun
+                // its work. It then waits for another. Regular renewals, four in a TTL, are recent enough.
+                let is_recent = since <= self.renewed_at + ttl / 3;
+                if is_recent && !cx.is_due_or_wake(until) {
+                    self.undated = Some(cx.now);
+                    self.phase = Phase::Held;
+                    return Some(LockEvent::Granted(token, until));
+                }
+            }
+            Phase::Held | Phase::Resumed if cx.is_due_or_wake(until) => return self.lose(),
+            // The session has expired or is revoked. A resumed one may just not have reached this keyspace yet.
+            Phase::Held if token.is_none() => return self.lose(),
+            Phase::Resumed if token.is_some() => self.phase = Phase::Held,
+            _ => {}
+        }
+        None
+    }
+
+    fn lose(&mut self) -> Option<LockEvent> {
+        self.phase = Phase::Lost;
+        Some(LockEvent::Lost)
     }
 }

@@ -1,6 +1,12 @@
-//! The diagnostics that tell who has held a lock or a key, at every member that applies the entries.
+//! Writes the diagnostics that tell who has held a lock or a key, at every member that applies the commands.
 //!
-//! Whoever knows a session's id can act as its holder, so a session goes by the index of its creation here.
+//! A *session* holds or waits for a named lock, or holds keys for a client of the Consul API. A command alone does not
+//! say enough about it. When host a releases the lock `mail` and b is next, the entry is only `Unlock` with an id, and
+//! afterwards a's session is gone. So a [`Transition`] looks at the session before the command is applied, and logs
+//! afterwards: "a lock is released" for a, and "a lock is granted" for b.
+//!
+//! Whoever knows a session's id can act as its holder, so no id is logged. A client's session is identified by the log
+//! index of its creation instead, and a holder by its fencing token.
 
 use std::sync::Arc;
 
@@ -12,6 +18,7 @@ use crate::guards::fence_text;
 /// The session that a command is about to change.
 pub(super) struct Transition {
     id: SessionId,
+    /// The session before the command, or `None` if it does not exist yet.
     before: Option<Arc<Session>>,
 }
 
@@ -20,11 +27,13 @@ impl Transition {
     pub(super) fn of(command: &Command, keyspace: &Keyspace) -> Option<Self> {
         let id = *match command {
             Command::Write { operation, .. } => match operation {
+                // A holder may acquire its key again with each write, which is no news.
                 Operation::Put { key, condition: Condition::Acquire(id), .. } if keyspace.holder_of(key).is_none() => {
                     id
                 }
                 Operation::Put { condition: Condition::Release(id), .. } => id,
                 Operation::Create(id, _) => id,
+                // Destroying a session that has already ended counts as a success too, but changes nothing.
                 Operation::Destroy(id) if keyspace.session(*id).is_some_and(Session::is_client) => id,
                 _ => return None,
             },
@@ -35,7 +44,7 @@ impl Transition {
         Some(Self { id, before: keyspace.any_session(id) })
     }
 
-    /// Logs the command, which has taken effect.
+    /// Logs a command that has taken effect.
     pub(super) fn log(self, command: &Command, keyspace: &Keyspace) {
         let after = keyspace.any_session(self.id);
         let Some(session) = self.before.as_ref().or(after.as_ref()) else { return };
@@ -52,6 +61,7 @@ impl Transition {
                 _ => "the stopping time of an expired lock is over",
             };
             log_holder(what, session);
+            // No command grants a lock to a waiter. The next in the queue gets it when the holder's session is removed.
             let is_heir = |other: &&Session| other.token().is_some() && other.terms.name == session.terms.name;
             if after.is_none()
                 && let Some(heir) = keyspace.sessions().find(is_heir)
@@ -62,11 +72,13 @@ impl Transition {
     }
 }
 
+/// Logs what has happened to the session that has a lock's fencing token.
 fn log_holder(what: &str, session: &Session) {
     let terms = &session.terms;
     info!(lock = terms.name, holder = terms.member, fence = session.token().map(fence_text), "{what}");
 }
 
+/// Logs that a session has joined or left a lock's queue without getting the lock.
 fn log_waiter(command: &Command, Session { terms, .. }: &Session) {
     let what = match command {
         Command::Lock { .. } => "a caller waits for a lock",
@@ -76,6 +88,7 @@ fn log_waiter(command: &Command, Session { terms, .. }: &Session) {
     info!(lock = terms.name, member = terms.member, "{what}");
 }
 
+/// Logs a change to a client's session, or to the keys that it holds.
 fn log_client(command: &Command, Session { id, terms, create_index, .. }: &Session) {
     let (what, key) = match command {
         Command::Write { operation, .. } => match operation {
@@ -87,7 +100,7 @@ fn log_client(command: &Command, Session { id, terms, create_index, .. }: &Sessi
         Command::Timeout(_, Timer::Expire(_)) => ("a session has expired", None),
         _ => ("the lock delay of a session is over", None),
     };
-    // Consul's semaphores name a key after the session that holds it.
+    // Consul's semaphores name a key after the session that holds it, so the key would give the id away.
     let masked = |key: &String| key.replace(&id.0.to_string(), "SESSION");
     info!(session = terms.name, member = terms.member, create_index, key = key.map(masked), "{what}");
 }

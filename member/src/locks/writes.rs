@@ -1,7 +1,13 @@
-//! Writes to the keyspace. One that turns out stale is submitted again, but only while its caller still waits.
+//! Appends clients' writes to the log, and answers them once the replicated keyspace has applied them.
 //!
-//! The leader sees each change first, so on a busy key its writes could keep those of the others stale for ever. Every member
-//! sees that in the log, and holds its own writes back while an older one of another member is stale.
+//! An entry can be confirmed long after its caller has got an error, and must not then overwrite a newer value. So each
+//! write carries the log index that its member had applied. If another member has changed the key since, the write is
+//! *stale* and has no effect. It is then submitted again, but only while its caller still waits.
+//!
+//! That alone would be unfair. Suppose that hosts a and b both keep writing one key, and that a leads. a sees each
+//! change first, so b's writes could be stale every time, and *starve*. Each entry therefore also says how long its
+//! caller has waited. When a sees a stale write of b that is older than all of its own, it holds those back until b's
+//! has gone through. See decision 28 in `docs/decisions`.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -14,16 +20,20 @@ use crate::group_commit::GroupCommit;
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, Response};
 
-/// The age from which a stale write goes first. Most conflicts are over after one more attempt.
+/// The age from which a stale write counts as starved, and goes first. Most conflicts are over after one more attempt.
 const MIN_STARVED: Duration = Duration::from_millis(10);
 
 /// The longest wait for another member's next attempt, which may never come.
 const MAX_YIELD: Duration = Duration::from_millis(250);
 
+/// The writes of this member's clients, and what it knows of the starved writes of others.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Writes {
+    /// The unanswered writes, the oldest first.
     open: Vec<Write>,
+    /// The starved writes by their author, which is one run of a member.
     starved: BTreeMap<history::Session, Starved>,
+    /// It lets concurrent writes gather for a moment, so that they share one commit at each voter.
     batch: GroupCommit,
 }
 
@@ -32,19 +42,21 @@ struct Write {
     request: u64,
     operation: Operation,
     began: Instant,
-    /// Its entry, while that is on its way.
+    /// The id of its entry, from when that is appended until it is applied.
     sent: Option<MessageId>,
 }
 
 /// Another member's oldest stale write.
 #[derive(Clone, Copy, Debug)]
 struct Starved {
+    /// How long its caller had waited when the entry was appended.
     waited: Duration,
     /// When this member applied it.
     at: Instant,
 }
 
 impl Writes {
+    /// Takes a write, unless it is beyond a limit. It is appended in a later poll.
     pub(super) fn add(&mut self, request: u64, operation: Operation, now: Instant) -> Result<(), Refusal> {
         operation.check()?;
         self.open.push(Write { request, operation, began: now, sent: None });
@@ -61,36 +73,43 @@ impl Writes {
         now: Instant,
     ) {
         let Some(at) = self.open.iter().position(|write| write.sent == Some(id)) else {
-            let waited = Duration::from_millis(waited_ms.into());
-            if self.starved.get(&id.session).map_or(MIN_STARVED, |starved| starved.waited) <= waited {
-                self.starved.remove(&id.session);
-                self.starved.extend((outcome == Outcome::Stale).then_some((id.session, Starved { waited, at: now })));
-            }
-            return;
+            return self.track_starvation(id.session, Duration::from_millis(waited_ms.into()), &outcome, now);
         };
         let answer = match outcome {
             Outcome::Done(has_changed) => Ok(Response::Written(has_changed)),
             Outcome::Refused(refusal) => Err(refusal.into()),
-            _ => return self.open[at].sent = None,
+            _ => {
+                // It was stale, so a later poll submits it again.
+                self.open[at].sent = None;
+                return;
+            }
         };
-        outbox.push_back(Output::Answered(self.open.remove(at).request, answer));
+        let write = self.open.remove(at);
+        outbox.push_back(Output::Answered(write.request, answer));
     }
 
+    /// Appends the writes whose turn has come, and fails those that have run out of time.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
-        self.starved.retain(|_, starved| !cx.is_due(starved.at + MAX_YIELD));
+        self.starved.retain(|_, starved| !cx.is_due_or_wake(starved.at + MAX_YIELD));
         let Some(oldest) = self.open.first().map(|write| write.began) else { return };
-        // The other's age leaves out the way through the log, so two members never wait for each other.
+        // This member has its turn if its oldest write began before every starved one. Their ages leave out the way
+        // through the log, so each member takes the other's write for younger than it is, and two never wait for each other.
         let has_turn = self.starved.values().all(|starved| oldest + starved.waited <= starved.at);
         let may_send = has_turn && self.is_batch_due(cx);
         self.open.retain_mut(|Write { request, operation, began, sent }| {
-            if cx.is_due(*began + REQUEST_TIMEOUT) {
-                cx.answer(*request, Err(if sent.is_some() { LockError::Unknown } else { cx.obstacle() }));
+            if cx.is_due_or_wake(*began + REQUEST_TIMEOUT) {
+                // An entry that is on its way may still take effect, so the caller cannot be told that nothing has changed.
+                let error = if sent.is_some() { LockError::Unknown } else { cx.obstacle() };
+                cx.answer(*request, Err(error));
                 return false;
             }
-            if let Some(seen) = cx.applied.filter(|_| sent.is_none() && may_send) {
+            let should_send = may_send && sent.is_none();
+            if should_send && let Some(seen) = cx.applied {
                 let waited_ms = (cx.now.instant - *began).as_millis().try_into().unwrap_or(u16::MAX);
                 *sent = cx.submit(|| Command::Write { seen, waited_ms, operation: operation.clone() });
-                sent.iter().for_each(|id| self.batch.handle_sent(*id));
+                if let Some(id) = *sent {
+                    self.batch.handle_sent(id);
+                }
             }
             true
         });
@@ -100,10 +119,27 @@ impl Writes {
         self.open.len()
     }
 
+    /// Notes whether an author is starved, given the outcome of a write for which no caller waits here.
+    fn track_starvation(&mut self, author: history::Session, waited: Duration, outcome: &Outcome, now: Instant) {
+        // A younger write of the same author says nothing about the one that is starved.
+        let threshold = self.starved.get(&author).map_or(MIN_STARVED, |starved| starved.waited);
+        if waited < threshold {
+            return;
+        }
+        if *outcome == Outcome::Stale {
+            self.starved.insert(author, Starved { waited, at: now });
+        } else {
+            self.starved.remove(&author);
+        }
+    }
+
+    /// Returns true if there are unsent writes that should not wait for more. If they should, the member is woken at
+    /// the end of that wait.
     fn is_batch_due(&mut self, cx: &mut Context<'_>) -> bool {
         let mut unsent = self.open.iter().filter(|write| write.sent.is_none());
         let Some(oldest) = unsent.next() else { return false };
-        self.batch.is_due((1 + unsent.count(), oldest.began), |id| cx.group.backlog().has_settled(id), cx.now.instant)
-            || self.batch.poll_timeout().is_some_and(|due| cx.is_due(due))
+        let count = 1 + unsent.count();
+        let is_due = self.batch.is_due((count, oldest.began), |id| cx.group.backlog().has_settled(id), cx.now.instant);
+        is_due || self.batch.poll_timeout().is_some_and(|due| cx.is_due_or_wake(due))
     }
 }
