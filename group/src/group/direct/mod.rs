@@ -1,7 +1,17 @@
-//! Private messages, from one user to another.
+//! Carries private messages from one user to another, outside the history.
 //!
-//! The sender repeats each message until the receiver acknowledges it or is gone, or five seconds have passed. The
-//! receiver shows it once. Between users of one peer nothing is repeated, and the rest is the same.
+//! A *user* is anybody who chats: the person at a member, whose id is that of the member, or somebody who is connected
+//! through a member. That member is the user's *home*. The *roster* is the leader's list of all users and their homes.
+//!
+//! Suppose that Ana, whose home is a, writes to Ben, whose home is b:
+//!
+//! 1. a sends the message to b, and repeats it every second, because the network may lose it (`sent.rs`).
+//! 2. b hands it to Ben. Once Ben has taken it, b acknowledges it. b also remembers its id, so that Ben does not get
+//!    the repeats (`received.rs`).
+//! 3. a reports the outcome as [`Output::Delivered`]. It is a failure if Ben leaves first, or if no acknowledgement
+//!    comes within five seconds. Ben may have the message even then, since the acknowledgement can be lost too.
+//!
+//! If Ana and Ben have the same home, it plays both parts, and sends nothing over the network.
 
 mod received;
 mod sent;
@@ -12,7 +22,7 @@ use history::{Author, MessageId, Session};
 use overlay::PeerId;
 
 use self::received::Received;
-use self::sent::Sent;
+use self::sent::{Sent, Transmit};
 use super::context::Context;
 use super::members::Members;
 use super::outbox::Outbox;
@@ -25,24 +35,25 @@ use crate::name::Name;
 use crate::roster::UserId;
 use crate::text;
 
-/// The private messages of this peer's users.
+/// The private messages from and to the users of this member.
 #[derive(Clone, Debug)]
 pub(super) struct DirectMessages {
     sent: Sent,
     received: Received,
-    /// False while nobody would ever read a message to this member itself.
+    /// False while nobody would read a message that is addressed to this member itself.
     is_attended: bool,
-    /// True if the application acknowledges messages to this member itself.
+    /// True if a message to this member itself is acknowledged only when the application says that it has taken it.
     defers_receipts: bool,
 }
 
 impl DirectMessages {
-    /// Creates an empty set. `session` is for private messages only: the numbers of lines to everybody have no gaps.
+    /// Creates the state of a new run. `session` must serve private messages alone, because the numbers of the public
+    /// session may have no gaps.
     pub(super) fn new(session: Session) -> Self {
         Self { sent: Sent::new(session), received: Received::default(), is_attended: true, defers_receipts: false }
     }
 
-    /// Sends a text from a user of this peer to the user of a name.
+    /// Sends a text from a user of this member to the user whose name is `to`.
     pub(super) fn say(
         &mut self,
         from: PeerId,
@@ -51,79 +62,92 @@ impl DirectMessages {
         members: &Members,
         cx: &mut Context,
     ) -> Result<MessageId, MsgError> {
-        let to = members.find(to).ok_or_else(|| MsgError::UnknownMember(to.to_owned()))?;
+        let Some(recipient) = members.find(to) else { return Err(MsgError::UnknownMember(to.to_owned())) };
         let id = self.sent.next_id();
-        self.send(to.home, PrivateLine { id, from, to: to.user, sent_at: cx.now.wall, text }, None, members, cx);
+        let line = PrivateLine { id, from, to: recipient.user, sent_at: cx.now.wall, text };
+        self.send(recipient.home, line, None, members, cx);
         Ok(id)
     }
 
+    /// Returns an unused id, for a message that the caller will pass to `redeliver`.
     pub(super) fn next_id(&mut self) -> MessageId {
         self.sent.next_id()
     }
 
-    /// Sends a message that has waited, and perhaps was sent before. Its author need not be here any longer.
+    /// Sends a message that has waited for its recipient, and may have been sent before. Its author may have left.
     pub(super) fn redeliver(&mut self, private: Private, members: &Members, cx: &mut Context) {
-        let Private { id, from: name, from_id: from, to, text, sent_at } = private;
-        let Some(to) = members.find(to.as_str()) else { return cx.outbox.push(Output::Delivered(id, false)) };
-        let name = members.name_of(UserId { home: members.me().id, user: from }).is_none().then_some(name);
-        self.send(to.home, PrivateLine { id, from, to: to.user, sent_at, text }, name, members, cx);
+        let Private { id, from, from_id, to, text, sent_at } = private;
+        let Some(recipient) = members.find(to.as_str()) else {
+            cx.outbox.push(Output::Delivered(id, false));
+            return;
+        };
+        // The receiver looks up the author's name in the roster. If the author has left, the name must travel along.
+        let is_author_listed = members.name_of(UserId { home: members.me().id, user: from_id }).is_some();
+        let author_name = if is_author_listed { None } else { Some(from) };
+        let line = PrivateLine { id, from: from_id, to: recipient.user, sent_at, text };
+        self.send(recipient.home, line, author_name, members, cx);
     }
 
+    /// Notes whether anybody reads the messages to this member itself. Otherwise they count as not delivered.
     pub(super) fn set_attended(&mut self, is_attended: bool) {
         self.is_attended = is_attended;
     }
 
+    /// Treats messages to this member itself like those to its other users: each waits for `handle_handed`.
     pub(super) fn defer_receipts(&mut self) {
         self.defers_receipts = true;
     }
 
-    fn send(&mut self, home: PeerId, line: PrivateLine, name: Option<Name>, members: &Members, cx: &mut Context) {
-        let id = line.id;
-        if !self.sent.add(home, line.clone(), name.clone(), cx.now.instant) {
-            cx.outbox.push(Output::Delivered(id, false));
-        } else if home == members.me().id {
-            self.handle_private(home, line, name, members, cx);
+    /// Handles an acknowledgement from a recipient's home.
+    pub(super) fn handle_ack(&mut self, from: PeerId, id: MessageId, outbox: &mut Outbox) {
+        // A message that is not pending has had its outcome already, and must not get a second one.
+        let was_pending = self.sent.handle_ack(from, id);
+        if was_pending {
+            outbox.push(Output::Delivered(id, true));
         }
+    }
+
+    /// Repeats the messages to a peer at once when the route to it changes, since they may be lost on the old one.
+    pub(super) fn handle_path(&mut self, peer: PeerId, members: &Members, cx: &mut Context) {
+        self.sent.handle_path(peer, cx.now.instant);
         self.send_due(members, cx);
     }
 
-    /// Handles a private line for a user of this peer. The sender speaks for its own users alone, and gives the `name` of
-    /// one who has left. An author that the roster lacks may be new there: its line comes again.
+    /// Gives up the messages to a user who has left.
+    pub(super) fn handle_left(&mut self, user: PeerId, outbox: &mut Outbox) {
+        self.received.handle_left(user);
+        let given_up = self.sent.handle_left(user);
+        report_failures(given_up, outbox);
+    }
+
+    /// Gives up the messages that nobody acknowledged in time, and repeats those that are due.
+    pub(super) fn handle_timeout(&mut self, members: &Members, cx: &mut Context) {
+        let given_up = self.sent.handle_timeout(cx.now.instant);
+        report_failures(given_up, &mut cx.outbox);
+        self.send_due(members, cx);
+    }
+
+    /// Handles a message that the member `sender` has sent to a user of this one. `author_name` comes with it if its
+    /// author has left.
     pub(super) fn handle_private(
         &mut self,
         sender: PeerId,
         line: PrivateLine,
-        name: Option<Name>,
+        author_name: Option<Name>,
         members: &Members,
         cx: &mut Context,
     ) {
-        let name = name.filter(|_| Author::new(sender.uuid(), 0).speaking_for(line.from.uuid()).is_some());
-        let Some(from) = members.name_of(UserId { home: sender, user: line.from }).cloned().or(name) else { return };
+        // An unknown author may have joined a moment ago. Without an acknowledgement, the message will come again.
+        let Some(author_name) = checked_author_name(sender, line.from, author_name, members) else { return };
         if self.received.has(line.id) {
-            self.acknowledge(sender, line.id, true, members, cx);
+            // The recipient has this message, so the first acknowledgement is lost or still on its way.
+            self.acknowledge(sender, line.id, members, cx);
         } else if text::check(&line.text).is_ok() {
-            self.hand_over(line, (sender, from), members, cx);
+            self.hand_over(sender, line, author_name, members, cx);
         }
     }
 
-    /// Delivers a line here. `sender` is the peer that waits for the outcome, and `from` the author's name.
-    fn hand_over(&mut self, line: PrivateLine, (sender, from): (PeerId, Name), members: &Members, cx: &mut Context) {
-        let PrivateLine { id, from: from_id, to: user, sent_at, text } = line;
-        let has_reader = self.is_attended || self.defers_receipts || user != members.me().id;
-        let Some(to) = members.name_of(UserId { home: members.me().id, user }).filter(|_| has_reader).cloned() else {
-            return self.handle_handed(sender, id, false, members, cx);
-        };
-        let private = Private { id, from, from_id, to, text, sent_at };
-        if user == members.me().id && !self.defers_receipts {
-            cx.outbox.emit(Event::Private(private));
-            self.handle_handed(sender, id, true, members, cx);
-        } else if self.received.handle_handing(id, user) {
-            // Several copies may come at once if this process was stopped: the sender tries again each second.
-            cx.outbox.push(Output::Direct(Direct { user, private, sender }));
-        }
-    }
-
-    /// Notes the outcome of a line that was delivered here. `taken` is true if its recipient has it.
+    /// Takes the outcome of an [`Output::Direct`]. `taken` is true if the recipient has the message.
     pub(super) fn handle_handed(
         &mut self,
         sender: PeerId,
@@ -132,70 +156,118 @@ impl DirectMessages {
         members: &Members,
         cx: &mut Context,
     ) {
-        self.received.handle_handed(id);
         if taken {
-            self.received.handle_arrival(id, cx.now.instant);
+            self.handle_taken(sender, id, members, cx);
+        } else {
+            self.handle_not_taken(sender, id, members, cx);
         }
-        self.acknowledge(sender, id, taken, members, cx);
-    }
-
-    fn acknowledge(&mut self, sender: PeerId, id: MessageId, taken: bool, members: &Members, cx: &mut Context) {
-        if sender == members.me().id {
-            // Without an outcome for too long, the sender has heard that nobody knows.
-            if self.sent.handle_ack(sender, id) {
-                cx.outbox.push(Output::Delivered(id, taken));
-            }
-        } else if taken {
-            cx.outbox.send(sender, Message::PrivateAck(id));
-        }
-    }
-
-    pub(super) fn handle_ack(&mut self, from: PeerId, id: MessageId, outbox: &mut Outbox) {
-        if self.sent.handle_ack(from, id) {
-            outbox.push(Output::Delivered(id, true));
-        }
-    }
-
-    /// Sends the messages to a peer again, because they may be lost.
-    pub(super) fn handle_path(&mut self, peer: PeerId, members: &Members, cx: &mut Context) {
-        self.sent.handle_path(peer, cx.now.instant);
-        self.send_due(members, cx);
-    }
-
-    /// Gives up the messages to a user that is gone.
-    pub(super) fn handle_left(&mut self, user: PeerId, outbox: &mut Outbox) {
-        self.received.handle_left(user);
-        report_lost(self.sent.handle_left(user), outbox);
-    }
-
-    /// Gives up the messages that nobody acknowledged in time, and sends those that are due.
-    pub(super) fn handle_timeout(&mut self, members: &Members, cx: &mut Context) {
-        report_lost(self.sent.handle_timeout(cx.now.instant), &mut cx.outbox);
-        self.send_due(members, cx);
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.sent.poll_timeout()
     }
 
-    /// Returns the number of messages on their way, and that of remembered ones.
+    /// Returns the number of unacknowledged messages, and the number of received ones whose ids are remembered.
     pub(super) fn len(&self) -> (usize, usize) {
         (self.sent.len(), self.received.len())
     }
 
+    /// Begins the delivery of a message to a user of `home`.
+    fn send(&mut self, home: PeerId, line: PrivateLine, name: Option<Name>, members: &Members, cx: &mut Context) {
+        // Even a message that stays within this member becomes pending, so that it times out if nobody takes it.
+        let had_room = self.sent.add(home, line.clone(), name.clone(), cx.now.instant);
+        if !had_room {
+            cx.outbox.push(Output::Delivered(line.id, false));
+        } else if home == members.me().id {
+            self.handle_private(home, line, name, members, cx);
+        }
+        self.send_due(members, cx);
+    }
+
+    /// Sends the pending messages that are due. One whose receiver is out of reach waits for its next turn.
     fn send_due(&mut self, members: &Members, cx: &mut Context) {
-        for (to, line, name) in self.sent.take_due(cx.now.instant) {
-            if to != members.me().id && members.peers().reaches(to) {
-                let message = match name {
-                    Some(name) => Message::Envelope(Envelope::Private(name, line)),
-                    None => Message::Private(line),
-                };
-                cx.outbox.send(to, message);
+        for Transmit { home, line, author_name } in self.sent.take_due(cx.now.instant) {
+            if home == members.me().id || !members.peers().reaches(home) {
+                continue;
             }
+            let message = match author_name {
+                Some(name) => Message::Envelope(Envelope::Private(name, line)),
+                None => Message::Private(line),
+            };
+            cx.outbox.send(home, message);
+        }
+    }
+
+    /// Gives a message to its recipient, who should be a user of this member. `from` is the name of its author.
+    fn hand_over(&mut self, sender: PeerId, line: PrivateLine, from: Name, members: &Members, cx: &mut Context) {
+        let PrivateLine { id, from: from_id, to: user, sent_at, text } = line;
+        let me = members.me().id;
+        // A message to this member itself is normally a plain event, for which no receipt comes back. If nobody reads
+        // those events, an acknowledgement would tell the author that a lost message has arrived.
+        let needs_receipt = user != me || self.defers_receipts;
+        let has_reader = needs_receipt || self.is_attended;
+        let to = match members.name_of(UserId { home: me, user }) {
+            Some(name) if has_reader => name.clone(),
+            _ => return self.handle_not_taken(sender, id, members, cx),
+        };
+        let private = Private { id, from, from_id, to, text, sent_at };
+        if !needs_receipt {
+            cx.outbox.emit(Event::Private(private));
+            self.handle_taken(sender, id, members, cx);
+            return;
+        }
+        // If this process was stopped for some seconds, several copies arrive before the first one has its receipt.
+        let is_first_copy = self.received.handle_handing(id, user);
+        if is_first_copy {
+            cx.outbox.push(Output::Direct(Direct { user, private, sender }));
+        }
+    }
+
+    /// Notes that the recipient has a message. Only then is its id remembered, because a repeat of a remembered message
+    /// is acknowledged without being shown.
+    fn handle_taken(&mut self, sender: PeerId, id: MessageId, members: &Members, cx: &mut Context) {
+        self.received.handle_handed(id);
+        self.received.handle_arrival(id, cx.now.instant);
+        self.acknowledge(sender, id, members, cx);
+    }
+
+    /// Notes that the recipient did not get a message. The protocol has no refusal, so another member hears nothing,
+    /// and repeats the message until its deadline. If this member is the sender, it reports the failure at once.
+    fn handle_not_taken(&mut self, sender: PeerId, id: MessageId, members: &Members, cx: &mut Context) {
+        self.received.handle_handed(id);
+        if sender != members.me().id {
+            return;
+        }
+        let was_pending = self.sent.handle_ack(sender, id);
+        if was_pending {
+            cx.outbox.push(Output::Delivered(id, false));
+        }
+    }
+
+    /// Tells the sender, which may be this member, that the recipient has a message.
+    fn acknowledge(&mut self, sender: PeerId, id: MessageId, members: &Members, cx: &mut Context) {
+        if sender == members.me().id {
+            self.handle_ack(sender, id, &mut cx.outbox);
+        } else {
+            cx.outbox.send(sender, Message::PrivateAck(id));
         }
     }
 }
 
-fn report_lost(messages: Vec<MessageId>, outbox: &mut Outbox) {
-    messages.into_iter().for_each(|id| outbox.push(Output::Delivered(id, false)));
+/// Returns the name of a message's author, provided that `sender` is their home. Otherwise one member could write
+/// under the id of another member's user.
+fn checked_author_name(sender: PeerId, author: PeerId, claimed: Option<Name>, members: &Members) -> Option<Name> {
+    if let Some(listed) = members.name_of(UserId { home: sender, user: author }) {
+        return Some(listed.clone());
+    }
+    // A user's id is derived from that of their home, so it can be checked after the user has left the roster.
+    let claimed = claimed?;
+    let is_senders_user = Author::new(sender.uuid(), 0).speaking_for(author.uuid()).is_some();
+    if is_senders_user { Some(claimed) } else { None }
+}
+
+fn report_failures(given_up: Vec<MessageId>, outbox: &mut Outbox) {
+    for id in given_up {
+        outbox.push(Output::Delivered(id, false));
+    }
 }

@@ -1,4 +1,13 @@
-//! The private messages that have arrived (pure). The receiver shows each once.
+//! Remembers which private messages have arrived, so that each is shown only once.
+//!
+//! Ana's member repeats her message to Ben every second until it is acknowledged. So Ben's member may get several
+//! copies, and it recognises them by the message's id, in two stages:
+//!
+//! 1. While it is *handing* the first copy to Ben's client and does not know the outcome, it drops further copies.
+//! 2. Once the client has taken the message, the id stays in a deduplication table for at least a minute, unless the
+//!    table overflows. Further copies are only acknowledged.
+//!
+//! If the client does not take the message, the id is forgotten, and the next copy is another attempt.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -6,57 +15,76 @@ use std::time::{Duration, Instant};
 use history::MessageId;
 use overlay::PeerId;
 
-/// The time for which a peer remembers the ids of shown messages, so that it shows none twice. Senders give up far
-/// sooner.
+/// How long the id of a shown message is remembered. This is far longer than the five seconds for which a sender
+/// repeats a message.
 const DEDUP_WINDOW: Duration = Duration::from_secs(60);
 
-/// The most ids remembered; beyond, the peer forgets the oldest.
+/// The most ids in the deduplication table, which bounds its memory in a flood. When it is full, the oldest id goes.
 const MAX_DEDUP_IDS: usize = 16_384;
 
-/// The private messages that this peer has shown, and those on their way to a user of its gateway.
+/// The private messages that the users of this member have taken, or are being handed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Received {
+    /// The deduplication table.
     ids: BTreeSet<MessageId>,
-    order: VecDeque<(Instant, MessageId)>,
-    /// The messages that users of this peer may not have taken yet, and these users.
+    /// The same ids with their times, the oldest first.
+    arrivals: VecDeque<Arrival>,
+    /// The recipient of each message that is being handed over.
     handing: BTreeMap<MessageId, PeerId>,
 }
 
+#[derive(Clone, Debug)]
+struct Arrival {
+    id: MessageId,
+    at: Instant,
+}
+
 impl Received {
-    /// Notes that a message arrived. Returns true if it is new, and to be shown.
+    /// Enters a message that its recipient has taken into the deduplication table. Returns false if it was there.
     pub(super) fn handle_arrival(&mut self, id: MessageId, now: Instant) -> bool {
-        while self.order.len() >= MAX_DEDUP_IDS || self.order.front().is_some_and(|(at, _)| *at + DEDUP_WINDOW <= now) {
-            let Some((_, old)) = self.order.pop_front() else { break };
-            self.ids.remove(&old);
-        }
+        self.make_room(now);
         let is_new = self.ids.insert(id);
         if is_new {
-            self.order.push_back((now, id));
+            self.arrivals.push_back(Arrival { id, at: now });
         }
         is_new
     }
 
-    pub(super) fn has(&self, id: MessageId) -> bool {
-        self.ids.contains(&id)
-    }
-
-    /// Notes that a message goes to a user of this peer. Returns false if another copy is on its way there.
+    /// Notes that a message is being handed to a user. Returns false if another copy of it already is.
     pub(super) fn handle_handing(&mut self, id: MessageId, user: PeerId) -> bool {
         self.handing.insert(id, user).is_none()
     }
 
-    /// Notes that the outcome of a message to a user is known.
+    /// Notes that the handing of a message has ended, whether or not the user took it.
     pub(super) fn handle_handed(&mut self, id: MessageId) {
         self.handing.remove(&id);
     }
 
-    /// Forgets the messages that a user who is gone has not taken.
+    /// Forgets the messages that were being handed to a user who has left, since their outcomes may never come.
     pub(super) fn handle_left(&mut self, user: PeerId) {
-        self.handing.retain(|_, to| *to != user);
+        self.handing.retain(|_, recipient| *recipient != user);
     }
 
+    /// Returns true if the recipient is known to have taken this message.
+    pub(super) fn has(&self, id: MessageId) -> bool {
+        self.ids.contains(&id)
+    }
+
+    /// Returns the size of the deduplication table.
     pub(super) fn len(&self) -> usize {
-        self.order.len()
+        self.arrivals.len()
+    }
+
+    /// Forgets the expired ids, and the oldest one if the table is full. Each arrival does this, so no timer is needed.
+    fn make_room(&mut self, now: Instant) {
+        while let Some(oldest) = self.arrivals.front() {
+            let must_go = self.arrivals.len() >= MAX_DEDUP_IDS || oldest.at + DEDUP_WINDOW <= now;
+            if !must_go {
+                break;
+            }
+            self.ids.remove(&oldest.id);
+            self.arrivals.pop_front();
+        }
     }
 }
 

@@ -1,4 +1,11 @@
-//! Private messages on their way (pure). The sender repeats each until the receiver acknowledges it.
+//! Keeps the private messages that this member has sent until they are acknowledged, and says when to repeat them.
+//!
+//! Suppose that Ana writes to Ben. The message goes to Ben's *home*, the member through which he is connected. A link
+//! may break under it, or a member that relays it may die, and nothing else would bring it there: private messages are
+//! not in the history. So it stays *pending* here, and is due again every second. That ends in one of three ways: Ben's
+//! home acknowledges it, Ben leaves, or five seconds pass. Each of these removes it, so Ana hears one outcome.
+//!
+//! This module only keeps the table and its timers. The caller sends the messages, and reports their outcomes.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,83 +16,102 @@ use overlay::PeerId;
 use crate::message::PrivateLine;
 use crate::name::Name;
 
-/// The longest wait for an acknowledgement.
+/// The longest wait for an acknowledgement. It leaves time for four repeats.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The most messages on their way. A person never gets there; a program that does hears that they weren't delivered.
+/// The most pending messages. A person never gets near this. A program that does hears that further messages were not
+/// delivered.
 const MAX_PENDING: usize = 4096;
 
-/// The pause before a peer repeats an unacknowledged message. A link that broke, or a peer on the way, may have lost
-/// it.
+/// The pause before an unacknowledged message is repeated.
 const RESEND_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A private message with all that is needed to send it.
+#[derive(Clone, Debug)]
+pub(super) struct Transmit {
+    /// The recipient's home.
+    pub(super) home: PeerId,
+    pub(super) line: PrivateLine,
+    /// The author's name, if they have left the group, so that the receiver cannot look it up.
+    pub(super) author_name: Option<Name>,
+}
 
 #[derive(Clone, Debug)]
 struct Pending {
-    /// The home of the recipient.
-    to: PeerId,
-    line: PrivateLine,
-    /// The name of an author who has left.
-    name: Option<Name>,
+    transmit: Transmit,
+    /// The time of the next attempt.
     send_at: Instant,
+    /// The time at which the message is given up.
     deadline: Instant,
 }
 
-/// The private messages of this peer's users that are not acknowledged.
+/// The pending private messages of this member's users.
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
+    /// The part that all ids of this run's private messages share.
     session: Session,
-    next: u64,
+    next_number: u64,
     pending: BTreeMap<MessageId, Pending>,
 }
 
 impl Sent {
-    /// Creates an empty set. `session` is for private messages only: the numbers of lines to everybody have no gaps.
+    /// Creates an empty table. `session` must serve private messages alone, because the numbers of the public session
+    /// may have no gaps.
     pub(super) fn new(session: Session) -> Self {
-        Self { session, next: 0, pending: BTreeMap::new() }
+        Self { session, next_number: 0, pending: BTreeMap::new() }
     }
 
+    /// Returns an unused id for a private message.
     pub(super) fn next_id(&mut self) -> MessageId {
-        let id = MessageId { session: self.session, number: self.next };
-        self.next += 1;
+        let id = MessageId { session: self.session, number: self.next_number };
+        self.next_number += 1;
         id
     }
 
-    /// Takes a message to a user of a member. Returns false if too many are on their way.
-    pub(super) fn add(&mut self, to: PeerId, line: PrivateLine, name: Option<Name>, now: Instant) -> bool {
+    /// Adds a message to a user of `home`, which is due at once. Returns false, and adds nothing, if the table is full.
+    pub(super) fn add(&mut self, home: PeerId, line: PrivateLine, author_name: Option<Name>, now: Instant) -> bool {
         if self.pending.len() >= MAX_PENDING {
             return false;
         }
-        self.pending.insert(line.id, Pending { to, line, name, send_at: now, deadline: now + DELIVERY_TIMEOUT });
+        let transmit = Transmit { home, line, author_name };
+        self.pending.insert(transmit.line.id, Pending { transmit, send_at: now, deadline: now + DELIVERY_TIMEOUT });
         true
     }
 
-    /// Makes the messages to a peer due at once, because they may be lost.
-    pub(super) fn handle_path(&mut self, to: PeerId, now: Instant) {
-        self.pending.values_mut().filter(|pending| pending.to == to).for_each(|pending| pending.send_at = now);
+    /// Makes the messages to a home due at once when the route to it changes, since they may be lost on the old one.
+    pub(super) fn handle_path(&mut self, home: PeerId, now: Instant) {
+        for pending in self.pending.values_mut() {
+            if pending.transmit.home == home {
+                pending.send_at = now;
+            }
+        }
     }
 
-    /// Returns the messages that are due. One whose receiver is out of reach waits for the next time.
-    pub(super) fn take_due(&mut self, now: Instant) -> Vec<(PeerId, PrivateLine, Option<Name>)> {
-        let due = self.pending.values_mut().filter(|pending| pending.send_at <= now);
-        due.map(|pending| {
-            pending.send_at = now + RESEND_INTERVAL;
-            (pending.to, pending.line.clone(), pending.name.clone())
-        })
-        .collect()
+    /// Returns the messages that are due, and schedules the next attempt for each.
+    pub(super) fn take_due(&mut self, now: Instant) -> Vec<Transmit> {
+        let mut due = Vec::new();
+        for pending in self.pending.values_mut() {
+            if pending.send_at <= now {
+                pending.send_at = now + RESEND_INTERVAL;
+                due.push(pending.transmit.clone());
+            }
+        }
+        due
     }
 
-    /// Handles an acknowledgement. Returns true if this peer waited for it.
+    /// Handles an acknowledgement. Returns true if it ends a pending message.
     pub(super) fn handle_ack(&mut self, from: PeerId, id: MessageId) -> bool {
-        let awaited = self.pending.get(&id).is_some_and(|pending| pending.to == from);
-        if awaited {
+        // Only the home to which the message went can know that it has arrived.
+        let is_awaited = self.pending.get(&id).is_some_and(|pending| pending.transmit.home == from);
+        if is_awaited {
             self.pending.remove(&id);
         }
-        awaited
+        is_awaited
     }
 
-    /// Gives up the messages to a user that is gone, and returns their ids.
+    /// Gives up the messages to a user who has left, and returns their ids.
     pub(super) fn handle_left(&mut self, user: PeerId) -> Vec<MessageId> {
-        self.give_up(|pending| pending.line.to == user)
+        self.give_up(|pending| pending.transmit.line.to == user)
     }
 
     /// Gives up the messages that nobody acknowledged in time, and returns their ids.
@@ -97,16 +123,17 @@ impl Sent {
         self.pending.len()
     }
 
+    /// Returns the next time at which a message is to be repeated or given up.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.pending.values().map(|pending| pending.send_at.min(pending.deadline)).min()
     }
 
-    fn give_up(&mut self, which: impl Fn(&Pending) -> bool) -> Vec<MessageId> {
-        let given_up: Vec<_> = self.pending.iter().filter(|(_, pending)| which(pending)).map(|(id, _)| *id).collect();
-        for id in &given_up {
+    fn give_up(&mut self, is_over: impl Fn(&Pending) -> bool) -> Vec<MessageId> {
+        let ids: Vec<_> = self.pending.iter().filter(|(_, pending)| is_over(pending)).map(|(id, _)| *id).collect();
+        for id in &ids {
             self.pending.remove(id);
         }
-        given_up
+        ids
     }
 }
 

@@ -1,5 +1,21 @@
-//! Requests to the leader (pure). A peer sends each to the leader, and to every next one, until the deadline.
+//! Asks the leader for something, and goes on asking through changes of leader until there is an answer.
+//!
+//! Only the leader can rename a user, remove a member or run a *program's request*: a [`Request::Named`], for which the
+//! application has registered a handler. Suppose that member b sends such a request to the leader a:
+//!
+//! - Normally a runs it and answers (`serving.rs`). b gives the answer to its application (`outcome.rs`).
+//! - If the link breaks, b asks again under the same number. a recognises the number, and does not run the request a
+//!   second time (`replies.rs`).
+//! - If a cannot act, for example because it has no quorum, it *refuses*: it answers that it has not begun the request.
+//!   b asks again a moment later.
+//! - If c becomes the leader, b asks c. c cannot know what a has done, so the request may run twice.
+//! - After five seconds without an answer, b gives up.
+//!
+//! This file is the asking side. Its most important rule concerns the errors `NoQuorum` and `Busy`. They promise that
+//! nothing was done, so a program repeats the request without further thought. They are therefore reported only if
+//! every attempt was refused. If a ran the request and died before it could answer, a refusal by c proves nothing.
 
+mod outcome;
 mod replies;
 mod serving;
 
@@ -8,193 +24,136 @@ use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
+use self::outcome::Failure;
 pub(super) use self::replies::Replies;
 pub use self::serving::Done;
 pub(super) use self::serving::{answer, serve};
 use super::context::Context;
-use super::outbox::Outbox;
 use super::output::Output;
 use crate::calc;
-use crate::error::{AllowError, CalcError, LeaderError, RemoveError, RequestError, UserRefusal};
 use crate::message::{Request, Response, Unserved};
-use crate::reply::Members;
-use crate::roster::Roster;
 
-/// The longest wait for an answer.
+/// How long a request waits for an answer, over all attempts and all leaders.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The most requests that wait for an answer. One more fails as if there were no leader.
+/// The most requests that wait for an answer, which bounds their memory. One more fails as if there were no leader.
 const MAX_PENDING: usize = 1024;
 
-/// The pause before a peer asks a leader without a quorum again.
+/// The pause before a leader that has refused a request is asked again.
 const RESEND_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long a peer waits for a former leader's answer to a program's request before it asks the new leader. A leader
-/// answers before it hands over, but the news of its successor travels over another link, and may arrive first.
+/// How long a program's request waits for the former leader's answer before it goes to the new leader. A leader answers
+/// before it hands over, but the news of its successor travels over another link, and may arrive first. Without this
+/// wait, an orderly handover could make the request run twice.
 const LATE_ANSWER: Duration = Duration::from_millis(250);
 
-#[derive(Clone, Debug)]
-struct Pending {
-    request: Request,
-    deadline: Instant,
-    asked: Option<PeerId>,
-    /// All leaders that got it: each of them may answer.
-    receivers: BTreeSet<PeerId>,
-    /// The time at which the peer asks a leader again that could not do it.
-    again_at: Option<Instant>,
-    /// How often a leader has got this request of a program without refusing it. Each time it may have run it.
-    unrefused: usize,
-    /// The leader in reach that may be running this request of a program.
-    running_at: Option<PeerId>,
-    /// The end of the wait for that leader's answer, once it has a successor.
-    held_until: Option<Instant>,
-    /// True if the user has asked for yet another name. Repeated, this request might undo that one.
-    is_superseded: bool,
-}
-
-impl Pending {
-    /// Returns true if leaders were asked, and none of them can have run the request.
-    fn is_refused_by_all(&self) -> bool {
-        !self.receivers.is_empty() && self.unrefused == 0
-    }
-}
-
-/// This peer's own requests that are not answered.
+/// This member's own requests that have no answer yet, by their numbers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests {
     pending: BTreeMap<u64, Pending>,
 }
 
 impl Requests {
-    /// Takes a request of the application. It fails at once if it is no expression, or if too many wait.
+    /// Takes a request of the application. It fails at once if its expression is invalid, or if too many are waiting.
     pub(super) fn ask(&mut self, id: u64, request: Request, cx: &mut Context) {
         if let Request::Calc(expression) = &request
             && let Err(error) = calc::check(expression)
         {
-            return cx.outbox.push(Output::Calculated(id, Err(error.into())));
+            cx.outbox.push(Output::Calculated(id, Err(error.into())));
+            return;
         }
         if self.pending.len() >= MAX_PENDING {
-            return fail(id, request, false, &mut cx.outbox);
+            cx.outbox.push(outcome::of_failure(id, request, Failure::Unanswered));
+            return;
         }
         if let Request::Rename { user, .. } = request {
-            let is_earlier = |earlier: &Request| matches!(earlier, Request::Rename { user: of, .. } if *of == user);
-            let earlier = self.pending.values_mut().filter(|pending| is_earlier(&pending.request));
-            earlier.for_each(|pending| pending.is_superseded = true);
+            self.supersede_renames_of(user);
         }
-        let pending = Pending {
-            request,
-            deadline: cx.now.instant + REPLY_TIMEOUT,
-            asked: None,
-            receivers: BTreeSet::new(),
-            again_at: None,
-            unrefused: 0,
-            running_at: None,
-            held_until: None,
-            is_superseded: false,
-        };
-        self.pending.insert(id, pending);
+        self.pending.insert(id, Pending::new(request, cx.now.instant));
     }
 
-    /// Returns the requests that this leader has not received yet.
+    /// Returns the requests, with their numbers, that the caller must now send to the present leader.
     pub(super) fn for_leader(&mut self, leader: PeerId, now: Instant) -> Vec<(u64, Request)> {
         let mut due = Vec::new();
         for (id, pending) in &mut self.pending {
-            let may_ask = !pending.is_superseded || pending.receivers.is_empty();
-            if pending.asked == Some(leader) || !may_ask {
+            // A superseded request is still sent once, so that it can get its answer, but it is never repeated.
+            let may_send = !pending.is_superseded || pending.receivers.is_empty();
+            if pending.sent_to == Some(leader) || !may_send {
                 continue;
             }
-            if pending.running_at.is_some_and(|former| former != leader) {
-                pending.held_until.get_or_insert(now + LATE_ANSWER);
+            let awaits_former_leader = pending.running_at.is_some_and(|former| former != leader);
+            if awaits_former_leader {
+                pending.late_answer_until.get_or_insert(now + LATE_ANSWER);
                 continue;
             }
-            pending.asked = Some(leader);
-            pending.receivers.insert(leader);
-            if let Request::Named { .. } = pending.request {
-                pending.running_at = Some(leader);
-                pending.held_until = None;
-                pending.again_at = None;
-                pending.unrefused += 1;
-            }
+            pending.note_attempt(leader);
             due.push((*id, pending.request.clone()));
         }
         due
     }
 
-    /// Handles the loss of a peer. If it comes back as the leader, it gets its requests again.
+    /// Notes that messages to or from a peer may be lost. Its answers are not awaited any longer, and if it leads, it
+    /// gets its requests again.
     pub(super) fn handle_lost(&mut self, peer: PeerId) {
         for pending in self.pending.values_mut() {
-            pending.asked.take_if(|asked| *asked == peer);
-            pending.running_at.take_if(|leader| *leader == peer);
-        }
-    }
-
-    /// Makes all requests due again: another peer leads, or the same one anew. A peer that did not lead kept silent
-    /// when asked.
-    pub(super) fn ask_again(&mut self) {
-        self.pending.values_mut().for_each(|pending| pending.asked = None);
-    }
-
-    /// Handles an answer.
-    pub(super) fn handle_response(&mut self, from: PeerId, id: u64, response: Response, cx: &mut Context) {
-        let pending = self.pending.get_mut(&id).filter(|pending| pending.receivers.contains(&from));
-        let Some(pending) = pending else { return };
-        let lacks_quorum = matches!(response, Response::Done(Err(Unserved::NoQuorum)));
-        let is_busy = matches!(response, Response::Done(Err(Unserved::Busy)));
-        if lacks_quorum || is_busy {
-            // This leader has not begun the request.
-            pending.running_at.take_if(|leader| *leader == from);
-            pending.unrefused = pending.unrefused.saturating_sub(1);
-        }
-        // A leader that has no quorum or is handing over may be asked again. So is a busy one if an earlier leader may have
-        // run the request, because the error `Busy` would say that nothing was done.
-        if lacks_quorum || (is_busy && !pending.is_refused_by_all()) {
-            // The answer to a question just before the deadline would come too late to show that nothing was done.
-            let again_at = cx.now.instant + RESEND_INTERVAL;
-            if again_at + RESEND_INTERVAL < pending.deadline {
-                pending.again_at = Some(again_at);
+            if pending.sent_to == Some(peer) {
+                pending.sent_to = None;
             }
-            return;
-        }
-        let Some(Pending { request, .. }) = self.pending.remove(&id) else { return };
-        cx.outbox.push(match (request, response) {
-            (Request::Members, Response::Members(present)) => Output::Members(id, Ok(list(&present))),
-            (Request::Rename { .. }, Response::Renamed(answer)) => {
-                Output::Renamed(id, answer.map_err(UserRefusal::from))
-            }
-            (Request::Remove(_), Response::Removed(answer)) => Output::Removed(id, answer.map_err(RemoveError::from)),
-            (Request::Allow(_), Response::Allowed(true)) => Output::Allowed(id, Ok(())),
-            (Request::Allow(peer), Response::Allowed(false)) => Output::Allowed(id, Err(AllowError::NotBarred(peer))),
-            (Request::Calc(_), Response::Value(value)) => Output::Calculated(id, value.map_err(CalcError::from)),
-            (Request::Named { name, .. }, Response::Done(done)) => Output::Requested(
-                id,
-                done.map_err(|unserved| match unserved {
-                    Unserved::Unknown => RequestError::Unknown(name),
-                    Unserved::NoQuorum => RequestError::NoQuorum,
-                    Unserved::Busy => RequestError::Busy,
-                    Unserved::Failed(why) => RequestError::Failed(why),
-                }),
-            ),
-            // An answer that does not fit its request is no answer.
-            (request, _) => return fail(id, request, false, &mut cx.outbox),
-        });
-    }
-
-    /// Gives up the requests that nobody answered in time.
-    pub(super) fn handle_timeout(&mut self, cx: &mut Context) {
-        let now = cx.now.instant;
-        for pending in self.pending.values_mut() {
-            if pending.again_at.take_if(|at| *at <= now).is_some() {
-                pending.asked = None;
-            }
-            if pending.held_until.take_if(|until| *until <= now).is_some() {
+            if pending.running_at == Some(peer) {
                 pending.running_at = None;
             }
         }
-        let late = self.pending.iter().filter(|(_, pending)| pending.deadline <= now).map(|(id, _)| *id);
-        for id in late.collect::<Vec<_>>() {
+    }
+
+    /// Makes all requests due again after an election. That is needed even if the leader is the peer that was asked,
+    /// because a peer ignores the requests that arrive while it does not lead.
+    pub(super) fn ask_again(&mut self) {
+        for pending in self.pending.values_mut() {
+            pending.sent_to = None;
+        }
+    }
+
+    /// Handles an answer or a refusal.
+    pub(super) fn handle_response(&mut self, from: PeerId, id: u64, response: Response, cx: &mut Context) {
+        let Some(pending) = self.pending.get_mut(&id) else { return };
+        // A former leader's answer is as good as the present one's, but a peer that was never asked has none to give.
+        if !pending.receivers.contains(&from) {
+            return;
+        }
+        let must_retry = match response {
+            // The leader has no quorum or is handing over. Either may be over soon.
+            Response::Done(Err(Unserved::NoQuorum)) => {
+                pending.note_refusal(from);
+                true
+            }
+            // The error `Busy` would say that nothing was done, which may be false after an earlier attempt.
+            Response::Done(Err(Unserved::Busy)) => {
+                pending.note_refusal(from);
+                !pending.is_refused_by_all()
+            }
+            _ => false,
+        };
+        if must_retry {
+            pending.schedule_retry(cx.now.instant);
+        } else if let Some(answered) = self.pending.remove(&id) {
+            cx.outbox.push(outcome::of_response(id, answered.request, response));
+        }
+    }
+
+    /// Ends the pauses that are over, and gives up the requests that nobody answered in time.
+    pub(super) fn handle_timeout(&mut self, cx: &mut Context) {
+        let now = cx.now.instant;
+        let mut expired = Vec::new();
+        for (id, pending) in &mut self.pending {
+            pending.end_pauses(now);
+            if pending.deadline <= now {
+                expired.push(*id);
+            }
+        }
+        for id in expired {
             let Some(pending) = self.pending.remove(&id) else { continue };
-            let is_refused = pending.is_refused_by_all();
-            fail(id, pending.request, is_refused, &mut cx.outbox);
+            let failure = if pending.is_refused_by_all() { Failure::Refused } else { Failure::Unanswered };
+            cx.outbox.push(outcome::of_failure(id, pending.request, failure));
         }
     }
 
@@ -203,27 +162,101 @@ impl Requests {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let dues = self.pending.values().flat_map(|it| [it.again_at, it.held_until, Some(it.deadline)]);
-        dues.flatten().min()
+        let timers = |pending: &Pending| [pending.retry_at, pending.late_answer_until, Some(pending.deadline)];
+        self.pending.values().flat_map(timers).flatten().min()
+    }
+
+    /// Stops repeating a user's earlier requests for a name. If Ana asks for "ann" and then for "anna", a repeat of the
+    /// first request could arrive last, and undo the second.
+    fn supersede_renames_of(&mut self, renamed: PeerId) {
+        for pending in self.pending.values_mut() {
+            if matches!(pending.request, Request::Rename { user, .. } if user == renamed) {
+                pending.is_superseded = true;
+            }
+        }
     }
 }
 
-/// Reports that nobody answered a request. `is_refused` is true if every leader that got it lacked a quorum.
-fn fail(id: u64, request: Request, is_refused: bool, outbox: &mut Outbox) {
-    let none = LeaderError::NoLeader;
-    outbox.push(match request {
-        Request::Rename { .. } => Output::Renamed(id, Err(UserRefusal::NoLeader)),
-        Request::Remove(_) => Output::Removed(id, Err(none.into())),
-        Request::Allow(_) => Output::Allowed(id, Err(none.into())),
-        Request::Members => Output::Members(id, Err(none)),
-        Request::Calc(_) => Output::Calculated(id, Err(none.into())),
-        Request::Named { .. } if is_refused => Output::Requested(id, Err(RequestError::NoQuorum)),
-        Request::Named { .. } => Output::Requested(id, Err(none.into())),
-    });
+/// A request that waits for its answer.
+#[derive(Clone, Debug)]
+struct Pending {
+    request: Request,
+    deadline: Instant,
+    /// The leader that got the latest attempt. Clearing this makes the request due again.
+    sent_to: Option<PeerId>,
+    /// All leaders that were sent the request. Each of them may answer.
+    receivers: BTreeSet<PeerId>,
+    /// The end of the pause after a refusal.
+    retry_at: Option<Instant>,
+    /// For a program's request: the number of attempts that were not refused. Any of them may have run.
+    unrefused_attempts: usize,
+    /// For a program's request: the leader that may be running it, as long as its answer can still arrive.
+    running_at: Option<PeerId>,
+    /// The end of the wait for the answer of `running_at`, once that leader has a successor.
+    late_answer_until: Option<Instant>,
+    /// For a rename: true if the user has since asked for yet another name.
+    is_superseded: bool,
 }
 
-/// Returns the leader's list, in the order of joining.
-fn list(present: &Roster) -> Members {
-    let leader = present.leader();
-    Members { epoch: present.version.epoch.counter, leader, members: present.list(Some(leader)) }
+impl Pending {
+    fn new(request: Request, now: Instant) -> Self {
+        Self {
+            request,
+            deadline: now + REPLY_TIMEOUT,
+            sent_to: None,
+            receivers: BTreeSet::new(),
+            retry_at: None,
+            unrefused_attempts: 0,
+            running_at: None,
+            late_answer_until: None,
+            is_superseded: false,
+        }
+    }
+
+    /// Notes that the request is being sent to a leader.
+    fn note_attempt(&mut self, leader: PeerId) {
+        self.sent_to = Some(leader);
+        self.receivers.insert(leader);
+        if let Request::Named { .. } = self.request {
+            // Until this leader refuses the request, it must be assumed to run it.
+            self.running_at = Some(leader);
+            self.unrefused_attempts += 1;
+            self.late_answer_until = None;
+            self.retry_at = None;
+        }
+    }
+
+    /// Notes that a leader has not begun the request. That accounts for one attempt, and says nothing of the others.
+    fn note_refusal(&mut self, leader: PeerId) {
+        if self.running_at == Some(leader) {
+            self.running_at = None;
+        }
+        self.unrefused_attempts = self.unrefused_attempts.saturating_sub(1);
+    }
+
+    fn schedule_retry(&mut self, now: Instant) {
+        // The refusal of an attempt just before the deadline would come too late. The request would then fail with
+        // "it may have run", although without that attempt it is certain that nothing was done.
+        let retry_at = now + RESEND_INTERVAL;
+        if retry_at + RESEND_INTERVAL < self.deadline {
+            self.retry_at = Some(retry_at);
+        }
+    }
+
+    /// Lets the request go out again if it has waited long enough after a refusal, or for a former leader.
+    fn end_pauses(&mut self, now: Instant) {
+        if self.retry_at.is_some_and(|at| at <= now) {
+            self.retry_at = None;
+            self.sent_to = None;
+        }
+        if self.late_answer_until.is_some_and(|until| until <= now) {
+            self.late_answer_until = None;
+            self.running_at = None;
+        }
+    }
+
+    /// Returns true if a program's request was sent at least once, and no leader can have run it.
+    fn is_refused_by_all(&self) -> bool {
+        !self.receivers.is_empty() && self.unrefused_attempts == 0
+    }
 }

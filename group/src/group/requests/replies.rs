@@ -1,4 +1,12 @@
-//! The answers that a leader has given (pure). A repeated request gets the same answer, and does not run twice.
+//! The leader's cache of responses, which keeps a repeated request from running twice.
+//!
+//! Suppose that member b asks the leader to run the application's handler `send-invoice`, and their link breaks. b
+//! cannot tell whether the request or the response was lost, so it asks again under the same number. The leader looks
+//! up b and that number here. If the handler is still running, the repeat is ignored. If it has finished, b gets the
+//! cached response.
+//!
+//! The cache is in the memory of one leader, and it is bounded. So a request does run again if it is repeated to
+//! another leader, or after a flood of other requests has pushed its response out.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -8,32 +16,32 @@ use overlay::PeerId;
 use crate::calc::ExpressionError;
 use crate::message::{Response, Unserved};
 
-/// The time for which a leader keeps an answer: far longer than anybody asks again.
+/// How long a response is cached. This is far longer than the five seconds for which a member repeats a request.
 const KEEP_REPLIES: Duration = Duration::from_secs(60);
 
-/// The most answers kept; the oldest goes first.
+/// The most cached responses. Beyond it, the oldest is dropped.
 const MAX_REPLIES: usize = 4096;
 
-/// The most bytes of answers kept.
+/// The most bytes in cached responses. A handler may return long ones, so their number alone is a poor bound.
 const MAX_REPLY_BYTES: usize = 4 << 20;
 
-/// The most requests of programs that run at once.
+/// The most handlers that run at once. A running request is never evicted, so these need a bound of their own.
 const MAX_RUNNING: usize = 256;
 
-/// The peer that asked, and the number of its request.
+/// Identifies a request: the member that asks, and the number that it gave the request.
 pub(super) type Asked = (PeerId, u64);
 
-/// The state of a known request.
+/// The state of a request that the leader has seen before.
 #[derive(Clone, Debug)]
 pub(super) enum Known {
-    /// The request is running.
+    /// Its handler is running.
     Running,
-    /// The leader has given this answer.
+    /// It was answered with this response.
     Given(Box<Response>),
 }
 
 impl Known {
-    /// Returns the answer, if there is one.
+    /// Returns the response to a repeat. There is none while the handler runs, because its end brings the response.
     pub(super) fn response(&self) -> Option<Response> {
         match self {
             Self::Running => None,
@@ -42,66 +50,88 @@ impl Known {
     }
 }
 
-/// The requests of the last minute.
+/// The requests that are running at this leader, and those that it has answered lately.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replies {
     known: BTreeMap<Asked, Known>,
-    /// The answered requests, each with the time of its answer.
-    given: VecDeque<(Instant, Asked)>,
+    /// The answered requests in `known`, the oldest first.
+    answered: VecDeque<Answered>,
+    /// The total weight of the responses in `known`.
     bytes: usize,
+    /// The number of running requests in `known`.
     running: usize,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct Answered {
+    asked: Asked,
+    at: Instant,
+}
+
 impl Replies {
+    /// Notes that a request's handler is about to run. Returns false, and notes nothing, if too many are running.
+    pub(super) fn begin(&mut self, asked: Asked) -> bool {
+        if self.running >= MAX_RUNNING {
+            return false;
+        }
+        let previous = self.known.insert(asked, Known::Running);
+        if previous.is_none() {
+            self.running += 1;
+        }
+        true
+    }
+
+    /// Caches the response to a request, and returns it for sending.
+    pub(crate) fn give(&mut self, asked: Asked, response: Response, now: Instant) -> Response {
+        self.bytes += weight(&response);
+        let previous = self.known.insert(asked, Known::Given(Box::new(response.clone())));
+        match previous {
+            // A second response replaces the first, and expires when that would have.
+            Some(Known::Given(replaced)) => self.bytes -= weight(&replaced),
+            Some(Known::Running) => {
+                self.running -= 1;
+                self.answered.push_back(Answered { asked, at: now });
+            }
+            // The leader has worked out this response itself, without a handler.
+            None => self.answered.push_back(Answered { asked, at: now }),
+        }
+        self.evict(now);
+        response
+    }
+
+    /// Returns the state of a request, or `None` if it is new or forgotten.
     pub(super) fn known(&self, asked: Asked) -> Option<&Known> {
         self.known.get(&asked)
     }
 
-    /// Begins a request. Returns false if too many are running.
-    pub(super) fn begin(&mut self, asked: Asked) -> bool {
-        let room = self.running < MAX_RUNNING;
-        if room && self.known.insert(asked, Known::Running).is_none() {
-            self.running += 1;
-        }
-        room
-    }
-
-    /// Ends a request, and keeps its answer. Returns the answer.
-    pub(crate) fn give(&mut self, asked: Asked, response: Response, now: Instant) -> Response {
-        self.bytes += weight(&response);
-        match self.known.insert(asked, Known::Given(Box::new(response.clone()))) {
-            Some(Known::Given(before)) => self.bytes -= weight(&before),
-            Some(Known::Running) => {
-                self.running -= 1;
-                self.given.push_back((now, asked));
-            }
-            None => self.given.push_back((now, asked)),
-        }
-        self.forget(now);
-        response
-    }
-
-    fn forget(&mut self, now: Instant) {
-        while let Some((at, asked)) = self.given.front().copied()
-            && (at + KEEP_REPLIES <= now || self.given.len() > MAX_REPLIES || self.bytes > MAX_REPLY_BYTES)
-        {
-            self.given.pop_front();
-            if let Some(Known::Given(response)) = self.known.remove(&asked) {
-                self.bytes -= weight(&response);
-            }
-        }
-    }
-
-    /// Returns true while a program's request has begun here, and has no answer yet.
+    /// Returns true while a handler is running. A handover waits a while for that, or the successor would run it again.
     pub(crate) fn is_any_running(&self) -> bool {
         self.running > 0
     }
 
+    /// Returns the number of known requests, running or answered.
     pub(crate) fn len(&self) -> usize {
         self.known.len()
     }
+
+    /// Drops the oldest responses until the cache is within all its bounds.
+    fn evict(&mut self, now: Instant) {
+        while let Some(oldest) = self.answered.front().copied() {
+            let is_expired = oldest.at + KEEP_REPLIES <= now;
+            let is_overfull = self.answered.len() > MAX_REPLIES || self.bytes > MAX_REPLY_BYTES;
+            if !is_expired && !is_overfull {
+                break;
+            }
+            self.answered.pop_front();
+            let evicted = self.known.remove(&oldest.asked);
+            if let Some(Known::Given(response)) = evicted {
+                self.bytes -= weight(&response);
+            }
+        }
+    }
 }
 
+/// Returns the bytes of variable length in a response. `MAX_REPLIES` bounds the rest.
 fn weight(response: &Response) -> usize {
     match response {
         Response::Done(Ok(bytes)) => bytes.len(),

@@ -1,4 +1,13 @@
-//! The leader's work on the requests of members.
+//! Carries out, at the leader, the requests that members send to it.
+//!
+//! Most requests are answered on the spot. If Ana asks for a new name, the leader changes its list of members, and says
+//! whether that worked. A *program's request* ([`Request::Named`]) takes longer, because it runs a handler that the
+//! application has registered. [`serve`] starts it with an [`Output::Execute`], the application reports [`Done`], and
+//! [`answer`] turns that into the response.
+//!
+//! A member repeats a request until it has an answer, so any request may arrive twice. For expressions and programs'
+//! requests, the cache [`Replies`] recognises the repeat. A leader that cannot act at present answers `NoQuorum`, which
+//! means that nothing was done, and makes the member ask again a moment later.
 
 use bytes::Bytes;
 use history::Ballot;
@@ -11,10 +20,11 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::group::output::{Output, Task};
 use crate::message::{Request, Response, Unserved};
+use crate::name::Name;
 use crate::roster::UserId;
 use crate::text;
 
-/// The most characters of a program's report on its failure.
+/// The most characters of a handler's error that are passed on. The error is cached and sent, so it needs a bound.
 const MAX_FAILURE: usize = 1_000;
 
 /// The outcome of a [`Task`].
@@ -28,7 +38,10 @@ pub enum Done {
     Unknown,
 }
 
-/// Serves a request. Returns the answer, if there is one at once. A program's request needs a `fence`.
+/// Serves a request, and returns its response if there is one at once.
+///
+/// `fence` is this leader's fencing token, with which a database can refuse the writes of a former leader. It is `None`
+/// while the leader may not start a handler, for example because it has no quorum or is handing over.
 pub(crate) fn serve(
     asked: Asked,
     request: &Request,
@@ -37,34 +50,61 @@ pub(crate) fn serve(
     members: &mut Members,
     cx: &mut Context,
 ) -> Option<Response> {
+    let (sender, _) = asked;
     match request {
         Request::Members => members.present().map(Response::Members),
-        // A repeated request for the same name changes nothing, so its answer need not be kept.
+        // A repeated request for the same name changes nothing, so its response need not be cached.
         Request::Rename { user, name } => {
-            admission::rename(members, UserId { home: asked.0, user: *user }, name, cx).map(Response::Renamed)
+            admission::rename(members, UserId { home: sender, user: *user }, name, cx).map(Response::Renamed)
         }
-        // A new leader may still need the promise of the one before, who is to go.
-        Request::Remove(_) if cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none() => {
-            Some(Response::Done(Err(Unserved::NoQuorum)))
-        }
-        Request::Remove(name) if admission::would_bar_majority(members, name, cx) => {
-            Some(Response::Done(Err(Unserved::NoQuorum)))
-        }
-        Request::Remove(name) => admission::remove(members, asked.0, name, cx).map(Response::Removed),
+        Request::Remove(name) => remove(sender, name, members, cx),
         Request::Allow(peer) => admission::allow(members, *peer, cx).map(Response::Allowed),
-        Request::Calc(expression) => match replies.known(asked) {
-            Some(known) => known.response(),
-            None => Some(replies.give(asked, Response::Value(calc::evaluate(expression)), cx.now.instant)),
-        },
-        Request::Named { name, bytes } => match replies.known(asked) {
-            Some(known) => known.response(),
-            None => begin(asked, name, bytes, fence, replies, cx).err().map(|unserved| Response::Done(Err(unserved))),
-        },
+        Request::Calc(expression) => {
+            if let Some(known) = replies.known(asked) {
+                return known.response();
+            }
+            let response = Response::Value(calc::evaluate(expression));
+            Some(replies.give(asked, response, cx.now.instant))
+        }
+        Request::Named { name, bytes } => {
+            // The cache comes before any refusal, which would wrongly say "nothing was done" of a request that has run.
+            if let Some(known) = replies.known(asked) {
+                return known.response();
+            }
+            match start_handler(asked, name, bytes, fence, replies, cx) {
+                Ok(()) => None,
+                // A refusal is not cached, so that a later attempt can succeed.
+                Err(refusal) => Some(Response::Done(Err(refusal))),
+            }
+        }
     }
 }
 
-/// Begins a request of a program. Its outcome comes later.
-fn begin(
+/// Returns the response to a program's request whose handler has finished.
+pub(crate) fn answer(done: Done) -> Response {
+    let result = match done {
+        Done::Answer(bytes) if bytes.len() <= text::MAX_TEXT_BYTES => Ok(bytes),
+        Done::Answer(bytes) => Err(Unserved::Failed(format!("its answer of {} bytes is too long", bytes.len()))),
+        Done::Failed(why) => Err(Unserved::Failed(why.chars().take(MAX_FAILURE).collect())),
+        Done::Unknown => Err(Unserved::Unknown),
+    };
+    Response::Done(result)
+}
+
+/// Removes a member for good, unless that could leave the group unable to confirm anything.
+fn remove(sender: PeerId, name: &Name, members: &mut Members, cx: &mut Context) -> Option<Response> {
+    // A new leader takes charge of the log by collecting promises from the voters. It may need that of the very member
+    // which is to go, such as its predecessor, and a removal would cut the link to it.
+    let is_collecting_promises = cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none();
+    // A leader that is cut off cannot tell the other voters from dead ones, and must not remove a majority of them.
+    if is_collecting_promises || admission::would_bar_majority(members, name, cx) {
+        return Some(Response::Done(Err(Unserved::NoQuorum)));
+    }
+    admission::remove(members, sender, name, cx).map(Response::Removed)
+}
+
+/// Has the application run the handler of a program's request. An error means that nothing was started.
+fn start_handler(
     asked: Asked,
     name: &str,
     bytes: &Bytes,
@@ -72,21 +112,12 @@ fn begin(
     replies: &mut Replies,
     cx: &mut Context,
 ) -> Result<(), Unserved> {
-    let ballot = fence.ok_or(Unserved::NoQuorum)?;
-    if !replies.begin(asked) {
+    let Some(ballot) = fence else { return Err(Unserved::NoQuorum) };
+    let had_room = replies.begin(asked);
+    if !had_room {
         return Err(Unserved::Busy);
     }
     let (from, id) = asked;
     cx.outbox.push(Output::Execute(Task { from, id, name: name.to_owned(), bytes: bytes.clone(), ballot }));
     Ok(())
-}
-
-/// Returns the answer to a program's request.
-pub(crate) fn answer(done: Done) -> Response {
-    Response::Done(match done {
-        Done::Answer(bytes) if bytes.len() <= text::MAX_TEXT_BYTES => Ok(bytes),
-        Done::Answer(bytes) => Err(Unserved::Failed(format!("its answer of {} bytes is too long", bytes.len()))),
-        Done::Failed(why) => Err(Unserved::Failed(why.chars().take(MAX_FAILURE).collect())),
-        Done::Unknown => Err(Unserved::Unknown),
-    })
 }
