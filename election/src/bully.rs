@@ -1,323 +1,131 @@
-//! The state machine of one peer. `leadership` has its role, and `turn` decides whose turn it is without a leader.
-//! `preemption` delays a peer that outranks its leader.
+//! The order of turns when there is no leader: who claims, who waits for whom, and when to ask.
 
-mod inspect;
-mod receive;
-
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use crate::leadership::Leadership;
-use crate::preemption::Preemption;
-use crate::state::{Deferring, Probing, Round, State, Then};
-use crate::turn::Turn;
+use crate::Reason;
+use crate::config::MAX_PROBED;
+use crate::state::{Deferring, Probing, Round, Then};
 use crate::view::View;
-use crate::{Config, Epoch, Event, Message, Rank, Reason, Transmit, Willingness};
 
-/// One peer's part in the election.
-///
-/// The application drives it as the [crate] describes. It passes an input to a `handle_*` function, and calls
-/// `poll_transmit` and `poll_event` until they are empty. Then it waits until `poll_timeout` or the next input.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Bully<P> {
-    view: View<P>,
-    leadership: Leadership<P>,
-    hold: Preemption,
-    /// The configured timeout. The one in force may be longer.
-    timeout: Duration,
-    /// The longest delay of a timer that does not count as a pause of this process.
-    max_delay: Duration,
-    /// The time until which a peer that slept believes that the peers it loses are well. Most likely they have only
-    /// closed their links to it.
-    slept_until: Option<Instant>,
-    /// The time to call `handle_timeout`, as `poll_timeout` returned it.
-    deadline: Option<Instant>,
+/// The next step of a peer that has no leader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Turn<P> {
+    /// It is this peer's turn, and it claims the lead.
+    Claim(Reason<P>),
+    /// This peer waits for another one to claim, or for any.
+    Wait(Round<P>, Option<P>, Then<P>),
+    /// This peer passes its turn on, or the lead that it has.
+    Yield(Round<P>, P, Then<P>),
+    /// This peer asks the highest-ranked ones.
+    Ask(Round<P>),
+    /// No peer can lead, this one included. It looks again after a timeout.
+    Rest(Reason<P>),
 }
 
-impl<P: Copy + Ord + Debug> Bully<P> {
-    /// Creates a peer that is in no group yet. It sends nothing, and only remembers the greatest epoch that it hears
-    /// of. The application has checked `config`.
-    pub fn new(me: P, config: Config, _now: Instant) -> Self {
-        Self {
-            timeout: config.timeout,
-            max_delay: config.timeout,
-            view: View::new(me),
-            leadership: Leadership::new(me, config),
-            hold: Preemption::new(),
-            slept_until: None,
-            deadline: None,
-        }
-    }
-
-    /// Makes this peer the founder of its group, with this rank. It leads at once, and its history is the group's.
-    pub fn handle_founded(&mut self, rank: Rank<P>, now: Instant) {
-        self.step(now, |this| {
-            this.view.admit(rank);
-            this.take(Turn::Claim(Reason::Founded), now);
-        });
-    }
-
-    /// Restores the last epoch of an earlier run under the same id. This peer claims no epoch at or below it. The
-    /// application calls this before it reports the group.
-    pub fn handle_restored(&mut self, epoch: Epoch<P>) {
-        if epoch.is_plausible() {
-            self.leadership.hear(epoch);
-        }
-    }
-
-    /// Makes this peer a member, with this rank, of the group that `epoch.leader` leads. The peer follows that leader.
+impl<P: Copy + Ord + Debug> Round<P> {
+    /// Elects a new leader. The highest-ranked reachable peer claims at once, and the others wait for it.
     ///
-    /// A member that returns and knows no leader passes no epoch, or one of its own. It listens for a timeout, asks the
-    /// others, and then elects. A second call, after the group admits the peer again, keeps a newer epoch than the
-    /// given one. A peer that returns under an id that has led before must first restore its last epoch
-    /// ([`handle_restored`](Self::handle_restored)). Otherwise it may claim one of its old epochs a second time.
-    pub fn handle_admitted(&mut self, rank: Rank<P>, epoch: Option<Epoch<P>>, now: Instant) {
-        self.step(now, |this| {
-            let newcomer = this.view.admit(rank);
-            let epoch = epoch.filter(Epoch::is_plausible);
-            if let Some(epoch) = epoch {
-                this.leadership.hear(epoch);
-            }
-            match epoch.filter(|epoch| epoch.leader != this.view.me()) {
-                Some(epoch) if this.leadership.lags(epoch) => this.follow(epoch, now, Reason::Admitted, now),
-                None if newcomer => this.take(Turn::Rest(Reason::Leaderless), now),
-                _ => {}
-            }
-        });
+    /// A peer that has just woken up finds all its links ended, one after the other. Until `slept_until` it asks the
+    /// peers that are left, or that come back.
+    pub(crate) fn elect(mut self, view: &View<P>, slept_until: Option<Instant>) -> Turn<P> {
+        if slept_until.is_some() {
+            self.give_up();
+            self.alone_until = slept_until;
+            return Turn::Ask(self);
+        }
+        let among = view.candidates().map(|rank| rank.peer).collect();
+        self.give_turn(&among, Then::Inquire, view)
     }
 
-    /// Replaces the roster: the members that may be elected, with their ranks as far as known.
+    /// Waits for the highest-ranked of `among`, or takes the turn if none of them outranks this peer.
+    fn give_turn(mut self, among: &BTreeSet<P>, then: Then<P>, view: &View<P>) -> Turn<P> {
+        self.give_up();
+        let may_come = |peer: P| among.contains(&peer) && !self.excluded.contains(&peer);
+        let above = view.candidates().filter(|rank| may_come(rank.peer) && Some(*rank) > view.own_rank());
+        match above.max() {
+            Some(highest) => Turn::Wait(self, Some(highest.peer), then),
+            None => self.take_turn(view),
+        }
+    }
+
+    /// Takes this peer's turn: it claims, or passes the turn on if it should not lead.
     ///
-    /// A roster that names this peer also sets the peer's own rank. Other reachable peers are no candidates: this peer
-    /// neither asks nor counts them. A leader that this peer meets is an exception, until it is unreachable or the next
-    /// roster comes.
-    pub fn handle_members(&mut self, ranks: &[Rank<P>], now: Instant) {
-        self.step(now, |this| {
-            let joined = this.view.list(ranks);
-            if this.is_leader() {
-                joined.into_iter().for_each(|to| this.leadership.send_heartbeat(to, &this.view, now));
-            }
-        });
+    /// The turn passes only down the ranks, so it ends somewhere. At the end, a peer that merely lacks some history
+    /// leads after all: no peer with more of it is left.
+    pub(crate) fn take_turn(self, view: &View<P>) -> Turn<P> {
+        let below = view.candidates().filter(|rank| Some(*rank) < view.own_rank());
+        match below.filter(|rank| !self.excluded.contains(&rank.peer)).max() {
+            Some(next) if !view.is_ready() => Turn::Yield(self, next.peer, Then::Inquire),
+            None if !view.may_lead() => Turn::Rest(self.reason),
+            _ => Turn::Claim(self.reason),
+        }
     }
 
-    /// Notes that a peer is reachable. A leader sends it a heartbeat at once.
-    pub fn handle_reachable(&mut self, peer: P, now: Instant) {
-        self.step(now, |this| {
-            let is_new = peer != this.view.me() && this.view.reach(peer, now);
-            if is_new && this.is_leader() {
-                this.leadership.send_heartbeat(peer, &this.view, now);
-            }
-        });
+    /// Begins to ask, but only as one of the highest-ranked peers. Otherwise leaves them the time to settle it.
+    pub(crate) fn inquire(self, view: &View<P>) -> Turn<P> {
+        if view.highest(MAX_PROBED, &self.excluded).contains(&view.me()) {
+            Turn::Ask(self)
+        } else {
+            Turn::Wait(self, None, Then::Ask)
+        }
     }
 
-    /// Notes that a peer is unreachable. If it led, the highest-ranked of the others claims.
-    pub fn handle_unreachable(&mut self, peer: P, now: Instant) {
-        self.step(now, |this| {
-            this.view.lose(peer);
-            this.leadership.lose(peer, this.slept_until.filter(|until| now < *until), &mut this.view, now);
-        });
+    /// Claims again, because the peer to which this one yielded did not take over. If this peer may not lead, yields to
+    /// the next.
+    fn reclaim(self, declined: Option<P>, view: &View<P>) -> Turn<P> {
+        // On a congested link the heir's claim may merely be late, and a peer that does not want the lead can ask first.
+        if view.may_lead() && view.passes() {
+            return Turn::Ask(Self { excluded: BTreeSet::new(), ..self });
+        }
+        if view.may_lead() {
+            return Turn::Claim(declined.map_or(Reason::Leaderless, Reason::Declined));
+        }
+        let heir = view.candidates().filter(|rank| !self.excluded.contains(&rank.peer)).max();
+        match heir {
+            Some(heir) => Turn::Yield(self, heir.peer, Then::Reclaim),
+            None => Turn::Rest(self.reason),
+        }
     }
+}
 
-    /// Notes that the link to a peer has ended, while others still reach it. This peer then doubts a silent leader
-    /// sooner.
-    pub fn handle_link_lost(&mut self, peer: P, now: Instant) {
-        self.relink(peer, false, now);
+impl<P: Copy + Ord + Debug> Deferring<P> {
+    /// Ends the wait, because no peer claimed in time.
+    pub(crate) fn end(self, view: &View<P>) -> Turn<P> {
+        let mut round = self.round;
+        round.excluded.extend(self.awaited);
+        match self.then {
+            Then::Inquire => round.inquire(view),
+            Then::Ask => Turn::Ask(round),
+            Then::Skip(among) => round.give_turn(&among, Then::Skip(among.clone()), view),
+            Then::Reclaim => round.reclaim(self.awaited, view),
+        }
     }
+}
 
-    /// Notes that the link to a peer is up again.
-    pub fn handle_link_restored(&mut self, peer: P, now: Instant) {
-        self.relink(peer, true, now);
-    }
-
-    /// Handles a message from `from`.
-    pub fn handle_message(&mut self, from: P, message: Message<P>, now: Instant) {
-        self.step(now, |this| this.receive(from, message, now));
-    }
-
-    /// Does the work that is due at `now`. Before the deadline of [`Bully::poll_timeout`] this changes nothing.
+impl<P: Copy + Ord + Debug> Probing<P> {
+    /// Ends the round of questions if a majority hears no leader, and all peers have answered or had the time. Returns
+    /// `None` while the round goes on.
     ///
-    /// After a pause of the process, the application calls this before it passes any other input. A call more than a
-    /// timeout after the deadline shows that the process was stopped or starved. The peer has to settle that first.
-    pub fn handle_timeout(&mut self, now: Instant) {
-        self.step(now, |this| this.expire(now));
-    }
-
-    /// Replaces the timeout with the longer one that slow or lossy links need. The configured one is the least.
-    pub fn handle_patience(&mut self, patience: Duration, now: Instant) {
-        self.step(now, |this| this.leadership.set_timeout(patience.max(this.timeout)));
-    }
-
-    /// Sets how late a timer may be before this peer assumes that the others have given it up. The configured timeout is
-    /// the least, and the default.
-    pub fn set_max_delay(&mut self, delay: Duration) {
-        self.max_delay = delay.max(self.timeout);
-    }
-
-    /// Notes whether the disk keeps up. A leader whose disk hangs yields, and an unfit peer passes its turn on.
-    pub fn handle_fit(&mut self, fit: bool, now: Instant) {
-        self.step(now, |this| {
-            if this.is_leader() && !fit {
-                this.hold.fell(this.leadership.config(), now);
-            }
-            this.view.set_fit(fit);
-        });
-    }
-
-    /// Notes whether this peer has caught up with the history. Until it has, it takes no other peer's place and passes
-    /// its turn on.
-    pub fn handle_caught_up(&mut self, caught_up: bool, now: Instant) {
-        self.step(now, |this| this.view.set_caught_up(caught_up));
-    }
-
-    /// Notes how far this peer wants the lead. That never makes a leader yield: see [`hand_over`](Self::hand_over).
-    pub fn handle_willingness(&mut self, willingness: Willingness, now: Instant) {
-        self.step(now, |this| this.view.set_willingness(willingness));
-    }
-
-    /// Yields the lead to a peer that the application has chosen. If that one does not take over, this peer claims
-    /// again, or if it [passes](Willingness::Passes), asks who leads.
-    pub fn hand_over(&mut self, to: P, now: Instant) {
-        self.step(now, |this| {
-            if this.is_leader() && this.view.reaches(to) {
-                this.hold.fell(this.leadership.config(), now);
-                this.yield_to(to, Reason::Yielded(this.view.me()), now);
-            }
-        });
-    }
-
-    /// Yields the lead like [`hand_over`](Self::hand_over), and does not ask for it back: this peer claims again only
-    /// when the lead falls vacant.
-    pub fn step_down(&mut self, to: P, now: Instant) {
-        self.step(now, |this| {
-            if this.is_leader() && this.view.reaches(to) {
-                this.hold.abstains = true;
-                this.yield_to(to, Reason::Yielded(this.view.me()), now);
-            }
-        });
-    }
-
-    /// Begins to leave. This peer never claims again, and if it leads, it yields to the next in rank.
-    pub fn handle_leave(&mut self, now: Instant) {
-        self.step(now, |this| this.view.leave());
-    }
-
-    /// Returns the next message to send.
-    pub fn poll_transmit(&mut self) -> Option<Transmit<P>> {
-        self.leadership.poll_transmit()
-    }
-
-    /// Returns the next event for the application.
-    pub fn poll_event(&mut self) -> Option<Event<P>> {
-        self.leadership.poll_event()
-    }
-
-    /// Applies one input. First checks whether this process slept, and last acts on the changes.
-    fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
-        if self.deadline.is_some_and(|deadline| now > deadline + self.max_delay) {
-            self.suspect_self(now);
+    /// Without such a majority this peer may be the one that is cut off, and asks again. It excludes a peer that is
+    /// reachable for a timeout and answers nothing: that process has restarted, and is in no group yet.
+    pub(crate) fn end(&mut self, view: &View<P>, timeout: Duration, now: Instant) -> Option<Turn<P>> {
+        let is_alone = self.asked.is_empty() && view.has_others();
+        if let Some(until) = self.round.alone_until.filter(|until| is_alone && *until > now) {
+            self.until = until;
+            return None;
         }
-        input(self);
-        // A leader that leaves, or whose disk hangs, yields to the highest-ranked reachable member.
-        if self.is_leader()
-            && !self.view.may_lead()
-            && let Some(next) = self.view.candidates().max()
-        {
-            self.yield_to(next.peer, Reason::Yielded(self.view.me()), now);
+        let (without, is_due) = (self.without_leader(), self.until <= now);
+        let is_majority = 2 * (without.len() + 1) > self.asked.len() + 1;
+        let mut round = self.round.clone();
+        if is_majority && (is_due || self.is_complete()) {
+            return Some(round.give_turn(&without, Then::Skip(without.clone()), view));
         }
-        self.watch_rank(now);
-        let own = self.leadership.state().deadline().into_iter();
-        self.deadline = own.chain(self.take_over_at()).min().map(|deadline| deadline.max(now));
-    }
-
-    /// Handles a pause of this process. The peer stops leading, trusts nothing that it knew, and asks.
-    ///
-    /// The others have most likely closed their links to it meanwhile, and need time to come back. Until then it proves
-    /// nothing that there is no peer to ask.
-    fn suspect_self(&mut self, now: Instant) {
-        self.slept_until = Some(now + self.leadership.config().timeout);
-        let mut round = Round::new(Reason::Suspended);
-        round.alone_until = self.slept_until;
-        match self.leadership.state() {
-            State::NotMember => return,
-            State::Leading(_) => self.hold.fell(self.leadership.config(), now),
-            State::Following(following) => round.doubted = Some(following.leader),
-            State::Deferring(_) | State::Probing(_) => {}
+        if is_due && *round.unanswered_since.get_or_insert(now) + timeout <= now {
+            round.excluded.extend(self.silent());
+            round.unanswered_since = None;
         }
-        self.hold.stop();
-        self.take(Turn::Ask(round), now);
-    }
-
-    /// Runs the wait while this peer outranks its leader, and ends it otherwise.
-    ///
-    /// The wait runs on while the peers settle who leads: this peer may outrank the next leader just as well.
-    fn watch_rank(&mut self, now: Instant) {
-        self.hold.abstains &= !self.is_leader();
-        if self.is_leader() || !self.view.may_preempt() || self.hold.abstains {
-            return self.hold.stop();
-        }
-        let State::Following(following) = self.leadership.state() else { return };
-        match self.view.rank(following.leader) {
-            // A leader of unknown rank declares it with its next heartbeat.
-            None => {}
-            rank if self.view.own_rank() > rank => self.hold.start(self.leadership.config(), now),
-            _ => self.hold.stop(),
-        }
-    }
-
-    /// Does the work that is due.
-    fn expire(&mut self, now: Instant) {
-        if let Some(leader) = self.leader().filter(|_| self.take_over_at().is_some_and(|at| at <= now)) {
-            // Asks the leader to yield, and again after a timeout if it does not.
-            self.leadership.send_election(leader, true, &self.view);
-            self.hold.ask_again(now + self.leadership.config().timeout);
-        }
-        if self.leadership.state().deadline().is_some_and(|at| at <= now) {
-            self.leadership.expire(&mut self.view, now);
-        }
-    }
-
-    /// Notes the state of the link to `peer`. The messages sent over a failed link are lost, for up to a timeout before
-    /// any peer notices. So a follower gives its leader two beats over the new way from now on. It also takes back a
-    /// doubt that the same loss has raised. A leader sends a heartbeat at once.
-    fn relink(&mut self, peer: P, up: bool, now: Instant) {
-        self.step(now, |this| {
-            this.view.link(peer, up);
-            let limit = this.silence_borne(peer);
-            match this.leadership.state() {
-                State::Leading(_) => this.leadership.send_heartbeat(peer, &this.view, now),
-                State::Following(following) if following.leader == peer => {
-                    let since = if up { following.heard } else { now };
-                    this.leadership.doubt_at(since + limit);
-                }
-                State::Deferring(Deferring { round, .. }) | State::Probing(Probing { round, .. })
-                    if round.doubted == Some(peer) && !up =>
-                {
-                    this.leadership.believe_again(round.clone(), now + limit, now);
-                }
-                _ => {}
-            }
-        });
-    }
-
-    /// Follows the leader of `epoch`, last heard at `heard`.
-    fn follow(&mut self, epoch: Epoch<P>, heard: Instant, reason: Reason<P>, now: Instant) {
-        if self.is_leader() {
-            self.hold.fell(self.leadership.config(), now);
-        }
-        if self.epoch() != Some(epoch) {
-            self.hold.forget_asking();
-        }
-        let Config { heartbeat, timeout, .. } = self.leadership.config();
-        let limit = if heard < now { *timeout + *heartbeat } else { self.silence_borne(epoch.leader) };
-        self.leadership.follow(epoch, heard, heard + limit, reason);
-    }
-
-    /// Yields the lead to `heir`. If that one does not take over, this peer claims again.
-    fn yield_to(&mut self, heir: P, reason: Reason<P>, now: Instant) {
-        self.take(Turn::Yield(Round::new(reason), heir, Then::Reclaim), now);
-    }
-
-    fn take(&mut self, turn: Turn<P>, now: Instant) {
-        self.leadership.take(turn, &mut self.view, now);
+        is_due.then_some(Turn::Ask(round))
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
+use crate::bully::Turn;
 use crate::config::MAX_PROBED;
 use crate::state::{Deferring, Following, Leading, Probing, Reply, Round, State, Then};
-use crate::turn::Turn;
 use crate::view::View;
 use crate::{Config, Epoch, Event, Message, Reason, Transmit};
 

@@ -90,21 +90,21 @@ mod deprecated;
 mod epoch;
 mod event;
 mod leadership;
+mod machine;
 mod message;
 mod preemption;
 mod rank;
 mod state;
-mod turn;
 mod view;
 mod willingness;
 
 pub use crate::deprecated::*;
 #[doc(hidden)]
 pub use backoff::Backoff;
-pub use bully::Bully;
 pub use config::Config;
 pub use epoch::Epoch;
 pub use event::{Event, Reason, Transmit};
+pub use machine::Bully;
 pub use message::Message;
 pub use rank::Rank;
 pub use willingness::Willingness;

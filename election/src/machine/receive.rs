@@ -4,8 +4,8 @@ use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 use super::Bully;
+use crate::bully::Turn;
 use crate::state::{Deferring, Probing, Reply, Round, State};
-use crate::turn::Turn;
 use crate::{Epoch, Message, Rank, Reason};
 
 impl<P: Copy + Ord + Debug> Bully<P> {
