@@ -16,7 +16,10 @@ pub struct Backoff {
 impl Backoff {
     /// Returns the wait after a number of setbacks. Without any, there is none.
     pub fn after(self, setbacks: u32) -> Duration {
-        let growth = setbacks.checked_sub(1).map_or(0, |further| self.factor.saturating_pow(further));
+        if setbacks == 0 {
+            return Duration::ZERO;
+        }
+        let growth = self.factor.saturating_pow(setbacks - 1);
         self.first.saturating_mul(growth).min(self.most)
     }
 }

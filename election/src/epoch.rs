@@ -1,4 +1,7 @@
-//! The epochs, which number the leaderships.
+//! Epochs number the leaders' terms, as terms do in Raft.
+//!
+//! If Ada leads in epoch 4 and Bob replaces her, he claims epoch 5. A late heartbeat from Ada still carries 4, so its
+//! receiver can tell that it is out of date.
 
 use serde::{Deserialize, Serialize};
 

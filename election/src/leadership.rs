@@ -1,6 +1,11 @@
-//! The leadership as one peer sees it: who leads, in which epoch, and the moves between the roles of this peer.
+//! The role of one peer: whether it leads, follows or looks for a leader, in which epoch, and what it tells the others.
+//!
+//! `bully.rs` chooses the next step of a peer without a leader, and this module carries it out. If it is Bob's turn,
+//! for example, `claim` raises the epoch, makes him the leader and queues a `Coordinator` for every reachable peer.
+//! `state.rs` describes the roles. Every change of role passes through `enter`, so the application hears of each new
+//! leader.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
@@ -26,8 +31,15 @@ pub(crate) struct Leadership<P> {
 
 impl<P: Copy + Ord + Debug> Leadership<P> {
     pub(crate) fn new(me: P, config: Config) -> Self {
-        let (transmits, events) = (VecDeque::new(), VecDeque::new());
-        Self { me, config, state: State::NotMember, epoch: None, counter: 0, transmits, events }
+        Self {
+            me,
+            config,
+            state: State::NotMember,
+            epoch: None,
+            counter: 0,
+            transmits: VecDeque::new(),
+            events: VecDeque::new(),
+        }
     }
 
     pub(crate) fn config(&self) -> &Config {
@@ -38,8 +50,9 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
     pub(crate) fn set_timeout(&mut self, timeout: Duration) {
         if let State::Following(following) = &mut self.state {
             let extended = following.silent_at + timeout.saturating_sub(self.config.timeout);
-            following.silent_at =
-                following.silent_at.max(extended.min(following.heard + timeout + self.config.heartbeat));
+            // However often the timeout changes, one silence gets no more than the new timeout allows.
+            let latest = following.heard + timeout + self.config.heartbeat;
+            following.silent_at = following.silent_at.max(extended.min(latest));
         }
         self.config.timeout = timeout;
     }
@@ -89,7 +102,8 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
     /// Notes a sign of life from the leader that this peer follows.
     pub(crate) fn heard(&mut self, now: Instant, silent_at: Instant) {
         if let State::Following(following) = &mut self.state {
-            (following.heard, following.silent_at) = (now, silent_at);
+            following.heard = now;
+            following.silent_at = silent_at;
             following.passed.clear();
         }
     }
@@ -147,17 +161,20 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
                 Round { reason: Reason::Unreachable(peer), ..round }.elect(view, slept_until)
             }
             State::Deferring(deferring) if deferring.awaited == Some(peer) => match deferring.then {
+                // The peer whose turn it was has died too, so the turn goes to the next without any question.
                 Then::Inquire => deferring.round.elect(view, slept_until),
                 _ => deferring.end(view),
             },
             State::Probing(mut probing) => {
+                // The lost peer will not answer, so the answers so far may be enough.
                 probing.asked.remove(&peer);
                 if probing.round.doubted == Some(peer) {
                     probing.round.give_up();
                 }
                 let reason = probing.round.reason;
                 self.enter(State::Probing(probing), None, reason);
-                return self.conclude(view, now);
+                self.conclude(view, now);
+                return;
             }
             _ => return,
         };
@@ -180,24 +197,24 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
 
     /// Ends the round of questions, if the answers so far allow that.
     fn conclude(&mut self, view: &mut View<P>, now: Instant) {
-        if let State::Probing(probing) = &mut self.state
-            && let Some(turn) = probing.end(view, self.config.timeout, now)
-        {
+        let State::Probing(probing) = &mut self.state else { return };
+        let conclusion = probing.end(view, self.config.timeout, now);
+        if let Some(turn) = conclusion {
             self.take(turn, view, now);
         }
     }
 
     /// Takes the next step of a peer without a leader.
     pub(crate) fn take(&mut self, turn: Turn<P>, view: &mut View<P>, now: Instant) {
-        let soon = now + self.config.answer_timeout();
+        let claim_due = now + self.config.answer_timeout();
         let deferring = match turn {
             Turn::Claim(reason) => return self.claim(reason, view, now),
             Turn::Ask(round) => return self.ask(round, view, now),
-            Turn::Wait(round, awaited, then) => Deferring { round, awaited, until: soon, then },
-            Turn::Yield(round, to, then) => {
+            Turn::Wait { round, awaited, then } => Deferring { round, awaited, until: claim_due, then },
+            Turn::Yield { round, heir, then } => {
                 let epoch = self.epoch.unwrap_or(self.seen());
-                self.send(to, Message::Yield { epoch });
-                Deferring { round, awaited: Some(to), until: soon, then }
+                self.send(heir, Message::Yield { epoch });
+                Deferring { round, awaited: Some(heir), until: claim_due, then }
             }
             Turn::Rest(reason) => {
                 let until = now + self.config.timeout;
@@ -211,6 +228,8 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
     /// Claims the lead: raises the epoch above all that this peer has seen, and notifies every reachable peer.
     fn claim(&mut self, reason: Reason<P>, view: &mut View<P>, now: Instant) {
         let Some(rank) = view.own_rank() else { return };
+        // Peers follow only a newer epoch than their own. Two peers may claim the same counter at once, but the epoch
+        // also holds the claimant's id, so no epoch has two leaders.
         self.counter = self.counter.saturating_add(1);
         let epoch = self.seen();
         view.set_caught_up(true);
@@ -218,17 +237,23 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
         self.enter(State::Leading(leading), Some(epoch), reason);
         // The other side of a partition has members that this peer does not know, so the claim goes to all reachable
         // peers.
-        view.reachable().for_each(|to| self.send(to, Message::Coordinator { epoch, rank }));
+        for peer in view.reachable() {
+            self.send(peer, Message::Coordinator { epoch, rank });
+        }
     }
 
     /// Asks the highest-ranked peers that are not excluded whether they hear a leader.
     fn ask(&mut self, round: Round<P>, view: &mut View<P>, now: Instant) {
-        let mut asked = view.highest(MAX_PROBED, &round.excluded);
-        asked.retain(|&peer| peer != self.me);
-        asked.iter().for_each(|&to| self.send_election(to, false, view));
+        let mut asked = BTreeMap::new();
+        for peer in view.highest(MAX_PROBED, &round.excluded) {
+            if peer != self.me {
+                self.send_question(peer, view);
+                asked.insert(peer, Reply::Pending);
+            }
+        }
         let asks_nobody = asked.is_empty();
-        let (reason, until) = (round.reason, now + self.config.answer_timeout());
-        let asked = asked.into_iter().map(|peer| (peer, Reply::Pending)).collect();
+        let reason = round.reason;
+        let until = now + self.config.answer_timeout();
         self.enter(State::Probing(Probing { round, asked, until }), None, reason);
         if asks_nobody {
             self.conclude(view, now);
@@ -237,19 +262,24 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
 
     /// Changes the role. Emits an event if that changes the leader or its epoch.
     fn enter(&mut self, state: State<P>, epoch: Option<Epoch<P>>, reason: Reason<P>) {
-        let before = (self.leader(), self.epoch);
+        let previous_leader = self.leader();
+        let previous_epoch = self.epoch;
         self.state = state;
+        // The epoch never goes back, so a late message from an old leader cannot win this peer over.
         self.epoch = self.epoch.max(epoch);
-        self.counter = self.counter.max(self.epoch.map_or(0, |epoch| epoch.counter));
-        let (leader, epoch) = (self.leader(), self.epoch);
-        if (leader, epoch) != before {
-            self.events.push_back(Event::Leader { leader, epoch, reason });
+        if let Some(epoch) = self.epoch {
+            self.hear(epoch);
+        }
+        if self.leader() != previous_leader || self.epoch != previous_epoch {
+            self.events.push_back(Event::Leader { leader: self.leader(), epoch: self.epoch, reason });
         }
     }
 
     /// Sends a heartbeat to every reachable peer.
     fn beat(&mut self, view: &View<P>, now: Instant) {
-        view.reachable().for_each(|to| self.send_heartbeat(to, view, now));
+        for peer in view.reachable() {
+            self.send_heartbeat(peer, view, now);
+        }
         if let State::Leading(leading) = &mut self.state {
             leading.sequence += 1;
             leading.heartbeat_at = now + self.config.heartbeat;
@@ -258,17 +288,16 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
 
     /// Sends a heartbeat to one peer, if this peer leads.
     pub(crate) fn send_heartbeat(&mut self, to: P, view: &View<P>, now: Instant) {
-        if let (State::Leading(Leading { sequence, .. }), Some(epoch), Some(rank)) =
-            (&self.state, self.epoch, view.own_rank())
-        {
-            let (weight, sequence) = (view.weight(now), *sequence);
-            self.send(to, Message::Heartbeat { epoch, rank, weight, sequence });
-        }
+        let State::Leading(Leading { sequence, .. }) = self.state else { return };
+        let Some(epoch) = self.epoch else { return };
+        let Some(rank) = view.own_rank() else { return };
+        self.send(to, Message::Heartbeat { epoch, rank, weight: view.weight(now), sequence });
     }
 
     /// Tells a peer which leader this one hears.
     pub(crate) fn send_answer(&mut self, to: P, view: &View<P>, now: Instant) {
         let Some(rank) = view.own_rank() else { return };
+        // A leader that this peer doubts is not named, because the asker would take that for a sign of life.
         let (leader, age) = match &self.state {
             State::Leading(_) => (Some(self.me), Duration::ZERO),
             State::Following(following) => (Some(following.leader), now.saturating_duration_since(following.heard)),
@@ -285,9 +314,18 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
         }
     }
 
-    /// Asks a peer whether it hears a leader. With `take_over`, asks a leader to yield.
-    pub(crate) fn send_election(&mut self, to: P, take_over: bool, view: &View<P>) {
-        view.own_rank().into_iter().for_each(|rank| self.send(to, Message::Election { rank, take_over }));
+    /// Asks a peer whether it hears a leader.
+    pub(crate) fn send_question(&mut self, to: P, view: &View<P>) {
+        if let Some(rank) = view.own_rank() {
+            self.send(to, Message::Election { rank, take_over: false });
+        }
+    }
+
+    /// Asks a leader of a lower rank to yield to this peer.
+    pub(crate) fn send_request_to_yield(&mut self, leader: P, view: &View<P>) {
+        if let Some(rank) = view.own_rank() {
+            self.send(leader, Message::Election { rank, take_over: true });
+        }
     }
 
     fn send(&mut self, to: P, message: Message<P>) {

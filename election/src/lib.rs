@@ -5,6 +5,14 @@
 //! never makes two leaders of one epoch, and never goes back to an older epoch. It does not promise that no two peers
 //! *believe* at one instant that they lead. No algorithm could.
 //!
+//! # Where to read
+//!
+//! - **The rule:** `bully` decides who claims the lead and who waits, by the order in `rank`. `preemption` and
+//!   `backoff` delay a peer that outranks its leader, and `willingness` lets the application hold a peer back.
+//! - **One peer:** `machine` has [`Bully`], which takes the inputs. It keeps what it knows of the others in `view`, and
+//!   its role in `leadership` and `state`.
+//! - **What goes in and out:** `message`, `epoch` and `event`. `config` has the heartbeat's interval and its timeout.
+//!
 //! # Overview
 //!
 //! The [`Rank`] orders the members: by priority, then by the length of their membership. The highest-ranked reachable

@@ -1,5 +1,11 @@
-//! The state machine of one peer. `leadership` has its role, and `bully` decides whose turn it is without a leader.
-//! `preemption` delays a peer that outranks its leader.
+//! [`Bully`], the state machine of one peer, with a function for each input that the application can give it.
+//!
+//! Suppose that the application reports the leader as unreachable. [`Bully::handle_unreachable`] notes that in the
+//! *view*, which is what this peer knows of the others. It then tells the *leadership*, which holds this peer's role,
+//! applies the rule in `bully.rs`, and queues the messages. Every input passes through `step`, which first checks
+//! whether this process was paused, and afterwards works out the next deadline.
+//!
+//! `receive.rs` handles the messages, and `inspect.rs` has what can be read without changing anything.
 
 mod inspect;
 mod receive;
@@ -11,7 +17,7 @@ use crate::bully::Turn;
 use crate::leadership::Leadership;
 use crate::preemption::Preemption;
 use crate::state::{Deferring, Probing, Round, State, Then};
-use crate::view::View;
+use crate::view::{Route, View};
 use crate::{Config, Epoch, Event, Message, Rank, Reason, Transmit, Willingness};
 
 /// One peer's part in the election.
@@ -22,6 +28,7 @@ use crate::{Config, Epoch, Event, Message, Rank, Reason, Transmit, Willingness};
 pub struct Bully<P> {
     view: View<P>,
     leadership: Leadership<P>,
+    /// The wait before this peer asks a leader of a lower rank to yield.
     hold: Preemption,
     /// The configured timeout. The one in force may be longer.
     timeout: Duration,
@@ -73,14 +80,16 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// ([`handle_restored`](Self::handle_restored)). Otherwise it may claim one of its old epochs a second time.
     pub fn handle_admitted(&mut self, rank: Rank<P>, epoch: Option<Epoch<P>>, now: Instant) {
         self.step(now, |this| {
-            let newcomer = this.view.admit(rank);
+            let is_newcomer = this.view.admit(rank);
             let epoch = epoch.filter(Epoch::is_plausible);
             if let Some(epoch) = epoch {
                 this.leadership.hear(epoch);
             }
-            match epoch.filter(|epoch| epoch.leader != this.view.me()) {
+            // An epoch of its own is from an earlier run, and says nothing about who leads today.
+            let others_epoch = epoch.filter(|epoch| epoch.leader != this.view.me());
+            match others_epoch {
                 Some(epoch) if this.leadership.lags(epoch) => this.follow(epoch, now, Reason::Admitted, now),
-                None if newcomer => this.take(Turn::Rest(Reason::Leaderless), now),
+                None if is_newcomer => this.take(Turn::Rest(Reason::Leaderless), now),
                 _ => {}
             }
         });
@@ -94,8 +103,11 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     pub fn handle_members(&mut self, ranks: &[Rank<P>], now: Instant) {
         self.step(now, |this| {
             let joined = this.view.list(ranks);
+            // A new member learns who leads at once, and need not wait for the next heartbeat.
             if this.is_leader() {
-                joined.into_iter().for_each(|to| this.leadership.send_heartbeat(to, &this.view, now));
+                for member in joined {
+                    this.leadership.send_heartbeat(member, &this.view, now);
+                }
             }
         });
     }
@@ -103,7 +115,10 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// Notes that a peer is reachable. A leader sends it a heartbeat at once.
     pub fn handle_reachable(&mut self, peer: P, now: Instant) {
         self.step(now, |this| {
-            let is_new = peer != this.view.me() && this.view.reach(peer, now);
+            if peer == this.view.me() {
+                return;
+            }
+            let is_new = this.view.reach(peer, now);
             if is_new && this.is_leader() {
                 this.leadership.send_heartbeat(peer, &this.view, now);
             }
@@ -114,19 +129,19 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     pub fn handle_unreachable(&mut self, peer: P, now: Instant) {
         self.step(now, |this| {
             this.view.lose(peer);
-            this.leadership.lose(peer, this.slept_until.filter(|until| now < *until), &mut this.view, now);
+            this.leadership.lose(peer, this.waking_until(now), &mut this.view, now);
         });
     }
 
     /// Notes that the link to a peer has ended, while others still reach it. This peer then doubts a silent leader
     /// sooner.
     pub fn handle_link_lost(&mut self, peer: P, now: Instant) {
-        self.relink(peer, false, now);
+        self.relink(peer, Route::Relayed, now);
     }
 
     /// Notes that the link to a peer is up again.
     pub fn handle_link_restored(&mut self, peer: P, now: Instant) {
-        self.relink(peer, true, now);
+        self.relink(peer, Route::Direct, now);
     }
 
     /// Handles a message from `from`.
@@ -147,8 +162,8 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.step(now, |this| this.leadership.set_timeout(patience.max(this.timeout)));
     }
 
-    /// Sets how late a timer may be before this peer assumes that the others have given it up. The configured timeout is
-    /// the least, and the default.
+    /// Sets how late a timer may be before this peer assumes that the others have given it up. The configured timeout
+    /// is the least, and the default.
     pub fn set_max_delay(&mut self, delay: Duration) {
         self.max_delay = delay.max(self.timeout);
     }
@@ -213,7 +228,10 @@ impl<P: Copy + Ord + Debug> Bully<P> {
 
     /// Applies one input. First checks whether this process slept, and last acts on the changes.
     fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
-        if self.deadline.is_some_and(|deadline| now > deadline + self.max_delay) {
+        // The application calls by the deadline, unless the process is stopped or starved. That is settled before the
+        // input, which may have waited in a socket for all that time.
+        let was_paused = self.deadline.is_some_and(|deadline| now > deadline + self.max_delay);
+        if was_paused {
             self.suspect_self(now);
         }
         input(self);
@@ -225,8 +243,11 @@ impl<P: Copy + Ord + Debug> Bully<P> {
             self.yield_to(next.peer, Reason::Yielded(self.view.me()), now);
         }
         self.watch_rank(now);
-        let own = self.leadership.state().deadline().into_iter();
-        self.deadline = own.chain(self.take_over_at()).min().map(|deadline| deadline.max(now));
+
+        // A deadline in the past would make the next input look like the end of a pause.
+        let role_deadline = self.leadership.state().deadline();
+        let earliest = role_deadline.into_iter().chain(self.take_over_at()).min();
+        self.deadline = earliest.map(|deadline| deadline.max(now));
     }
 
     /// Handles a pause of this process. The peer stops leading, trusts nothing that it knew, and asks.
@@ -251,24 +272,29 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     ///
     /// The wait runs on while the peers settle who leads: this peer may outrank the next leader just as well.
     fn watch_rank(&mut self, now: Instant) {
-        self.hold.abstains &= !self.is_leader();
+        if self.is_leader() {
+            self.hold.abstains = false;
+        }
         if self.is_leader() || !self.view.may_preempt() || self.hold.abstains {
-            return self.hold.stop();
+            self.hold.stop();
+            return;
         }
         let State::Following(following) = self.leadership.state() else { return };
-        match self.view.rank(following.leader) {
-            // A leader of unknown rank declares it with its next heartbeat.
-            None => {}
-            rank if self.view.own_rank() > rank => self.hold.start(self.leadership.config(), now),
-            _ => self.hold.stop(),
+        // A leader of unknown rank declares it with its next heartbeat.
+        let Some(leader_rank) = self.view.rank(following.leader) else { return };
+        if self.view.own_rank() > Some(leader_rank) {
+            self.hold.start(self.leadership.config(), now);
+        } else {
+            self.hold.stop();
         }
     }
 
     /// Does the work that is due.
     fn expire(&mut self, now: Instant) {
-        if let Some(leader) = self.leader().filter(|_| self.take_over_at().is_some_and(|at| at <= now)) {
-            // Asks the leader to yield, and again after a timeout if it does not.
-            self.leadership.send_election(leader, true, &self.view);
+        let is_hold_over = self.take_over_at().is_some_and(|at| at <= now);
+        if is_hold_over && let Some(leader) = self.leader() {
+            // The request may be lost, so it is repeated after a timeout unless the leader has yielded.
+            self.leadership.send_request_to_yield(leader, &self.view);
             self.hold.ask_again(now + self.leadership.config().timeout);
         }
         if self.leadership.state().deadline().is_some_and(|at| at <= now) {
@@ -276,23 +302,29 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         }
     }
 
-    /// Notes the state of the link to `peer`. The messages sent over a failed link are lost, for up to a timeout before
-    /// any peer notices. So a follower gives its leader two beats over the new way from now on. It also takes back a
-    /// doubt that the same loss has raised. A leader sends a heartbeat at once.
-    fn relink(&mut self, peer: P, up: bool, now: Instant) {
+    /// Notes that messages to and from `peer` take another route.
+    ///
+    /// What is sent over a failed link is lost, for up to a timeout before any peer notices. That silence is not the
+    /// leader's fault, and must not depose it.
+    fn relink(&mut self, peer: P, route: Route, now: Instant) {
         self.step(now, |this| {
-            this.view.link(peer, up);
-            let limit = this.silence_borne(peer);
+            this.view.set_route(peer, route);
+            let max_silence = this.max_silence(peer);
             match this.leadership.state() {
                 State::Leading(_) => this.leadership.send_heartbeat(peer, &this.view, now),
                 State::Following(following) if following.leader == peer => {
-                    let since = if up { following.heard } else { now };
-                    this.leadership.doubt_at(since + limit);
+                    // After a link has failed, the leader gets a fresh chance to be heard through the others.
+                    let silent_since = match route {
+                        Route::Direct => following.heard,
+                        Route::Relayed => now,
+                    };
+                    this.leadership.doubt_at(silent_since + max_silence);
                 }
+                // The failed link explains the silence, so this peer takes back its doubt.
                 State::Deferring(Deferring { round, .. }) | State::Probing(Probing { round, .. })
-                    if round.doubted == Some(peer) && !up =>
+                    if round.doubted == Some(peer) && route == Route::Relayed =>
                 {
-                    this.leadership.believe_again(round.clone(), now + limit, now);
+                    this.leadership.believe_again(round.clone(), now + max_silence, now);
                 }
                 _ => {}
             }
@@ -308,13 +340,14 @@ impl<P: Copy + Ord + Debug> Bully<P> {
             self.hold.forget_asking();
         }
         let Config { heartbeat, timeout, .. } = self.leadership.config();
-        let limit = if heard < now { *timeout + *heartbeat } else { self.silence_borne(epoch.leader) };
-        self.leadership.follow(epoch, heard, heard + limit, reason);
+        let is_second_hand = heard < now;
+        let max_silence = if is_second_hand { *timeout + *heartbeat } else { self.max_silence(epoch.leader) };
+        self.leadership.follow(epoch, heard, heard + max_silence, reason);
     }
 
     /// Yields the lead to `heir`. If that one does not take over, this peer claims again.
     fn yield_to(&mut self, heir: P, reason: Reason<P>, now: Instant) {
-        self.take(Turn::Yield(Round::new(reason), heir, Then::Reclaim), now);
+        self.take(Turn::Yield { round: Round::new(reason), heir, then: Then::Reclaim }, now);
     }
 
     fn take(&mut self, turn: Turn<P>, now: Instant) {

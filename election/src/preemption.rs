@@ -1,4 +1,9 @@
-//! The wait of a higher-ranked peer before it asks to lead.
+//! The *hold*: how long a peer that outranks its leader waits before it asks for the lead.
+//!
+//! In the original bully algorithm, such a peer takes over as soon as it is back. Suppose that Ada has the highest rank
+//! and a loose cable. She would take the lead at each return and be lost again soon after, and all members would elect
+//! twice each time. So she waits first. Each time that she stops leading is a *fall*, and a fall within a minute of the
+//! end of her last hold doubles the next one.
 
 use std::time::{Duration, Instant};
 
@@ -6,15 +11,16 @@ use crate::Config;
 use crate::backoff::Backoff;
 use crate::config::FLAP_WINDOW;
 
-/// The wait of a peer that outranks its leader. Recent falls lengthen it.
+/// The hold of this peer, and its recent falls.
 ///
-/// Without the wait, a flapping peer would take over at each return and be lost again soon after. Each time all members
-/// would elect twice. Each fall within a minute of the wait's end doubles the wait. A peer counts its own falls, so the
-/// others need to know nothing. A peer that restarts with a new id is a newcomer of low seniority.
+/// A peer counts its own falls, so the others need to know nothing. A restart forgets them, but a peer that restarts
+/// with a new id is a newcomer of low seniority.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Preemption {
     running: Option<Running>,
+    /// The time of the latest fall.
     fall: Option<Instant>,
+    /// How many falls in a row have come soon after the one before.
     doublings: u32,
     /// True from a voluntary end of this peer's lead until its next.
     pub(crate) abstains: bool,
@@ -82,8 +88,10 @@ impl Preemption {
         Self::doubled(config, if self.fell_lately(config, now) { self.doublings } else { 0 })
     }
 
-    /// The wait itself is no time of peace, because a peer that does not lead cannot fall.
+    /// Returns true if the latest fall still counts against this peer.
     fn fell_lately(&self, config: &Config, now: Instant) -> bool {
+        // The hold is added, because a peer that does not lead cannot fall. Otherwise the longest hold would outlast
+        // the window, and the next fall would always count as the first.
         let window = FLAP_WINDOW.saturating_add(Self::doubled(config, self.doublings));
         self.fall.is_some_and(|fall| now.saturating_duration_since(fall) < window)
     }

@@ -1,6 +1,6 @@
 //! The order in which members should lead.
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
@@ -24,8 +24,10 @@ pub struct Rank<P> {
 
 impl<P: Ord> Ord for Rank<P> {
     fn cmp(&self, other: &Self) -> Ordering {
-        let order = |rank: &Self| (rank.priority, Reverse(rank.seniority));
-        order(self).cmp(&order(other)).then_with(|| other.peer.cmp(&self.peer))
+        let by_priority = self.priority.cmp(&other.priority);
+        // For the other two, the lesser number is the higher rank.
+        let by_seniority = other.seniority.cmp(&self.seniority);
+        by_priority.then(by_seniority).then_with(|| other.peer.cmp(&self.peer))
     }
 }
 

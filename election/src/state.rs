@@ -1,4 +1,8 @@
-//! The roles of a peer, each with its own deadline.
+//! The roles that a peer can have, each with its own deadline.
+//!
+//! A peer normally follows or leads. When Carol stops hearing her leader, she *probes*: she asks the highest-ranked
+//! peers whether they hear it. If most do not, and Bob outranks her, she *defers*: she waits for his claim. When that
+//! arrives, she follows again. A [`Round`] carries what she has learnt from one of these roles to the next.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -39,6 +43,7 @@ pub(crate) struct Deferring<P> {
     pub(crate) round: Round<P>,
     /// The peer whose turn it is; `None` if any peer may claim.
     pub(crate) awaited: Option<P>,
+    /// The time at which the wait ends, and the peer does what `then` says.
     pub(crate) until: Instant,
     pub(crate) then: Then<P>,
 }
@@ -62,6 +67,7 @@ pub(crate) struct Probing<P> {
     pub(crate) round: Round<P>,
     /// The peers asked, with their replies.
     pub(crate) asked: BTreeMap<P, Reply>,
+    /// The time by which they should have answered.
     pub(crate) until: Instant,
 }
 
@@ -76,7 +82,7 @@ pub(crate) enum Reply {
     HearsAnother,
 }
 
-/// The knowledge of a peer while the group has no certain leader.
+/// What a peer remembers during one election, from its first doubt until it follows or leads again.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Round<P> {
     /// The leader that the peer doubts but has not given up.
@@ -88,15 +94,18 @@ pub(crate) struct Round<P> {
     /// The time until which a peer that slept, and so lost all others, waits for one to return. After that it leads
     /// alone.
     pub(crate) alone_until: Option<Instant>,
-    /// The reason for the contest.
+    /// The reason for the round.
     pub(crate) reason: Reason<P>,
 }
 
 /// The role of a peer that leads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Leading {
+    /// The time of its claim.
     pub(crate) claimed: Instant,
+    /// The time of its next heartbeat.
     pub(crate) heartbeat_at: Instant,
+    /// The number of heartbeats so far in this epoch.
     pub(crate) sequence: u64,
 }
 
@@ -125,7 +134,7 @@ impl<P: Copy + Ord> State<P> {
 }
 
 impl<P: Copy + Ord> Following<P> {
-    /// Returns the contest that begins if the leader is lost.
+    /// Returns the round that begins if the leader is lost.
     pub(crate) fn round(&self, reason: Reason<P>) -> Round<P> {
         let mut round = Round::new(reason);
         round.excluded.clone_from(&self.passed);
@@ -135,7 +144,7 @@ impl<P: Copy + Ord> Following<P> {
 }
 
 impl<P: Copy + Ord> Round<P> {
-    /// Creates a contest that excludes no peer.
+    /// Creates a round that excludes no peer.
     pub(crate) fn new(reason: Reason<P>) -> Self {
         Self { doubted: None, excluded: BTreeSet::new(), unanswered_since: None, alone_until: None, reason }
     }
@@ -151,8 +160,7 @@ impl<P: Copy + Ord> Round<P> {
 impl<P: Copy + Ord> Probing<P> {
     /// Returns the peers that answered and hear no leader.
     pub(crate) fn without_leader(&self) -> BTreeSet<P> {
-        let without = |reply: Reply| reply == Reply::HearsNone;
-        self.asked.iter().filter(|&(_, &reply)| without(reply)).map(|(&peer, _)| peer).collect()
+        self.asked.iter().filter(|&(_, &reply)| reply == Reply::HearsNone).map(|(&peer, _)| peer).collect()
     }
 
     /// Returns the peers that have not answered.

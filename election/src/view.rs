@@ -1,4 +1,8 @@
-//! The reachable peers, and the members with their ranks, this peer among them.
+//! What one peer knows of the others: who is a member, with which rank, and who can be reached.
+//!
+//! The application reports the two apart, and they can differ. Carol's laptop is closed, so she is a member but not
+//! reachable. Dan has just connected and is not admitted yet, so he is reachable but not a member. Only a peer that is
+//! both is a *candidate*: it can be elected, and its answers count. The list of members is called the *roster*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -36,14 +40,30 @@ struct Member<P> {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Contact {
     since: Instant,
-    linked: bool,
+    route: Route,
+}
+
+/// How messages get to a reachable peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Route {
+    /// This peer has a link to it.
+    Direct,
+    /// Other peers pass the messages on.
+    Relayed,
 }
 
 impl<P: Copy + Ord + Debug> View<P> {
     pub(crate) fn new(me: P) -> Self {
-        let (members, contacts) = (BTreeMap::new(), BTreeMap::new());
-        let willingness = Willingness::default();
-        Self { me, rank: None, fit: true, caught_up: false, leaving: false, willingness, members, contacts }
+        Self {
+            me,
+            rank: None,
+            fit: true,
+            caught_up: false,
+            leaving: false,
+            willingness: Willingness::default(),
+            members: BTreeMap::new(),
+            contacts: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn me(&self) -> P {
@@ -100,18 +120,22 @@ impl<P: Copy + Ord + Debug> View<P> {
 
     /// Replaces the roster, which may name this peer too. Returns the candidates that this adds.
     pub(crate) fn list(&mut self, ranks: &[Rank<P>]) -> BTreeSet<P> {
-        if let Some(own) = ranks.iter().find(|rank| rank.peer == self.me) {
-            self.rank = self.rank.map(|_| *own);
+        // A roster updates this peer's rank, but does not admit it.
+        if self.rank.is_some()
+            && let Some(own) = ranks.iter().find(|rank| rank.peer == self.me)
+        {
+            self.rank = Some(*own);
         }
         let before: BTreeSet<P> = self.candidates().map(|rank| rank.peer).collect();
         self.members = ranks.iter().map(|&rank| (rank.peer, Member { rank, listed: Some(rank) })).collect();
         self.candidates().map(|rank| rank.peer).filter(|peer| !before.contains(peer)).collect()
     }
 
-    /// Notes the rank that a member declares. One above that of the roster counts for nothing.
+    /// Notes the rank that a member declares.
     pub(crate) fn declare(&mut self, rank: Rank<P>) {
-        let member = self.members.get_mut(&rank.peer);
-        if let Some(member) = member.filter(|member| member.listed.is_none_or(|listed| rank <= listed)) {
+        let Some(member) = self.members.get_mut(&rank.peer) else { return };
+        // A rank above that of the roster is ignored, or a member could invent its way to the lead.
+        if member.listed.is_none_or(|listed| rank <= listed) {
             member.rank = rank;
         }
     }
@@ -125,10 +149,11 @@ impl<P: Copy + Ord + Debug> View<P> {
 
     /// Notes a peer as reachable. Returns false if it already was.
     pub(crate) fn reach(&mut self, peer: P, now: Instant) -> bool {
-        let new = !self.reaches(peer);
-        let contact = Contact { since: now, linked: true };
-        self.contacts.entry(peer).or_insert(contact);
-        new
+        if self.reaches(peer) {
+            return false;
+        }
+        self.contacts.insert(peer, Contact { since: now, route: Route::Direct });
+        true
     }
 
     /// Notes a peer as unreachable.
@@ -139,10 +164,10 @@ impl<P: Copy + Ord + Debug> View<P> {
         }
     }
 
-    /// Notes the state of this peer's own link to a reachable peer.
-    pub(crate) fn link(&mut self, peer: P, up: bool) {
+    /// Notes how messages get to a reachable peer.
+    pub(crate) fn set_route(&mut self, peer: P, route: Route) {
         if let Some(contact) = self.contacts.get_mut(&peer) {
-            contact.linked = up;
+            contact.route = route;
         }
     }
 
@@ -161,8 +186,8 @@ impl<P: Copy + Ord + Debug> View<P> {
     }
 
     /// Returns true if the peer is reachable only through others.
-    pub(crate) fn is_unlinked(&self, peer: P) -> bool {
-        self.contacts.get(&peer).is_some_and(|contact| !contact.linked)
+    pub(crate) fn is_relayed(&self, peer: P) -> bool {
+        self.contacts.get(&peer).is_some_and(|contact| contact.route == Route::Relayed)
     }
 
     pub(crate) fn rank(&self, peer: P) -> Option<Rank<P>> {

@@ -1,7 +1,7 @@
 //! How far a peer wants the lead.
 
-/// What a peer does with the chances that its rank gives it. The application knows things that a rank does not say, such
-/// as whether the peer could do a leader's work.
+/// What a peer does with the chances that its rank gives it. The application knows things that a rank does not say,
+/// such as whether the peer could do a leader's work.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Willingness {

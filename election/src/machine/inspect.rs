@@ -1,4 +1,6 @@
-//! The read access to a peer, and what follows from its state without changing it.
+//! What can be read from a peer without changing it: who leads, and the conditions on which its decisions rest.
+//!
+//! The timeout of a leader's heartbeats is worked out here, in `max_silence`, from the settings in `config.rs`.
 
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
@@ -36,8 +38,8 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// Returns the epoch to give to [`handle_restored`](Self::handle_restored) in the next run. This peer has led no
     /// newer one. `None` if it has heard of none.
     pub fn last_epoch(&self) -> Option<Epoch<P>> {
-        let heard = self.leadership.seen();
-        self.epoch().max((heard.counter > 0).then_some(heard))
+        let seen = self.leadership.seen();
+        if seen.counter == 0 { self.epoch() } else { self.epoch().max(Some(seen)) }
     }
 
     /// Returns this peer's own rank, once it is in a group.
@@ -48,7 +50,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// Returns the time at which this peer will first ask a leader of lower rank to yield.
     #[doc(hidden)]
     pub fn hold_ends(&self) -> Option<Instant> {
-        self.take_over_at().filter(|_| !self.hold.has_asked())
+        if self.hold.has_asked() { None } else { self.take_over_at() }
     }
 
     /// Returns true from a [step down](Self::step_down) until this peer leads again.
@@ -57,15 +59,28 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.hold.abstains
     }
 
+    /// Returns true if this peer has followed or led a newer epoch than this one.
+    pub(super) fn is_outdated(&self, epoch: Epoch<P>) -> bool {
+        self.epoch().is_some_and(|known| epoch < known)
+    }
+
+    /// If this peer has just resumed from a pause, returns the time until which it distrusts the loss of other peers.
+    pub(super) fn waking_until(&self, now: Instant) -> Option<Instant> {
+        self.slept_until.filter(|until| now < *until)
+    }
+
     /// Returns true if this peer may follow the leader of `epoch`, which is alive but does not claim at this moment.
     pub(super) fn may_follow(&self, epoch: Epoch<P>, now: Instant) -> bool {
         match self.leadership.state() {
             State::NotMember | State::Leading(_) => false,
             State::Following(following) => {
-                let is_other = following.leader != epoch.leader;
-                self.leadership.lags(epoch) && !(is_other && self.hears_leader(now))
+                // A follower whose own leader is well does not change sides. The two leaders hear each other too, and
+                // one of them will claim. Otherwise a group that meets a lone peer of a newer epoch would follow it for
+                // an instant.
+                let stays_loyal = following.leader != epoch.leader && self.hears_leader(now);
+                self.leadership.lags(epoch) && !stays_loyal
             }
-            State::Deferring(_) | State::Probing(_) => self.epoch().is_none_or(|known| known <= epoch),
+            State::Deferring(_) | State::Probing(_) => !self.is_outdated(epoch),
         }
     }
 
@@ -87,7 +102,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// Returns the reason why `leader` leads from now on.
     pub(super) fn reason_for(&self, leader: P, now: Instant) -> Reason<P> {
         let me = self.view.me();
-        let before = match self.leadership.state() {
+        let previous = match self.leadership.state() {
             State::NotMember => return Reason::Leaderless,
             State::Deferring(Deferring { round, .. }) | State::Probing(Probing { round, .. }) => {
                 return round.reason.to_follow(leader);
@@ -97,8 +112,8 @@ impl<P: Copy + Ord + Debug> Bully<P> {
             State::Leading(_) if self.was_apart(leader, now) => return Reason::Merged(me),
             State::Leading(_) => me,
         };
-        let rank_before = if before == me { self.rank() } else { self.view.rank(before) };
-        if self.view.rank(leader) > rank_before { Reason::Outranked(before) } else { Reason::Superseded(before) }
+        let previous_rank = if previous == me { self.rank() } else { self.view.rank(previous) };
+        if self.view.rank(leader) > previous_rank { Reason::Outranked(previous) } else { Reason::Superseded(previous) }
     }
 
     /// Returns true if `rival` became reachable after this leader's claim, and at most a timeout ago.
@@ -106,18 +121,18 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         let State::Leading(Leading { claimed, .. }) = self.leadership.state() else {
             return false;
         };
-        self.view.since(rival).is_some_and(|since| {
-            let contact = now.saturating_duration_since(since);
-            since > *claimed && contact <= self.leadership.config().timeout
-        })
+        let Some(met_at) = self.view.since(rival) else { return false };
+        met_at > *claimed && now.saturating_duration_since(met_at) <= self.leadership.config().timeout
     }
 
-    /// Returns the longest silence before this peer doubts a leader. Over a direct link it is a heartbeat longer than
-    /// the link's own timeout. So a failed link shows before its silence counts against the leader. Without a direct
-    /// link it is two heartbeats.
-    pub(super) fn silence_borne(&self, leader: P) -> Duration {
+    /// Returns how long a leader may send no heartbeat before this peer doubts it.
+    ///
+    /// Over a direct link that is a heartbeat longer than the link's own timeout. If both ran out together, this peer
+    /// would blame the leader for a failed link before hearing it over another route. Without a direct link it is two
+    /// heartbeats.
+    pub(super) fn max_silence(&self, leader: P) -> Duration {
         let config = self.leadership.config();
-        if self.view.is_unlinked(leader) { self.two_heartbeats() } else { config.timeout + config.heartbeat }
+        if self.view.is_relayed(leader) { self.two_heartbeats() } else { config.timeout + config.heartbeat }
     }
 
     /// Returns the time to ask the leader to yield.
@@ -127,8 +142,9 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         let State::Following(following) = self.leadership.state() else {
             return None;
         };
-        let ends = self.hold.ends(self.view.since(following.leader)?)?;
-        let is_first = self.view.candidates().all(|rank| Some(rank) <= self.rank());
-        Some(if is_first { ends } else { ends + self.leadership.config().answer_timeout() })
+        let met_at = self.view.since(following.leader)?;
+        let ends = self.hold.ends(met_at)?;
+        let is_highest = self.view.candidates().all(|rank| Some(rank) <= self.rank());
+        Some(if is_highest { ends } else { ends + self.leadership.config().answer_timeout() })
     }
 }
