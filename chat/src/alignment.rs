@@ -1,8 +1,18 @@
-//! Keeps the two sets of facts in agreement about who is removed, so that no confirmation lets them back in.
+//! Makes sure that somebody whose account was removed stays out, even in a group with members of version 0.1.2.
 //!
-//! Version 0.1.2 neither publishes nor obeys the removal of an account. It knows only revocations, which end with the
-//! guest URL. A revocation never leads to a removal here: it may belong to a renewal of which this member has yet to
-//! hear, and a removal would delete the person's private messages.
+//! Members pass *facts* to each other in two sets. Every version understands the *released* set, while the *later* set
+//! has kinds that older versions only pass on. Shutting out Ben, who has an account, takes a fact in each:
+//!
+//! - The *revocation* (released) ends his *seat*, the record that makes his token work. All versions obey it, but it is
+//!   wiped, with all seats, when the guest URL is replaced.
+//! - The *removal* (later) ends his account for good. Version 0.1.2 neither publishes nor obeys it.
+//!
+//! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely *lapsed*, and
+//! `person confirm` would let him back in. So this module reviews each person about whom there is news, and supplies
+//! the fact that is missing.
+//!
+//! A revocation alone never leads to a removal. It may belong to a renewal of the account, of which this member has yet
+//! to hear, and a removal would delete the person's private messages.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +20,11 @@ use crate::fact::{Access, Fact, Later};
 use crate::guests::Guests;
 use crate::id::Person;
 
+/// The people whose facts may disagree.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Alignment {
     to_review: BTreeSet<Person>,
-    /// Those of them whose revocation a new guest URL has just wiped.
+    /// The people in `to_review` whose revocation was wiped by a replacement of the guest URL.
     wiped: BTreeSet<Person>,
 }
 
@@ -24,11 +35,12 @@ pub(crate) enum Missing {
 }
 
 impl Alignment {
-    /// Notes a new fact about a person.
+    /// Notes that there is a new fact about a person.
     pub(crate) fn review(&mut self, person: Person) {
         self.to_review.insert(person);
     }
 
+    /// Takes the facts that were just voided, and remembers whose revocations are among them.
     pub(crate) fn note_obsolete(&mut self, facts: &[Fact]) {
         for fact in facts {
             if let Fact::Access(_, Access::GuestRevoked(person)) = *fact {
@@ -38,19 +50,24 @@ impl Alignment {
         }
     }
 
-    /// Returns the next fact to publish. `is_removed_guest` says whom the command `remove` has removed.
+    /// Returns the next fact to publish. `is_removed_guest` says whom the command `remove` has removed, which a member
+    /// of 0.1.2 also records in a lasting fact.
     pub(crate) fn poll(&mut self, guests: &Guests, is_removed_guest: impl Fn(Person) -> bool) -> Option<Missing> {
-        loop {
-            let person = self.to_review.pop_first()?;
-            let was_revoked = self.wiped.remove(&person);
+        while let Some(person) = self.to_review.pop_first() {
+            let was_wiped = self.wiped.remove(&person);
             let has_account = guests.accounts.get(person).is_some();
+            // The command `remove` leaves no doubt that the person is meant to go, so their account goes too.
             if has_account && is_removed_guest(person) {
                 return Some(Missing::Later(Later::AccountRemoved(person)));
             }
+            // A member that had not heard of the removal may have confirmed the account, and 0.1.2 honours that seat.
             let has_stray_seat = guests.accounts.is_removed(person) && guests.seat(person).is_some();
-            if has_stray_seat || has_account && was_revoked {
+            // The revocation was all that kept this account from being confirmed, so it is repeated for the new URL.
+            let has_lost_revocation = has_account && was_wiped;
+            if has_stray_seat || has_lost_revocation {
                 return Some(Missing::Released(Fact::Access(guests.generation(), Access::GuestRevoked(person))));
             }
         }
+        None
     }
 }

@@ -1,4 +1,17 @@
-//! How an account outlives its link: a confirmation keeps the link, and a renewal replaces it.
+//! Lets an account outlive its sign-in link: a confirmation keeps the link, and a renewal replaces it.
+//!
+//! Ana's *account* reserves her name, and her *link* contains the token with which she signs in. The token works while
+//! she has a *seat*, a record that ties it to a guest URL. That URL ends when it is replaced, or when the group drops
+//! the secret under which it was issued. Her account has then *lapsed*. It does not carry over by itself, because only
+//! a person can tell a routine *rotation* of the secret from a theft. A member has two ways to keep her:
+//!
+//! - [`Chat::confirm_accounts`] moves her seat to a guest URL of the *lasting* secret, the one that will remain. Her
+//!   link goes on working.
+//! - [`Chat::renew_account`] gives her a new token, and so a new identity that inherits her private messages. Her old
+//!   link is revoked.
+//!
+//! Both publish *facts*, records that members pass on without a quorum. A [`Receipt`] lets the caller ask who has got
+//! one. See decision 34 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -12,7 +25,8 @@ use crate::id::Token;
 use crate::limits::{Full, MAX_GUESTS};
 use crate::record::Record;
 
-/// What a confirmation adds to a seat's version. A move adds one, so no concurrent moves can bring the old seat back.
+/// What a confirmation adds to a seat's version. The highest version wins, and a guest's move to another member adds
+/// only one. So moves at a member that has not heard of the confirmation cannot bring the old seat back.
 const CONFIRMATION_STEP: u64 = 1 << 32;
 
 /// The outcome of [`Chat::confirm_accounts`].
@@ -31,8 +45,8 @@ pub struct Confirmation {
 }
 
 impl Chat {
-    /// Makes the links of the named accounts, or of all, last as long as the secret in use. `spare` is a random token,
-    /// in case that secret has no guest URL yet.
+    /// Makes the links of the named accounts, or of all, last as long as the secret that will remain after a rotation.
+    /// `spare` is a random token, which becomes a guest URL if that secret has none yet.
     ///
     /// # Errors
     ///
@@ -45,32 +59,29 @@ impl Chat {
         now: Instant,
     ) -> Result<Confirmation, AccountError> {
         let guests = self.guests().clone();
-        let mut accounts = match names {
-            Some(names) => names.iter().map(|name| self.find_account(name)).collect::<Result<Vec<_>, _>>()?,
-            None => guests.all_accounts().cloned().collect(),
-        };
-        accounts.sort_by_cached_key(|account| account.name.key());
-        accounts.dedup();
-        let restored: Vec<_> =
-            accounts.extract_if(.., |it| guests.is_restored(it.person())).map(|it| it.name).collect();
-        if let Some(name) = restored.first().filter(|_| names.is_some() || accounts.is_empty()) {
+        let mut accounts = self.select_accounts(names)?;
+
+        // An account from a backup may have been removed since, and confirming it would revive that link. It is left
+        // out of a confirmation of all, but it is an error to ask for it, or if nothing else is left.
+        let from_backup = accounts.extract_if(.., |account| guests.is_restored(account.person()));
+        let restored: Vec<Name> = from_backup.map(|account| account.name).collect();
+        if let Some(name) = restored.first()
+            && (names.is_some() || accounts.is_empty())
+        {
             return Err(AccountError::Restored(name.clone()));
         }
-        let mut lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none());
-        if let Some(account) = lapsed.find(|account| guests.rivals(account).next().is_some()) {
-            return Err(AccountError::Duplicated(account.name.clone()));
-        }
-        if guests.is_rotating() && !guests.is_closed() {
-            return Err(AccountError::StillOpen);
-        }
-        self.check_revival(&accounts)?;
+        self.check_confirmable(&accounts)?;
 
         let mut confirmation = Confirmation { restored, secret: guests.lasting_secret(), ..Confirmation::default() };
         for account in accounts {
-            let lasting = guests.lasting_seat(account.person()).cloned();
-            confirmation.has_changed |= lasting.is_none();
+            let seat = match guests.lasting_seat(account.person()) {
+                Some(seat) => seat.clone(),
+                None => {
+                    confirmation.has_changed = true;
+                    self.confirmed_seat(&account, spare, now)
+                }
+            };
             // An unchanged seat gets a receipt too, so that repeating the command shows who still lacks it.
-            let seat = lasting.unwrap_or_else(|| self.confirmed_seat(&account, spare, now));
             let receipt = self.publish(self.access(Access::Guest(seat)), now);
             if !confirmation.receipts.contains(&receipt) {
                 confirmation.receipts.push(receipt);
@@ -99,7 +110,8 @@ impl Chat {
         self.check_revival(std::slice::from_ref(&former))?;
         let digest = token.digest();
         let seat = self.checked_seat(Seat { digest, version: 0, ..self.seat_under(link, &former) })?;
-        // If rivals disagree, either role may be the outdated one, so the lesser is the safe choice.
+        // *Rivals* are accounts with the same name and an equal claim to it, as a partition can leave. If they
+        // disagree, either role may be the outdated one, so the lesser is the safe choice.
         let was_moderator = former.is_moderator && self.guests().rivals(&former).all(|rival| rival.is_moderator);
         let account = Account { digest, is_moderator: is_moderator.unwrap_or(was_moderator), ..former };
         let mut receipts = self.publish_account(account.clone(), now);
@@ -107,16 +119,19 @@ impl Chat {
         Ok((account, receipts))
     }
 
-    /// Publishes an account as the successor of all that have its name. The first receipt is the new account's.
+    /// Publishes an account as the successor of all that have its name, which also merges duplicates. The first receipt
+    /// is the new account's.
     pub(super) fn publish_account(&mut self, account: Account, now: Instant) -> Vec<Receipt> {
         let before = self.guests().clone();
         let name = account.name.as_str();
+        // A renewal keeps the account's date of creation, by which it would otherwise count as coming from the backup.
         if let Some(restore) = before.accounts.last_restore {
             self.publish_later(&Later::IssuedAfter(account.person(), restore), now);
         }
         let mut receipts = vec![self.publish_later(&Later::Account(account.clone()), now)];
         for namesake in before.accounts.named(name) {
             let person = namesake.person();
+            // A revoked namesake gets no successor, or a removed person's private messages could pass to somebody else.
             if !before.is_revoked(person) {
                 receipts.push(self.publish_later(&Later::AccountRenewed(person, account.person()), now));
             }
@@ -125,33 +140,68 @@ impl Chat {
         receipts
     }
 
-    /// Returns the record that tells all members when a backup was restored.
+    /// Returns the record that tells all members when a backup was restored. Every older account then counts as
+    /// restored, even one that a returning member brings back.
     #[doc(hidden)]
     pub fn record_of_restore_time(time: Timestamp) -> Record {
         LaterFact::new(&Later::RestoredAt(time)).record(true)
     }
 
-    /// Marks a backup's accounts one by one, which holds even if the clock is behind.
+    /// Marks each account in a backup as restored. Unlike the time of the restore, that works even if the clock is
+    /// behind.
     pub(super) fn mark_accounts_as_restored(&mut self, now: Instant) {
         for account in self.guests().accounts.clone().iter() {
             self.publish_later(&Later::AccountRestored(account.person()), now);
         }
     }
 
+    /// Returns the accounts with these names, or all, once each and sorted by name.
+    fn select_accounts(&self, names: Option<&[String]>) -> Result<Vec<Account>, AccountError> {
+        let mut accounts: Vec<Account> = match names {
+            Some(names) => names.iter().map(|name| self.find_account(name)).collect::<Result<_, _>>()?,
+            None => self.guests().all_accounts().cloned().collect(),
+        };
+        accounts.sort_by_cached_key(|account| account.name.key());
+        accounts.dedup();
+        Ok(accounts)
+    }
+
+    /// Checks that confirming these accounts would let in nobody else, and that there is room.
+    fn check_confirmable(&self, accounts: &[Account]) -> Result<(), AccountError> {
+        let guests = self.guests();
+        // If a name has two lapsed links with an equal claim, nothing tells which of them the person uses.
+        let mut lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none());
+        if let Some(account) = lapsed.find(|account| guests.rivals(account).next().is_some()) {
+            return Err(AccountError::Duplicated(account.name.clone()));
+        }
+        // Whoever still has the old secret can learn the lasting guest URL, and could come back by it if it were open.
+        if guests.is_rotating() && !guests.is_closed() {
+            return Err(AccountError::StillOpen);
+        }
+        self.check_revival(accounts)
+    }
+
+    /// Returns an account's seat under a guest URL of the lasting secret. If there is no such URL, `spare` is
+    /// published.
     fn confirmed_seat(&mut self, account: &Account, spare: Token, now: Instant) -> Seat {
         let secret = self.guests().lasting_secret();
+        // This keeps a member that accepts both secrets, and still uses the former, from moving the account back.
         if let Some(former) = self.guests().secret_of(account.person()) {
             self.publish_later(&Later::SecretSucceeded(former, secret), now);
         }
-        let link = self.guests().lasting_link().unwrap_or_else(|| {
-            self.publish(self.access(Access::Link(spare, secret)), now);
-            spare
-        });
+        let link = match self.guests().lasting_link() {
+            Some(link) => link,
+            None => {
+                self.publish(self.access(Access::Link(spare, secret)), now);
+                spare
+            }
+        };
         let seat = self.seat_under(link, account);
         Seat { version: seat.version.saturating_add(CONFIRMATION_STEP), ..seat }
     }
 
-    /// Returns an account's seat under another guest URL. It keeps its nick and its home, unless `web new` has wiped them.
+    /// Returns an account's seat under another guest URL. It keeps its nickname and the member that serves it, unless
+    /// `web new` has wiped the former seat.
     fn seat_under(&self, link: Token, account: &Account) -> Seat {
         match self.guests().seat(account.person()) {
             Some(former) => Seat { link, ..former.clone() },
@@ -163,11 +213,12 @@ impl Chat {
         self.guests().account_named(name).cloned().ok_or_else(|| AccountError::NoAccount(name.into()))
     }
 
-    /// Checks that there is room for those of some accounts that cannot sign in at present.
+    /// Checks that the limits on accounts and on seats leave room for all these accounts to sign in.
     fn check_revival(&self, accounts: &[Account]) -> Result<(), AccountError> {
         let guests = self.guests();
         let lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none()).count();
         let unseated = accounts.iter().filter(|account| guests.seat(account.person()).is_none()).count();
+        // Members check the limits independently, so a group can be above one. That must not block what adds nothing.
         if lapsed > 0 && guests.accounts().count() + lapsed > MAX_ACCOUNTS {
             Err(AccountError::TooMany)
         } else if unseated > 0 && guests.len() + unseated > MAX_GUESTS {
