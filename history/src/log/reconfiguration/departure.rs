@@ -1,11 +1,15 @@
 //! How long a member that leaves has to stay, so that the others can go on without it.
 //!
-//! A leaving member tells the leader, which proposes a configuration without it. The old voters decide that
-//! configuration, so a voter that left at once could take their quorum along.
+//! A leaving member tells the leader, which proposes a *configuration*, a set of voters, without it. The old voters
+//! decide that configuration, so a voter that left at once could take their quorum along. If a and b vote and a just
+//! went, b could never decide that it votes alone.
 //!
-//! With fixed voters, a seat is only ever given to a spare. For example, a deploy starts three spares and then stops all
-//! three voters. The voters stay until the spares have their seats, which takes a few syncs of a disk. If there is no
-//! spare, the seat stays with its owner, who leaves at once.
+//! With a fixed number of voters, a voter's *seat* is only ever given to a *spare*, a member with a working disk that
+//! does not vote. For example, a deploy starts three spares and then stops all three voters. The voters stay until the
+//! spares have their seats, which takes a few syncs of a disk. If there is no spare, the seat stays with its owner, who
+//! leaves at once.
+//!
+//! Every wait has a deadline, so that one hung member cannot block a departure. See decision 10 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -113,6 +117,7 @@ impl<P: Peer> Departure<P> {
         let Stage::Waiting { at_least, .. } = self.stage else { return };
         // Once the spares are seated, a leader still has to see that they know it.
         let is_finishing = self.has_found_spare && !self.is_config_known(situation);
+        // The wait is extended only while it can succeed, and only for as long as the change keeps making progress.
         let deadline = if situation.has_quorum() && (is_spare_ready || is_finishing) {
             let stalled_at = self.last_progress_at + SEAT_STALL_TIMEOUT;
             at_least.max(stalled_at.min(self.began + SEAT_TIMEOUT))
@@ -168,8 +173,8 @@ impl<P: Peer> Departure<P> {
         self.is_config_known(situation)
     }
 
-    /// Returns false if it is up to this member to tell the voters that their configuration is decided, and they have yet
-    /// to confirm that. If it left now, they could wait for the votes of the previous voters for ever.
+    /// Returns false if it is up to this member to tell the voters that their configuration is decided, and they have
+    /// yet to confirm that. If it left now, they could wait for the votes of the previous voters for ever.
     fn is_config_known(&self, situation: &Situation<'_, P>) -> bool {
         // A leader loses the lead along with its seat, and its last message may then arrive too late to count.
         let is_responsible = situation.leading.is_some() || (self.has_led && self.has_found_spare);

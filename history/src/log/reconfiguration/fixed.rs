@@ -1,5 +1,11 @@
-//! The choice of voters in a group whose number of voters is fixed: a lost voter is replaced and never dropped,
-//! and the number changes only on request.
+//! Chooses the voters of a group whose number of voters is fixed.
+//!
+//! Suppose that a, b and c have the three *seats*, and that c is lost. c is never just dropped, because a quorum must
+//! not get smaller. Instead the leader gives c's seat to a *spare*, a member with a working disk that does not vote. It
+//! first *nominates* the spare, which makes it send that spare its log, and proposes the next *configuration* (set of
+//! voters) once the spare has caught up. Without a spare, c keeps its seat.
+//!
+//! The number of seats changes only on request. See decisions 10 and 27 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -10,13 +16,20 @@ use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 
-/// Returns the configuration in which spares that have caught up take the places of lost voters. `leaves` is true if
-/// this leader is leaving.
+/// Whether the leader itself means to remain in the group.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Intent {
+    Stay,
+    Leave,
+}
+
+/// Nominates spares for the seats of lost voters. Returns the configuration that seats those that have caught up.
 ///
-/// Several seats can change hands in one step, which matters when all voters leave together and have only seconds for it.
+/// Several seats can change hands in one step, which matters when all voters leave together and have only seconds for
+/// it.
 pub(crate) fn replacement<P: Peer>(
     config: &Config<P>,
-    leaves: bool,
+    intent: Intent,
     leading: &mut Leading<P>,
     replica: &Replica<P>,
     peers: &Peers<P>,
@@ -24,23 +37,28 @@ pub(crate) fn replacement<P: Peer>(
 ) -> Option<Config<P>> {
     let me = peers.me();
     let members = peers.members();
-    let is_lost = |voter: &P| match *voter {
-        voter if voter == me => leaves || peers.has_failed_disk(me),
-        voter => {
-            let is_overdue = members.remove_at(voter, usize::MAX, leading.since()).is_some_and(|at| at <= now);
-            is_overdue || members.is_leaving(voter) || peers.has_failed_disk(voter)
+    // `remove_at` and `add_at` choose a wait by the number of voters. Here both get a number that means the shorter
+    // wait, because a replacement loses no copy of the log, and an empty seat is urgent.
+    let is_lost = |&voter: &P| {
+        if voter == me {
+            return intent == Intent::Leave || peers.has_failed_disk(me);
         }
+        let is_overdue = members.remove_at(voter, usize::MAX, leading.since()).is_some_and(|at| at <= now);
+        is_overdue || members.is_leaving(voter) || peers.has_failed_disk(voter)
+    };
+    let is_steady = |&peer: &P| {
+        if peer == me { intent == Intent::Stay } else { members.add_at(peer, 0).is_some_and(|at| at <= now) }
     };
     let lost: Vec<P> = config.voters.iter().copied().filter(is_lost).collect();
-    let is_steady = |peer: &P| if *peer == me { !leaves } else { members.add_at(*peer, 0).is_some_and(|at| at <= now) };
     let mut candidates = Vec::new();
     if !lost.is_empty() {
         candidates.extend(spares(config, peers).filter(is_steady));
-        // Otherwise a spare on a thin link would keep the seat from one that is current.
+        // Spares that lag go last. Otherwise one on a thin link would keep the seat from one that is current.
         candidates.sort_by_key(|spare| leading.is_behind(*spare));
         candidates.truncate(lost.len());
     }
     leading.nominate(candidates.clone());
+    // A voter that lags cannot acknowledge new entries, so a quorum that needs it would stall until it has caught up.
     candidates.retain(|spare| leading.keeps_up(*spare));
     if candidates.is_empty() {
         return None;
@@ -49,17 +67,15 @@ pub(crate) fn replacement<P: Peer>(
     let mut voters = candidates;
     voters.extend(config.voters.iter().filter(|voter| !replaced.contains(voter)));
     let next = Config::of(&members.in_rank(&voters))?;
-    [config, &next]
-        .iter()
-        .all(|of| of.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica)))
-        .then_some(next)
+    // The present voters have to decide the change, and the next ones everything after it.
+    let has_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica));
+    if has_quorum(config) && has_quorum(&next) { Some(next) } else { None }
 }
 
-/// Returns the configuration with `count` voters that should follow, once its new voters have caught up. Those that stay
-/// are the leader, and then the healthy voters by rank.
+/// Returns the configuration with `count` voters that should follow, once enough spares have caught up.
 ///
-/// The number changes in one step. The old and the new majorities need not overlap, because a leader needs a quorum of
-/// each live configuration.
+/// The number changes in one step, rather than seat by seat as in Raft, where a crash could leave it even. The old and
+/// the new majorities need not overlap, because a leader needs a quorum of each configuration that may be in force.
 pub(crate) fn resized<P: Peer>(
     count: usize,
     leading: &mut Leading<P>,
@@ -67,9 +83,10 @@ pub(crate) fn resized<P: Peer>(
     peers: &Peers<P>,
 ) -> Option<Config<P>> {
     let (_, config) = replica.prefix().config()?;
-    let missing = count.saturating_sub(config.voters.len());
-    leading.recruit(if missing > 0 { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
-    // Invariant 6: one change at a time.
+    // The leader sends its log to the recruits, so that they catch up before they get a seat.
+    let grows = count > config.voters.len();
+    leading.recruit(if grows { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
+    // No configuration is proposed while another is undecided (invariant 6 in `log/mod.rs`).
     if count == config.voters.len() || !replica.acceptor().configs().is_empty() {
         return None;
     }
@@ -77,14 +94,17 @@ pub(crate) fn resized<P: Peer>(
         let stays = peers.can_vote(peer, replica) && !peers.members().is_leaving(peer);
         stays && peers.has_durable_state(peer) && leading.keeps_up(peer)
     };
+    // The first `count` of this list get the seats. Voters that can vote come first, among them those with a complete
+    // disk, and among those the leader. The sort is stable, so rank decides the rest. Spares follow all voters.
     let mut voters = peers.members().in_rank(&config.voters);
     voters.sort_by_key(|voter| {
         (!peers.can_vote(*voter, replica), !peers.has_durable_state(*voter), *voter != peers.me())
     });
     voters.extend(spares(config, peers).filter(|spare| is_healthy(*spare)));
     let next = Config::of(&peers.members().in_rank(voters.get(..count)?))?;
+    // The present voters have to decide the change, and the group must not stop as soon as they have.
     let has_quorum = config.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica));
-    (has_quorum && next.is_quorum(QuorumRule::Strict, is_healthy)).then_some(next)
+    if has_quorum && next.is_quorum(QuorumRule::Strict, is_healthy) { Some(next) } else { None }
 }
 
 /// Returns the members that could take a voter's place, the highest-ranked first.

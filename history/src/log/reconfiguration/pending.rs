@@ -1,7 +1,11 @@
-//! Changes of the voters that were interrupted, and that the members in reach cannot finish.
+//! Finds the voters that an interrupted change of the voters still needs.
 //!
-//! Absent voters may have decided such a change, so a leader needs a quorum of its voters too. A majority of the voters
-//! in force is then not enough, and the group must say whom it waits for, or nobody could give them up.
+//! Suppose that a, b and c vote, and that the leader proposes the *configuration* a, d and e. Then a, d and e fail. b
+//! and c have the proposal, and are a majority of the voters in force. But for all that a new leader knows, the change
+//! was decided and the new voters went on to decide more. So it needs a quorum of those too, and cannot get one.
+//!
+//! The group must then report that it has no quorum, and say whom it waits for. Otherwise it would look healthy while
+//! it confirms nothing, and would refuse the takeover with which a person gives the missing voters up.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +14,15 @@ use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 
-/// Returns the missing voters of each undecided configuration that has no quorum, in the log that a leader would adopt.
+/// Returns the missing voters of each undecided configuration that has no quorum in reach.
 pub(crate) fn awaited<P: Peer>(replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
     let can_vote = |voter: P| peers.can_vote(voter, replica);
     let own = replica.status();
     let mut awaited = BTreeSet::new();
+    // A leader adopts the greatest log in reach, so the proposals in that one count, even if this member lacks them.
     for (index, config) in &peers.statuses().greatest(&own).proposed {
+        // The rule is the one for a leader's promises, by which half of the voters suffice if they include the
+        // tie-breaker.
         if own.decided < *index && !config.is_quorum(QuorumRule::TieBroken, can_vote) {
             awaited.extend(config.voters.iter().filter(|voter| !can_vote(**voter)));
         }

@@ -1,4 +1,17 @@
-//! The choice of voters: the leader and the members next in rank, without the lost ones.
+//! Decides who should vote as members come and go, and tells the application whether the voters have a quorum.
+//!
+//! Small groups lose members one by one, and the rest must keep confirming entries. So the leader keeps adapting the
+//! *configuration*, the set of voters. Suppose that a, b and c vote, and a leads:
+//!
+//! - c stays unreachable for some seconds. a proposes a configuration without it, which a and b decide.
+//! - d joins, and stays reachable for a while. a *nominates* it, which makes a send it the log, and proposes to add it
+//!   once it has caught up. Beyond [`MAX_VOTERS`], only the leader and the members of the highest rank vote.
+//!
+//! To decide a configuration, half of the voters suffice if they include the *tie-breaker*, the one with the highest
+//! rank. So a group can shrink to a single member. This is dynamic-linear voting (Jajodia and Mutchler, 1990): see
+//! decision 6 in `docs/decisions`. A group that has *founders* has a fixed number of voters, which `fixed` chooses.
+//!
+//! A *takeover* is a person's decision to go on without lost voters, and begins another *history* of the log.
 
 use std::time::Instant;
 
@@ -11,25 +24,39 @@ use crate::log::paxos::leader::Leading;
 use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::reconfiguration::departure::{Departure, Situation};
-use crate::log::reconfiguration::{fixed, pending};
+use crate::log::reconfiguration::fixed::{self, Intent};
+use crate::log::reconfiguration::pending;
 use crate::log::replica::Replica;
 
-/// The voters, as this peer reviews them.
+/// What this peer remembers between its reviews of the voters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Voters<P> {
     /// The time of the next review, if nothing changes before.
     review_at: Option<Instant>,
-    /// True if the voters have a quorum, and the missing ones if not, as the application knows it.
-    quorum: Option<(bool, Vec<P>)>,
+    /// What the application was last told about the quorum.
+    quorum: Option<QuorumReport<P>>,
     departure: Option<Departure<P>>,
-    /// The last decided configuration of which a leader that leaves has heard from this peer: its history and its
-    /// index.
-    confirmed: (Option<Regime<P>>, u64),
+    /// The last decided configuration that this peer has confirmed to a leaving leader.
+    confirmed: ConfigId<P>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct QuorumReport<P> {
+    held: bool,
+    /// The voters for which the group waits, if it has no quorum.
+    missing: Vec<P>,
+}
+
+/// The place of a configuration's entry. An index alone would not do, because another history can reuse it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct ConfigId<P> {
+    history: Option<Regime<P>>,
+    index: u64,
 }
 
 impl<P: Peer> Voters<P> {
     pub(crate) fn new() -> Self {
-        Self { review_at: None, quorum: None, departure: None, confirmed: (None, 0) }
+        Self { review_at: None, quorum: None, departure: None, confirmed: ConfigId { history: None, index: 0 } }
     }
 
     /// Returns the time of the next review by a leader.
@@ -58,26 +85,30 @@ impl<P: Peer> Voters<P> {
         effects: &mut Effects<P>,
     ) -> Option<Config<P>> {
         let is_due = self.review_at.is_some_and(|at| at <= now);
-        if !effects.take_review(Review::Voters) && !is_due && !leading.has_candidates() {
+        let is_requested = effects.take_review(Review::Voters);
+        // A nominated member may have caught up with any acknowledgement, so the review goes on while there is one.
+        if !is_requested && !is_due && !leading.has_candidates() {
             return None;
         }
         self.review_at = None;
         let (_, config) = replica.prefix().config()?;
         let members = peers.members();
-        // With a fixed number, no removal is more drastic than another, and every addition is urgent.
+        // The waits before a removal and an addition depend on the number of voters. With fixed voters, the shorter
+        // ones always apply, as in `fixed::replacement`.
         let is_fixed = peers.founders.is_some();
-        let voters = if is_fixed { usize::MAX } else { config.voters.len() };
-        let voters_for_adding = if is_fixed { 0 } else { config.voters.len() };
-        let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));
-        let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters_for_adding));
-        let awaited = config.voters.iter().any(|voter| peers.statuses().is_elsewhere(*voter, replica.history()));
-        self.review_at =
-            removals.chain(additions).chain(awaited.then_some(now + TAKEOVER_TIMEOUT)).filter(|at| *at > now).min();
+        let count_for_removal = if is_fixed { usize::MAX } else { config.voters.len() };
+        let count_for_addition = if is_fixed { 0 } else { config.voters.len() };
+        let removals =
+            config.voters.iter().filter_map(|voter| members.remove_at(*voter, count_for_removal, leading.since()));
+        let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, count_for_addition));
+        // A voter that is still in another history may hold a change up until it has entered this one.
+        let awaits_voter = config.voters.iter().any(|voter| peers.statuses().is_elsewhere(*voter, replica.history()));
+        let retry = if awaits_voter { Some(now + TAKEOVER_TIMEOUT) } else { None };
+        self.review_at = removals.chain(additions).chain(retry).filter(|at| *at > now).min();
         self.choose(config, leading, replica, peers, now)
     }
 
-    /// Returns the configuration that should follow `config`. No other may be undecided, and a quorum of the current
-    /// voters must be reachable.
+    /// Returns the configuration that should follow `config`, if it differs and can be decided at present.
     fn choose(
         &self,
         config: &Config<P>,
@@ -87,47 +118,60 @@ impl<P: Peer> Voters<P> {
         now: Instant,
     ) -> Option<Config<P>> {
         let acceptor = replica.acceptor();
-        // Invariant 6: one change at a time. This guards the replacement of a fixed voter too.
+        // No configuration is proposed while another is undecided (invariant 6 in `log/mod.rs`), and none by a leader
+        // that has since promised another ballot. This guards the replacement of a fixed voter too.
         if !acceptor.configs().is_empty() || acceptor.promised() != Some(leading.ballot()) {
             return None;
         }
         if peers.founders.is_some() {
-            return fixed::replacement(config, self.departure.is_some(), leading, replica, peers, now);
+            let intent = if self.departure.is_some() { Intent::Leave } else { Intent::Stay };
+            return fixed::replacement(config, intent, leading, replica, peers, now);
         }
         let me = peers.me();
         let members = peers.members();
-        let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.departure.is_some();
+        let wants_out = |voter: P| members.is_leaving(voter) || (voter == me && self.departure.is_some());
         let is_overdue = |voter: P| {
             let at = members.remove_at(voter, config.voters.len(), leading.since());
             at.is_some_and(|at| at <= now)
         };
         let stays = |voter: &P| !wants_out(*voter) && (*voter == me || !is_overdue(*voter));
         let mut wanted: Vec<P> = config.voters.iter().copied().filter(stays).collect();
+
+        // A voter that lags cannot acknowledge new entries, so a candidate is added only once it has caught up.
         let candidate = self.next_voter(&wanted, peers, now);
-        if let Some(candidate) = candidate.filter(|candidate| leading.keeps_up(*candidate)) {
+        if let Some(candidate) = candidate
+            && leading.keeps_up(candidate)
+        {
             wanted.push(candidate);
             if wanted.len() > MAX_VOTERS {
+                // The lowest-ranked voter makes room, unless that is the leader or the candidate itself.
                 let ranked = members.in_rank(&wanted);
                 let lowest = ranked.into_iter().rev().find(|voter| *voter != me && *voter != candidate);
                 wanted.retain(|voter| Some(*voter) != lowest);
             }
         }
         leading.nominate(Vec::from_iter(candidate));
-        // A voter of a takeover may not have entered its history yet, and enters only once that has a quorum without it.
+
+        // The present voters must be able to decide the change, because an undecided one would block all others. A
+        // voter that a takeover has named does not count while it is in another history, since it enters this one only
+        // once that has a quorum without it.
         let is_elsewhere = |voter: P| peers.statuses().is_elsewhere(voter, replica.history());
-        let is_reachable = |voter: P| voter == me || members.is_reachable(voter) && !is_elsewhere(voter);
+        let is_reachable = |voter: P| voter == me || (members.is_reachable(voter) && !is_elsewhere(voter));
         let next = Config::of(&members.in_rank(&wanted))?;
-        (next.voters != config.voters && config.is_quorum(QuorumRule::TieBroken, is_reachable)).then_some(next)
+        let is_change = next.voters != config.voters;
+        if is_change && config.is_quorum(QuorumRule::TieBroken, is_reachable) { Some(next) } else { None }
     }
 
-    /// Returns the highest-ranked member that should vote and does not. This peer comes first, since it leads. Any
-    /// other must have been reachable for long enough, unless no voter is left. Without room, it must outrank a voter.
+    /// Returns the member that should be added to `voters` next: the leader itself, or else the one with the highest
+    /// rank.
     fn next_voter(&self, voters: &[P], peers: &Peers<P>, now: Instant) -> Option<P> {
         let me = peers.me();
         let members = peers.members();
         if !voters.contains(&me) && self.departure.is_none() {
             return Some(me);
         }
+        // A member must have been reachable for a while, so that one that comes and goes does not keep changing the
+        // voters. If no voter would be left, as when the last one leaves, there is no time for that.
         let is_steady = |peer: &P| {
             let at = members.add_at(*peer, voters.len());
             at.is_some_and(|at| at <= now || voters.is_empty())
@@ -137,8 +181,9 @@ impl<P: Peer> Voters<P> {
         if voters.len() < MAX_VOTERS {
             return Some(first);
         }
+        // There is no room, so it has to outrank a voter other than the leader.
         let lowest = members.in_rank(&[voters, &[first]].concat()).into_iter().rev().find(|peer| *peer != me);
-        (lowest != Some(first)).then_some(first)
+        if lowest == Some(first) { None } else { Some(first) }
     }
 
     /// Continues the departure of this peer, if it has begun.
@@ -148,39 +193,49 @@ impl<P: Peer> Voters<P> {
         }
     }
 
-    /// Sends the status of this log to a leader that leaves, once for each decided configuration. The leader waits
-    /// for that.
+    /// Sends the status of this log to a leaving leader, once for each decided configuration. That leader stays until
+    /// the voters know their configuration to be decided, or they could wait for the previous voters for ever.
     pub(crate) fn confirm_to_leaving(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
-        let prefix = replica.prefix();
-        let config = (prefix.regime(), prefix.config_index());
-        let leaving = peers.leader().filter(|leader| *leader != peers.me() && peers.members().is_leaving(*leader));
-        if let Some(leader) = leaving.filter(|_| self.confirmed != config) {
+        let Some(leader) = peers.leader() else { return };
+        if leader == peers.me() || !peers.members().is_leaving(leader) {
+            return;
+        }
+        let config = ConfigId { history: replica.prefix().regime(), index: replica.prefix().config_index() };
+        if self.confirmed != config {
             self.confirmed = config;
             peers.report(leader, replica, effects);
         }
     }
 
-    /// Emits [`LogEvent::Quorum`] if the group lost or regained its quorum, or if other voters are missing now.
+    /// Emits [`LogEvent::Quorum`] if the group has lost or regained its quorum, or if it waits for other voters than
+    /// before.
     pub(crate) fn review_quorum(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
-        if !effects.take_review(Review::Quorum) {
+        let is_requested = effects.take_review(Review::Quorum);
+        if !is_requested {
             return;
         }
+        // Until the first configuration is decided, the proposed one says who votes.
         let proposed = || replica.acceptor().configs().first_key_value().map(|(_, config)| config);
         let Some(config) = replica.prefix().config().map(|(_, config)| config).or_else(proposed) else {
             return;
         };
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
+        // A voter in *doubt* may have forgotten its votes, so it counts only beside all others (invariant 8).
         let is_trusted = |voter| peers.doubts.of(voter).is_none() || !config.voters.iter().any(is_missing);
+        // A majority is not enough if an interrupted change needs other voters, if this member is suspended because it
+        // may have been removed, or if a takeover has replaced this history for good.
         let mut awaited = pending::awaited(replica, peers);
         let held = awaited.is_empty()
             && !peers.is_suspended
             && peers.successor(replica.history(), replica).is_none()
             && config.is_quorum(QuorumRule::Strict, |voter| !is_missing(&voter) && is_trusted(voter));
-        awaited.extend(config.voters.iter().filter(|voter| !held && is_missing(voter)));
-        let missing: Vec<P> = awaited.into_iter().collect();
-        if self.quorum.as_ref() != Some(&(held, missing.clone())) {
-            self.quorum = Some((held, missing.clone()));
-            effects.emit(LogEvent::Quorum { held, missing });
+        if !held {
+            awaited.extend(config.voters.iter().filter(|voter| is_missing(voter)));
+        }
+        let report = QuorumReport { held, missing: awaited.into_iter().collect() };
+        if self.quorum.as_ref() != Some(&report) {
+            self.quorum = Some(report.clone());
+            effects.emit(LogEvent::Quorum { held, missing: report.missing });
         }
     }
 }
