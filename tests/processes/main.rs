@@ -12,6 +12,7 @@ mod gateway;
 mod members;
 mod networks;
 mod operating;
+mod released;
 mod requirements;
 mod starting;
 mod together;

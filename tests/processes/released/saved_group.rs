@@ -9,8 +9,8 @@ use mesh_tests::places::{history, place_of};
 use mesh_tests::{Launch, Outcome, ports, write_private};
 use serde_json::{Value, json};
 
-use super::released_recording::Recorded;
-use super::released_stores::assert_has;
+use super::recording::Recorded;
+use super::stores::assert_has;
 
 /// Keeps a member off the machine's real network.
 const OFFLINE: [&str; 2] = ["--bind=127.0.0.1", "--discover=false"];

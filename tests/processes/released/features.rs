@@ -12,11 +12,11 @@ use mesh_tests::places::{eventually, history, place_of};
 use mesh_tests::{Launch, ports, program, side_by_side};
 use serde_json::json;
 
-use super::released_keyspace::{check_keys_and_sessions, check_locks};
-use super::released_people::{check_accounts, check_lapsed_accounts, check_private_messages};
-use super::released_recording::Recorded;
-use super::released_rooms::{check_further_edit, check_rooms};
-use super::released_stores::assert_has;
+use super::keyspace::{check_keys_and_sessions, check_locks};
+use super::people::{check_accounts, check_lapsed_accounts, check_private_messages};
+use super::recording::Recorded;
+use super::rooms::{check_further_edit, check_rooms};
+use super::stores::assert_has;
 
 /// The two ways to restore a backup: by hand, and with `folkmoot restore`.
 const RESTORES: [fn(&str, Option<u64>) -> Recorded; 2] = [Recorded::restore, Recorded::restore_by_command];

@@ -1,4 +1,4 @@
-//! Checks of the accounts, private messages and calls that a release stored under `scripts/record_people.py`.
+//! Checks of the accounts, private messages and calls that a release stored under `scripts/recording/people.py`.
 
 #![cfg(test)]
 
@@ -6,8 +6,8 @@ use mesh_tests::places::eventually_within;
 use mesh_tests::{PATIENCE, side_by_side};
 use serde_json::{Value, json};
 
-use super::released_recording::Recorded;
-use super::released_stores::assert_has;
+use super::recording::Recorded;
+use super::stores::assert_has;
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]

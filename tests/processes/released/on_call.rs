@@ -1,4 +1,5 @@
-//! The alerts, missed runs, private messages and restored groups that releases stored under `scripts/record_on_call.py`.
+//! The alerts, missed runs, private messages and restored groups that releases stored under
+//! `scripts/recording/on_call.py`.
 
 #![cfg(test)]
 
@@ -7,8 +8,8 @@ use mesh_tests::places::{eventually, history};
 use mesh_tests::side_by_side;
 use serde_json::{Value, json};
 
-use super::released_recording::Recorded;
-use super::released_stores::assert_has;
+use super::recording::Recorded;
+use super::stores::assert_has;
 
 const ON_CALL: [&str; 2] = ["0.1.4/on-call", "0.1.5/on-call"];
 

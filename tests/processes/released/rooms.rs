@@ -1,4 +1,4 @@
-//! Checks of the rooms, reactions and edits that a release stored under `scripts/record_rooms.py`.
+//! Checks of the rooms, reactions and edits that a release stored under `scripts/recording/rooms.py`.
 
 #![cfg(test)]
 
@@ -6,8 +6,8 @@ use mesh_tests::http::Visitor;
 use mesh_tests::places::eventually;
 use serde_json::{Value, json};
 
-use super::released_recording::Recorded;
-use super::released_stores::assert_has;
+use super::recording::Recorded;
+use super::stores::assert_has;
 
 /// Each room has its topic, messages, reactions and edits. An archived one stays read-only, and a hook keeps its room.
 pub(super) fn check_rooms(recorded: &Recorded) {

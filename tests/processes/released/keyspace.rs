@@ -1,4 +1,4 @@
-//! Checks of the keys, sessions and locks that a release stored under `scripts/record_keyspace.py`.
+//! Checks of the keys, sessions and locks that a release stored under `scripts/recording/keyspace.py`.
 
 #![cfg(test)]
 
@@ -13,7 +13,7 @@ use mesh_tests::places::eventually;
 use serde_json::{Value, json};
 
 use self::consul_client::Api;
-use super::released_stores::assert_has;
+use super::stores::assert_has;
 
 /// Checks that all keys and sessions are as recorded, and that each session still governs the key of its name.
 pub(super) fn check_keys_and_sessions(port: u16, expected: &Value) {

@@ -10,7 +10,7 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program};
 use serde_json::{Value, json};
 
-use super::released_stores::copy_of;
+use super::stores::copy_of;
 
 /// A copy of a recording, and the members that run on it.
 pub(super) struct Recorded {
