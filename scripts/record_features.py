@@ -34,13 +34,9 @@ from pathlib import Path
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
-import record_keyspace
-import record_on_call
-import record_people
-import record_rooms
-import record_runs
-from launcher import Member, Process, Site, Visitor, until
-from record_store import TEXTS
+from harness.launcher import Member, Process, Site, Visitor, until
+from recording import keyspace, on_call, people, rooms, runs
+from recording.store import TEXTS
 
 Json = Any
 
@@ -54,7 +50,7 @@ PREDECESSORS = {1: "0.1.2", 2: "0.1.2"}
 
 STORES = Path(__file__).resolve().parents[1] / "tests/stores"
 
-CONSUL = f"--consul={record_keyspace.CONSUL_PORT}"
+CONSUL = f"--consul={keyspace.CONSUL_PORT}"
 
 # Later than the recordings that are continued, but within the week for which their messages wait.
 FUTURE = ["faketime", "--exclude-monotonic", "2100-01-02"]
@@ -132,21 +128,21 @@ def record_chat(site: Site, programs: Path, level: int | None) -> Json:
     expected = inherit("voters", level) or found_chat(group)
     options = [CONSUL] if level and level >= 2 else []
     with group.alice(*options) as alice:
-        expected |= record_rooms.fill(alice)
+        expected |= rooms.fill(alice)
     # The pager fails, so its calls stay open.
     with group.alice(*options, "--notify-person=false", in_future=True) as alice:
         if level == LATEST_LEVEL:
             group.run_once("nightly", 3)
         if level:
-            record_runs.fill(alice, "logged")
+            runs.fill(alice, "logged")
             expected["runs"] = alice.ask("runs")["runs"]
         if CONSUL in options:
-            record_keyspace.fill(alice, "continued" if "keys" in expected else "logged")
-            expected |= record_keyspace.describe(alice)
+            keyspace.fill(alice, "continued" if "keys" in expected else "logged")
+            expected |= keyspace.describe(alice)
         if "waiting" not in expected:
             for name in ["bob", "carol"]:
                 alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
-        expected |= record_people.fill(alice)
+        expected |= people.fill(alice)
         expected["hooks"] = alice.ask("hook")["hooks"]
         expected["waiting"] = alice.ask("waiting")["messages"]
         expected["history"] = confirmed_history(alice)
@@ -214,14 +210,14 @@ def add_hooks(alice: Member) -> Json:
 def record_keyspace_snapshot(site: Site, programs: Path) -> Json:
     group = Group(site, programs, LATEST_LEVEL)
     with group.alice(CONSUL, "--keep=1MiB", in_future=True) as alice:
-        record_runs.fill(alice, "only-in-the-snapshot")
-        record_keyspace.fill(alice, "only-in-the-snapshot")
-        push_out("only-in-the-snapshot", lambda filler: record_keyspace.consul("PUT", "kv/filler", filler.encode()))
-        record_keyspace.consul("DELETE", "kv/filler")
-        record_keyspace.fill(alice, "only-in-the-log")
-        record_runs.fill(alice, "only-in-the-log")
+        runs.fill(alice, "only-in-the-snapshot")
+        keyspace.fill(alice, "only-in-the-snapshot")
+        push_out("only-in-the-snapshot", lambda filler: keyspace.consul("PUT", "kv/filler", filler.encode()))
+        keyspace.consul("DELETE", "kv/filler")
+        keyspace.fill(alice, "only-in-the-log")
+        runs.fill(alice, "only-in-the-log")
         group.back_up()
-        return {**record_keyspace.describe(alice), "runs": alice.ask("runs")["runs"]}
+        return {**keyspace.describe(alice), "runs": alice.ask("runs")["runs"]}
 
 
 def record_saved(site: Site, programs: Path) -> Json:
@@ -239,7 +235,7 @@ def record_saved(site: Site, programs: Path) -> Json:
     door = Visitor(alice.ask("web", new=True)["link"])
     tokens = {"url": door.token, "renewed": alice.ask("person", add="renewed")["token"]}
     alice.ask("web", close=True)
-    expected = {"invitation": invitation, "tokens": tokens, "people": record_people.describe(alice)}
+    expected = {"invitation": invitation, "tokens": tokens, "people": people.describe(alice)}
     ids = {}
     for name, member in [("bob", bob), ("alice", alice)]:
         member.ask("say", text=f"goodbye from {name}")
@@ -252,24 +248,24 @@ def record_saved(site: Site, programs: Path) -> Json:
 def record_crew_on_call(site: Site, programs: Path) -> Json:
     group = Group(site, programs, LATEST_LEVEL)
     with group.alice() as alice:
-        token = record_on_call.raise_alerts(alice)
-        record_on_call.raise_labelled_alerts(alice, token)
+        token = on_call.raise_alerts(alice)
+        on_call.raise_labelled_alerts(alice, token)
         expected = {"hook_token": token, "alerts": alice.ask("alerts")["alerts"]}
     with group.alice(in_future=True) as alice:
-        expected["missed"] = record_on_call.miss_runs(alice)
+        expected["missed"] = on_call.miss_runs(alice)
         expected["account_token"] = Visitor(alice.ask("person", add="ana")["url"]).token
         expected["history"] = confirmed_history(alice)
         group.back_up()
     bobs_options = [f"--leader=127.0.0.1:{PORTS['alice']}", "--data-dir=bob", "--web=0", *group.options]
     with group.headless_alice(), group.member("bob", *bobs_options, in_future=True) as bob:
-        record_on_call.write_privately(bob)
+        on_call.write_privately(bob)
     return expected
 
 
 def record_restored(site: Site, programs: Path) -> Json:
     group = Group(site, programs, LATEST_LEVEL)
     with group.alice() as alice:
-        expected = {"hook_token": record_on_call.raise_alerts(alice)}
+        expected = {"hook_token": on_call.raise_alerts(alice)}
         group.shell("backup", "backup.db")
         alice.ask("say", text="only the old group has this")
         confirmed_history(alice)

@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from statistics import median
 
-from launcher import Member, Refused, Site, Visitor, until
+from harness.launcher import Member, Refused, Site, Visitor, until
 
 from .chatter import LONG_PATIENCE, Chatter
 from .options import parse

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from launcher import Site, Visitor, until
+from harness.launcher import Site, Visitor, until
 
 from .audience import Audience, text
 from .chatter import Chatter

@@ -20,7 +20,7 @@ from pathlib import Path
 from statistics import median
 from urllib.parse import urlsplit
 
-from launcher import PATIENCE, Member, Site, until
+from harness.launcher import PATIENCE, Member, Site, until
 
 from .chatter import LONG_PATIENCE, Chatter, settle
 from .guests import page_of

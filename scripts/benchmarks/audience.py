@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Iterable
 
-from launcher import Site
+from harness.launcher import Site
 
 MARK = re.compile(rb"lecture-(\d{7})")
 MARK_BYTES = len("lecture-0000000")

@@ -5,7 +5,7 @@ import sys
 import time
 from dataclasses import dataclass
 
-from launcher import Member, Site, until
+from harness.launcher import Member, Site, until
 
 from .namespaces import Host, Network
 from .networks import TEXT_BYTES, group, join

@@ -19,7 +19,7 @@ from multiprocessing import Process
 from pathlib import Path
 from statistics import median
 
-from launcher import Site, until
+from harness.launcher import Site, until
 
 from .chatter import Chatter
 from .options import parse, require

@@ -6,7 +6,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 
-from launcher import Event, Member, Site, until
+from harness.launcher import Event, Member, Site, until
 
 from .options import NODE
 

@@ -14,7 +14,7 @@ from http.client import HTTPConnection
 from itertools import pairwise
 from pathlib import Path
 
-from launcher import Event, Process, until
+from harness.launcher import Event, Process, until
 
 from .disk import Disk
 from .namespaces import Network

@@ -28,7 +28,7 @@ from contextlib import ExitStack, closing, suppress
 from functools import partial
 from statistics import median
 
-from launcher import until
+from harness.launcher import until
 
 from .options import builds, parse, require
 from .trio import IN_FLIGHT, NAMES, ROUNDS, Trio, free_address, port

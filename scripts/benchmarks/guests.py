@@ -11,7 +11,7 @@ from contextlib import ExitStack, suppress
 from typing import TypeVar
 from urllib.parse import urlsplit
 
-from launcher import PATIENCE, Member, Refused, Visitor
+from harness.launcher import PATIENCE, Member, Refused, Visitor
 
 from .audience import MARK, Audience, Reader, read_until
 from .trio import port

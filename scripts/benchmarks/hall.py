@@ -23,7 +23,7 @@ from contextlib import suppress
 from pathlib import Path
 from statistics import median
 
-from launcher import Event, Member, Process, Site, until
+from harness.launcher import Event, Member, Process, Site, until
 
 from .access import links
 from .audience import Audience, Reader, text

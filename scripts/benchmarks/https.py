@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from statistics import median
 
-from launcher import Process, Visitor
+from harness.launcher import Process, Visitor
 
 from .chatter import Chatter
 from .consul import KEYS, VALUE, row, start_folkmoot

@@ -18,7 +18,7 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-import release_list
+from harness import release_list
 
 from . import releases
 from .options import PROGRAMS, require, stop_if_checking

@@ -2,7 +2,7 @@
 
 import socket
 
-from launcher import PATIENCE, Process, Site, until
+from harness.launcher import PATIENCE, Process, Site, until
 
 from .audience import Audience, Reader, read_until
 from .trio import free_address, port

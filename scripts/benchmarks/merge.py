@@ -8,7 +8,7 @@ Each side has MESSAGES (200,000) of 100 bytes. Fails if one is lost, stored twic
 import sys
 import time
 
-from launcher import Site, until
+from harness.launcher import Site, until
 
 from .chatter import LONG_PATIENCE, Chatter, settle
 from .options import message_count

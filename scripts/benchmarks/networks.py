@@ -12,7 +12,7 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
-from launcher import Member, Process, Site, until
+from harness.launcher import Member, Process, Site, until
 
 from .namespaces import Host, Network
 from .options import NODE, parse, require

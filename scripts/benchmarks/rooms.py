@@ -10,7 +10,7 @@ import sys
 import time
 from statistics import median
 
-from launcher import Site
+from harness.launcher import Site
 
 from .chatter import Chatter, settle
 from .options import message_count

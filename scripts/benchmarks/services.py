@@ -23,7 +23,7 @@ from itertools import islice
 from pathlib import Path
 from statistics import median
 
-from launcher import until
+from harness.launcher import until
 
 from .options import PROGRAMS, parse, require
 from .trio import IN_FLIGHT, NAMES, ROUNDS, Trio, port

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from statistics import mean
 from typing import Literal
 
-from launcher import until
+from harness.launcher import until
 
 from .backlog import noise
 from .clusters import Cluster

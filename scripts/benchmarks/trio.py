@@ -5,7 +5,7 @@ import socket
 from collections.abc import Sequence
 from contextlib import suppress
 
-from launcher import Process, Site
+from harness.launcher import Process, Site
 
 NAMES = ["a", "b", "c"]
 ROUNDS = 5

@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from statistics import median
 
-from launcher import Site, until
+from harness.launcher import Site, until
 
 from .chatter import Chatter, settle
 from .options import NODE, parse

@@ -1,5 +1,5 @@
-//! The released Python client passes its released tests with the current program. `scripts/python_api.py` compares the
-//! clients themselves.
+//! The released Python client passes its released tests with the current program. `scripts/api/python_api.py` compares
+//! the clients themselves.
 
 use std::os::unix::fs::symlink;
 use std::path::Path;

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from hosts import run
 
-from launcher import PATIENCE
+from harness.launcher import PATIENCE
 
 CONNECTED = "[connected]"
 

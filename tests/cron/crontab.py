@@ -15,7 +15,7 @@ from pathlib import Path
 
 from hosts import NAMES, Fleet, Voter, eventually, executable, run
 
-from launcher import PATIENCE, Process
+from harness.launcher import PATIENCE, Process
 
 HERE = Path(__file__).resolve().parent
 GUIDES = HERE.parents[1] / "docs/guide"

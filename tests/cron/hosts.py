@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from benchmarks.namespaces import Network
-from launcher import PATIENCE, Process, Site, until
+from harness.launcher import PATIENCE, Process, Site, until
 
 NAMES = ("alpha", "beta", "gamma")
 

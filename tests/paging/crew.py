@@ -14,7 +14,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import TypeVar
 
-from launcher import PATIENCE, Event, Member, Refused, Site, free_port, until
+from harness.launcher import PATIENCE, Event, Member, Refused, Site, free_port, until
 
 T = TypeVar("T")
 

@@ -22,7 +22,7 @@ from crew import Crew, Host
 from monitoring import ALERTS, RECEIVERS, Alert, Alertmanager, Prometheus, Receiver
 from relay import Post, Relay
 
-from launcher import PATIENCE, Event
+from harness.launcher import PATIENCE, Event
 
 # In seconds, between two looks at the lists.
 PAUSE = 1

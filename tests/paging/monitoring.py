@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from crew import Crew, eventually, listens, request
 
-from launcher import Event, Process, free_port
+from harness.launcher import Event, Process, free_port
 
 NAMES = ["Disk", "DiskFull", "Down"]
 INSTANCES = ["db1", "db10"]

@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from crew import Crew, Host
 from monitoring import Alert
 
-from launcher import PATIENCE
+from harness.launcher import PATIENCE
 
 
 @dataclass

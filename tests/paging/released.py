@@ -15,7 +15,7 @@ from functools import partial
 
 from crew import Crew, command_line, eventually, executable, play
 
-from launcher import until
+from harness.launcher import until
 
 # Appends the call to a file for its recipient. It fails while the file `outage` exists.
 COMMAND = 'if [ -e outage ]; then cat >>refused.log; exit 1; fi; cat >>"pages-${FOLKMOOT_PERSON:-$FOLKMOOT_NAME}.log"'

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from crew import Crew, Host, command_line, eventually, listens, play
 
-from launcher import Process, free_port
+from harness.launcher import Process, free_port
 
 SCRIPT = Path(__file__).resolve().parents[2] / "examples/ntfy/page.sh"
 PEOPLE = ["ana", "ben", "cy", "dee", "eli"]

@@ -9,7 +9,7 @@ from functools import partial
 from recovery.machines import eventually
 from team import Host, Team
 
-from launcher import Refused
+from harness.launcher import Refused
 
 # A page for a private message has no text.
 PRIVATE = "(private)"

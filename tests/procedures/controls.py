@@ -8,7 +8,7 @@ from belongings import Belongings
 from recovery.machines import eventually
 from team import Team
 
-from launcher import Refused
+from harness.launcher import Refused
 
 
 def controls(team: Team, owned: Belongings) -> None:

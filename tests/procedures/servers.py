@@ -7,7 +7,7 @@ from belongings import Belongings
 from recovery.machines import eventually
 from team import Host, Team
 
-import release_list
+from harness import release_list
 
 LAPSED = "You were called in the chat, but your sign-in link has ended: ask a member to confirm or renew it."
 

@@ -4,7 +4,7 @@ from belongings import Belongings, same
 from recovery.machines import eventually
 from team import Host, Team
 
-from launcher import Process, Refused
+from harness.launcher import Process, Refused
 
 
 def finish_day(team: Team, owned: Belongings) -> None:

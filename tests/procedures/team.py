@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 from recovery.machines import Fleet, Machine, eventually
 
-from launcher import PATIENCE, Process, Refused, Visitor, free_port
+from harness.launcher import PATIENCE, Process, Refused, Visitor, free_port
 
 PAGER = '--notify-person=cat >>"pages-$FOLKMOOT_PERSON.log"'
 

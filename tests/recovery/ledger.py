@@ -5,7 +5,7 @@ import random
 from base64 import b64decode
 from contextlib import suppress
 
-from launcher import Refused
+from harness.launcher import Refused
 
 KEYS = [f"key-{number}" for number in range(12)]
 

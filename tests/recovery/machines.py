@@ -9,7 +9,7 @@ import subprocess
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPException
 
-from launcher import PATIENCE, Process, Refused, Site, free_port, until
+from harness.launcher import PATIENCE, Process, Refused, Site, free_port, until
 
 # In seconds. A member without a quorum gives up sooner.
 ANSWER_TIME = 15

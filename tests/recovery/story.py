@@ -8,7 +8,7 @@ from functools import partial
 from ledger import KEYS, Ledger
 from machines import Machine, eventually
 
-from launcher import Refused
+from harness.launcher import Refused
 
 NAMES = ("alpha", "beta", "gamma")
 # When an old member returns, relative to the takeover. Each kind of story has its ODDS for them.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records a small data directory of a release, for the tests to open with every later version.
 
-    scripts/record_store.py PROGRAM tests/stores/VERSION
+    scripts/recording/store.py PROGRAM tests/stores/VERSION
 
 Next to the directory goes the release's own account of it: its history and its proposals. A folder whose name ends
 in "-group" gets the directories of three voters that were killed together instead.
@@ -16,7 +16,8 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
-from launcher import Member, Site, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from harness.launcher import Member, Site, until
 
 TEXTS = ["hello", "two\nlines\tand a tab", "Grüße, 世界, שלום 👋", "/exit", "long " * 1000]
 

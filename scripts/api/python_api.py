@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Lists what a later version breaks in the public API of a Python package.
 
-    scripts/python_api.py RELEASED CURRENT
+    scripts/api/python_api.py RELEASED CURRENT
 
 Both folders hold a version of the package, whose API is what `__all__` lists. As in public_api.py, the API becomes a
 set of facts, and every released fact must still hold. New names and new optional parameters pass, and so does moving

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Lists what a later version breaks in the public API of Rust crates.
 
-    scripts/public_api.py RELEASED CURRENT
+    scripts/api/public_api.py RELEASED CURRENT
 
 Both folders hold rustdoc's JSON from the same compiler. Each API becomes a set of facts, such as "this path is a
 function with this signature", and every released fact must still hold. Parameter, field and return types count, as do

@@ -8,7 +8,7 @@ from itertools import takewhile
 from typing import Any
 from urllib.parse import urlsplit
 
-from launcher import PATIENCE, Event, Member, Visitor, until
+from harness.launcher import PATIENCE, Event, Member, Visitor, until
 
 Json = Any
 

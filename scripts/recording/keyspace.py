@@ -6,8 +6,8 @@ from contextlib import closing
 from http.client import HTTPConnection
 from typing import Any
 
-from launcher import PATIENCE, Member, until
-from record_control import connect
+from harness.launcher import PATIENCE, Member, until
+from recording.control import connect
 
 Json = Any
 

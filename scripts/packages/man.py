@@ -14,7 +14,7 @@ from pathlib import Path
 
 SUMMARY = "group chat and leader election with no server"
 # What the program's own page has beyond its help.
-APPENDIX = Path(__file__).parent.parent / "packaging/manual.roff"
+APPENDIX = Path(__file__).parents[2] / "packaging/manual.roff"
 TITLES = {"USAGE": "SYNOPSIS", "ARGS": "ARGUMENTS", "FLAGS": "OPTIONS"}
 # Terms are indented by at most this much, and their descriptions by more.
 TERM_INDENT = 8

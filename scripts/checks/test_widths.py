@@ -1,4 +1,4 @@
-"""`scripts/widths.py` fails on a long line, and says where it is."""
+"""`scripts/checks/widths.py` fails on a long line, and says where it is."""
 
 import subprocess
 import tempfile

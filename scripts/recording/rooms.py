@@ -3,7 +3,7 @@
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
-from launcher import Member
+from harness.launcher import Member
 
 Json = Any
 

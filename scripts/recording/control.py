@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from launcher import PATIENCE, Event, Member
+from harness.launcher import PATIENCE, Event, Member
 
 
 @contextmanager

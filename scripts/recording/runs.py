@@ -1,7 +1,7 @@
 """Claims a member's once-keys for record_features.py."""
 
-from launcher import Member, until
-from record_control import connect
+from harness.launcher import Member, until
+from recording.control import connect
 
 
 def fill(member: Member, prefix: str) -> None:

@@ -4,8 +4,8 @@ import json
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
-from launcher import Member, until
-from record_control import connect
+from harness.launcher import Member, until
+from recording.control import connect
 
 Json = Any
 

@@ -7,10 +7,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-SCRIPTS = Path(__file__).resolve().parent
+SCRIPTS = Path(__file__).resolve().parents[1]
 
 # Only cargo and other scripts run these.
-INTERNAL = {"package_base", "package_build", "rustc_with_json", "rustdoc_json", "structure"}
+INTERNAL = {"api/rustc_with_json", "api/rustdoc_json", "packages/base", "packages/build", "structure"}
 
 MODULES = [
     "--access",
@@ -53,14 +53,16 @@ class HelpTest(unittest.TestCase):
         return subprocess.run([SCRIPTS / name, *line.split()], env=self.environment, text=True, timeout=60, **streams)
 
     def test_every_script_answers_help_without_building(self):
-        names = {path.name for path in SCRIPTS.iterdir() if path.is_file() and os.access(path, os.X_OK)}
+        paths = [*SCRIPTS.glob("*"), *SCRIPTS.glob("*/*")]
+        names = {str(path.relative_to(SCRIPTS)) for path in paths if path.is_file() and os.access(path, os.X_OK)}
         self.assertIn("bench", names)
+        self.assertIn("checks/circles", names)
         for name in names - INTERNAL:
             with self.subTest(name):
                 output = self.run_script(name, "--help").stdout
                 self.assertNotIn(BUILDING, output)
                 self.assertNotIn("Traceback", output)
-                self.assertIn(name, output)
+                self.assertIn(Path(name).name, output)
 
     def test_every_benchmark_answers_help_without_building(self):
         for line in ("-h", "--runs 3 --help", "--scenarios --help", *(f"{module} --help" for module in MODULES)):

@@ -57,7 +57,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--architecture", required=True, choices=["amd64", "arm64"])
     parser.add_argument("--version", required=True)
-    parser.add_argument("--system", required=True, type=Path, help="what scripts/package_base has made")
+    parser.add_argument("--system", required=True, type=Path, help="what scripts/packages/base has made")
     parser.add_argument("--prefix", required=True, type=Path, help="what all packages install, to go under /usr")
     parser.add_argument("output", type=Path)
     options = parser.parse_args()

@@ -1,0 +1,1 @@
+"""What the benchmarks, recordings and campaigns share: starting members, and finding the releases."""
