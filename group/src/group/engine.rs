@@ -1,15 +1,34 @@
-//! The parts of one member, and the routing of events between them.
+//! Holds the parts of one member, and carries what happens in one part to the others.
 //!
-//! Each part owns its fields, takes the lower parts that it needs as arguments, and queues events for higher parts.
-//! [`Group`](super::Group) gives an input to the parts that it concerns, and [`Engine::settle`] routes their events.
+//! One input often concerns many parts. Suppose that the leader a dies, and the driver tells b that a is unreachable:
+//!
+//! 1. The peer view ([`Members`]) tells the election, in which b is next in rank and takes the lead.
+//! 2. [`Membership`] follows the election. It tells the log, and takes over the *roster*, the list of members.
+//! 3. [`Requests`] and [`Users`] send the new leader whatever a has left unanswered.
+//! 4. Once a quorum has answered, the log has a *ballot*, its number for b's term. Then [`Layers`] takes the *lease*,
+//!    the leader's permission to work.
+//!
+//! A part owns its fields, and takes the lower parts that it needs as arguments. It never calls a higher part, but queues
+//! an event instead. [`Group`](super::Group) gives each input to the parts that it concerns, and then calls one of three
+//! methods, of which each includes the one before:
+//!
+//! - [`Engine::drain`] routes the queued events.
+//! - [`Engine::advance`] also updates the ballot and the lease.
+//! - [`Engine::settle`] also lets each part review its state, and moves a join or a departure on.
+//!
+//! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries requests
+//! to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`] tracks the
+//! application's own state. `docs/glossary.md` defines *fixed voters*, *seat*, *spare*, *guard* and *level*.
 
 mod receive;
 mod saved_state;
+mod to_leader;
+mod visibility;
 
 use std::time::Instant;
 
 use history::Earliest as _;
-use overlay::{PeerId, PeerInfo, Unreachable};
+use overlay::PeerId;
 use tracing::{info, warn};
 
 use self::saved_state::SavedState;
@@ -22,6 +41,7 @@ use super::layers::{Cause, Layers};
 use super::members::{Members, MembersEvent};
 use super::membership::{self, Membership};
 use super::now::Now;
+use super::outbox::Outbox;
 use super::output::Output;
 use super::peers::run_of;
 use super::requests::{Replies, Requests};
@@ -31,8 +51,6 @@ use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
 use super::voting::Voting;
 use crate::envelope::OBSERVER;
-use crate::extension;
-use crate::message::Message;
 use crate::service::{Level, Service};
 
 /// The parts of one member, the lowest first.
@@ -52,21 +70,25 @@ pub(super) struct Engine {
     pub(super) users: Users,
     /// Private messages.
     pub(super) direct: DirectMessages,
-    /// Proposals and votes.
+    /// Proposals and votes, and the *fold*, which is the state that follows from the confirmed log.
     pub(super) voting: Voting,
+    /// The peers that have sent something in the name of another.
     pub(super) forgers: Forgers,
+    /// The lease, handovers, checks of health, and the other features that build on the roster and the history.
     pub(super) layers: Layers,
     /// Hides peers with other fixed voters from the other parts.
     pub(super) gate: Gate,
+    /// How far the application's saved state reaches.
     pub(super) saved: SavedState,
     rhythm: Rhythm,
 }
 
 impl Engine {
+    /// Creates the parts. A peer without an address to join through founds a group at once, if it may.
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
         let gate = Gate::new(&settings, service.as_ref());
         let joins_only = gate.bootstrap.joins_only();
-        let founds = settings.seeds.is_empty() && !gate.is_closed() && !joins_only;
+        let wants_to_found = settings.seeds.is_empty() && !gate.is_closed() && !joins_only;
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, joins_only, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
@@ -74,51 +96,60 @@ impl Engine {
         let mut layers = Layers::new(&settings, tags, now.instant);
         layers.versions.is_observer = is_observer;
         layers.suspension.remember(remembered);
-        let saved = SavedState::new(has_keyspace);
-        let (requests, replies, users, forgers, rhythm, mut outbox) = Default::default();
+        let mut outbox = Outbox::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
-        let (cx, voting) = (Context { now, timeline, outbox }, Voting::new(fold));
         let mut engine = Self {
-            cx,
+            cx: Context { now, timeline, outbox },
             members,
             membership,
-            requests,
-            replies,
-            users,
+            requests: Requests::default(),
+            replies: Replies::default(),
+            users: Users::default(),
             direct,
-            voting,
-            forgers,
+            voting: Voting::new(fold),
+            forgers: Forgers::default(),
             layers,
             gate,
-            saved,
-            rhythm,
+            saved: SavedState::new(has_keyspace),
+            rhythm: Rhythm::default(),
         };
+
+        // The log may raise no ballot until the pre-vote has heard from a quorum. A ballot that a member raises while it
+        // is cut off would unseat the healthy leader later.
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         engine.apply_fixed_voters();
+        // This closes the gate if the member was started with a number of voters that its log does not know.
         engine.review_counts();
-        if founds && engine.gate.is_closed() {
+        if wants_to_found && engine.gate.is_closed() {
             // There is nobody to ask whether the number of voters has changed.
             engine.membership.give_up(&mut engine.cx);
-        } else if founds {
+        } else if wants_to_found {
             membership::found(&mut engine.members, &engine.cx);
             engine.advance();
         }
         engine
     }
 
+    /// Lets every part do the work that is due.
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
-        // A timer that is this late shows that the process was stopped or starved.
-        if self.poll_timeout().is_some_and(|due| due + self.layers.timeout / 2 < now) {
+        // A timer that is this late shows that the process was stopped or starved. The parts must hear of that first, or
+        // they would blame this member's own pause on its peers or its disk.
+        let was_paused = self.poll_timeout().is_some_and(|due| due + self.layers.timeout / 2 < now);
+        if was_paused {
             self.members.handle_resumed(now);
             self.layers.handle_resumed(now);
         }
+
+        // At a leader, the election's timer is the heartbeat. Gossip and the renewal of the lease share its wake-up.
         let is_heartbeat = self.members.election().poll_timeout().is_some_and(|due| due <= now);
         if is_heartbeat && self.members.election().is_leader() {
             self.align_gossip();
         }
         self.members.election_mut().handle_timeout(now);
+        // The election may have changed the leader, and the timers below must act on the result.
         self.advance();
+
         self.layers.handle_timeout(self.voting.lease(), is_heartbeat, &self.members, &mut self.cx);
         self.cx.timeline.handle_timeout(now);
         self.direct.handle_timeout(&self.members, &mut self.cx);
@@ -126,7 +157,8 @@ impl Engine {
         self.voting.handle_timeout(&mut self.cx.outbox, now);
         self.members.handle_timeout(&mut self.cx);
         self.drain_members();
-        if self.advance_join() {
+        let has_founded = self.advance_join();
+        if has_founded {
             self.drain();
         }
         admission::drop_overdue(&mut self.members, &mut self.cx);
@@ -134,14 +166,17 @@ impl Engine {
         self.settle();
     }
 
+    /// Notes a heartbeat, and moves the periodic comparisons of messages and rosters so that they share its wake-up.
     fn align_gossip(&mut self) {
         let align = self.rhythm.handle_heartbeat(self.cx.now.instant);
         self.cx.timeline.history_mut().reschedule_exchange(align);
         self.membership.reschedule_comparison(align);
     }
 
+    /// Returns the earliest deadline of any part, or `None` once this peer is out of the group.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        Some(self.membership.poll_timeout()?)
+        let membership_due = self.membership.poll_timeout()?;
+        Some(membership_due)
             .earliest(self.cx.timeline.poll_timeout())
             .earliest(self.members.poll_timeout())
             .earliest(self.requests.poll_timeout())
@@ -164,30 +199,41 @@ impl Engine {
             let mut has_more = true;
             while has_more {
                 has_more = self.cx.flush_log();
-                // The log's events may cause more writes: a leader's notes, a snapshot.
+                // The log's events may cause more writes, such as a leader's notes or a snapshot.
                 self.advance();
             }
-            self.advance_departure(false);
+            self.advance_departure(Vote::MayBeNeeded);
         }
         let output = self.cx.outbox.pop();
+        // A member is bound to a level as soon as it stores an entry of that level, even an unconfirmed one. The entry
+        // may yet be confirmed, and a peer that does not understand it would compute other results (decision 24).
         if let Some(Output::Write(write)) = &output {
-            write.ops.iter().for_each(|op| self.gate.upgrade.bind(Level::needed_for(op)));
+            for op in &write.ops {
+                self.gate.upgrade.bind(Level::needed_for(op));
+            }
         }
         output
     }
 
+    // Leaving.
+
+    /// Begins to leave the group.
     pub(super) fn leave(&mut self) {
-        // Unless the voters are fixed, the lease's release must be logged before the configuration without this member.
         self.drain();
-        let is_fixed = self.cx.timeline.history().log().fixed_voters().is_some();
+        let has_fixed_voters = self.cx.timeline.history().log().fixed_voters().is_some();
         let has_work = self.layers.leasing.is_guarded() || self.replies.is_any_running();
-        if self.membership.is_member() && (is_fixed || has_work) {
+        if self.membership.is_member() && (has_fixed_voters || has_work) {
+            // A handover waits for guards, for running requests and for the release of the lease, and only then begins
+            // the departure. Otherwise the successor would run those requests again, and wait for the lease to expire.
             self.give_up_seat();
             self.layers.begin_handover(Cause::Leave, self.cx.now.instant);
-            return self.settle();
+            self.settle();
+            return;
         }
-        self.update_leadership(true);
-        if self.membership.leave(&mut self.members, &mut self.cx) {
+        // The release of the lease must be in the log before the configuration of voters that lacks this member.
+        self.update_leadership(Intent::Leave);
+        let has_begun = self.membership.leave(&mut self.members, &mut self.cx);
+        if has_begun {
             self.settle();
         }
     }
@@ -199,136 +245,92 @@ impl Engine {
         }
     }
 
+    /// Takes the next step of a departure, if there is one. The member leaves the log first, and then the election.
+    fn advance_departure(&mut self, vote: Vote) {
+        let has_left_log = vote == Vote::NotNeeded;
+        let has_left_election = self.membership.hand_over(has_left_log, &mut self.members, self.cx.now.instant);
+        if has_left_election {
+            self.drain();
+            // The next leader needs the users' claims again.
+            self.send_to_leader();
+        }
+        self.membership.finish_departure(&mut self.members, &mut self.cx);
+    }
+
+    /// Returns true if this peer or a reachable one is an observer, which keeps the history but takes no seat.
     pub(super) fn is_observer(&self, peer: PeerId) -> bool {
         let versions = &self.layers.versions;
         let says_so =
             if peer == self.members.me().id { versions.is_observer } else { versions.supports(peer, OBSERVER) };
+        // Without fixed voters everybody may vote. And a voter that restarts as an observer stays a full voter until it
+        // has handed its seat over, or the group could lose its quorum (decision 30).
         says_so && self.gate.charter().is_some() && !self.cx.timeline.history().log().voters().contains(&peer)
-    }
-
-    // Peer visibility.
-
-    pub(super) fn add_peer(&mut self, peer: PeerInfo, direct: bool) {
-        let id = peer.id;
-        self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
-        self.members.handle_reachable(peer, direct, &mut self.cx);
-        self.drain_members();
-        self.direct.handle_path(id, &self.members, &mut self.cx);
-        self.membership.handle_reachable(id, &mut self.members, &mut self.cx);
-    }
-
-    pub(super) fn remove_peer(&mut self, peer: PeerId, why: Unreachable) {
-        self.membership.handle_unreachable(peer, self.cx.now.instant);
-        self.forgers.handle_unreachable(peer);
-        self.members.handle_unreachable(peer, why, &mut self.cx);
-        self.layers.handle_unreachable(peer, why, &mut self.cx);
-        self.drain_members();
-        self.requests.handle_lost(peer);
-    }
-
-    /// Switches all parts to fixed voters if the initial configuration is sealed, and returns true if it is.
-    pub(super) fn apply_fixed_voters(&mut self) -> bool {
-        let Some(charter) = self.gate.charter() else { return false };
-        let (history, me, now) = (self.cx.timeline.history_mut(), self.members.me(), self.cx.now.instant);
-        history.log_mut().fix_voters(charter.founders(), now);
-        history.repeat_only(extension::is_chat);
-        if charter.founders().contains(&me.id) {
-            history.begin(now);
-        }
-        self.voting.fix_voters();
-        self.layers.leasing.fix_voters(PeerId::new(run_of(me).session().uuid()), self.gate.stopping);
-        self.layers.handover.allow_for_stopping(self.gate.stopping);
-        true
-    }
-
-    /// Adds the peers whose initial configuration matches. Returns false while this member may not join a group.
-    fn update_gate(&mut self) -> bool {
-        let was_strict = self.gate.bootstrap.is_strict();
-        if self.members.roster().is_some() {
-            self.gate.bootstrap.handle_joined();
-        }
-        while let Some((peer, is_direct)) = self.gate.poll_unblocked(&mut self.cx) {
-            self.add_peer(peer, is_direct);
-        }
-        let is_stricter = self.review_bound() || !was_strict && self.gate.bootstrap.is_strict();
-        if is_stricter {
-            let unproved = self.members.peers().reachable().filter(|peer| !was_strict || !self.gate.accepts(*peer));
-            for peer in unproved.collect::<Vec<_>>() {
-                let info = self.members.peers().info(peer).cloned();
-                self.remove_peer(peer, Unreachable::Silent);
-                if let Some(info) = info {
-                    self.gate.block(info, true, &mut self.cx);
-                }
-            }
-        }
-        self.review_counts();
-        self.gate.allows_join(&mut self.membership, &mut self.cx)
-    }
-
-    fn review_counts(&mut self) {
-        self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
-    }
-
-    /// Binds this member to the level of its log or of its fellow founders. Returns true if that is a higher one.
-    fn review_bound(&mut self) -> bool {
-        let (Gate { bootstrap, upgrade, .. }, peers) = (&mut self.gate, self.members.peers());
-        let Some(charter) = bootstrap.stance().sealed() else { return false };
-        upgrade.bind(self.voting.fold().level());
-        upgrade.review_founding(self.members.me().id, charter.founders(), |peer| peers.reaches(peer));
-        self.gate.poll_bound(peers.reachable(), &mut self.cx.outbox)
     }
 
     // Event routing.
 
     /// Propagates the effects of an input to all parts. The order of the steps decides the order of the outputs.
     pub(super) fn settle(&mut self) {
+        // A member whose own roster lists it as removed does nothing more.
         if self.membership.is_member() && self.members.is_unwanted() {
-            return self.membership.end(Output::Expelled, &mut self.members, &mut self.cx);
+            self.membership.end(Output::Expelled, &mut self.members, &mut self.cx);
+            return;
         }
         self.advance_join();
         self.drain();
+
         self.saved.handle_origin(self.voting.fold().keyspace_origin());
         self.saved.update_log(self.is_observer(self.members.me().id), &mut self.cx);
         self.layers.review(&mut self.members, &mut self.cx);
         self.gate.witness.review(&self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
+        // The reviews may have changed the log, and so queued further events.
         self.advance();
+
         self.send_to_leader();
         self.cx.timeline.name_missing(self.members.peers(), &mut self.cx.outbox);
-        self.advance_departure(false);
+        self.advance_departure(Vote::MayBeNeeded);
     }
 
-    /// Routes queued events, then updates the ballot and the lease.
+    /// Routes the queued events, and then updates the ballot and the lease.
     fn advance(&mut self) {
         self.drain();
-        self.update_leadership(self.membership.is_leaving());
+        let intent = if self.membership.is_leaving() { Intent::Leave } else { Intent::Stay };
+        self.update_leadership(intent);
     }
 
-    /// Updates the ballot and the lease from the log, and completes a handover that is ready. Call `drain` first.
-    fn update_leadership(&mut self, is_leaving: bool) {
+    /// Updates the ballot and the lease from the log, and completes a handover that is ready.
+    ///
+    /// Call [`drain`](Self::drain) first, or the fold would lack the entries that the log has just confirmed.
+    fn update_leadership(&mut self, intent: Intent) {
+        let is_leaving = intent == Intent::Leave;
+        // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
         let level = self.voting.fold().level();
         self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
         if !is_leaving {
             self.gate.resize.advance(self.voting.fold().resizes(), &mut self.cx);
         }
+
         self.layers.leasing.handle_level(level);
         self.layers.handover.handle_requests(self.replies.is_any_running());
-        if let Some(cause) = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx)
-        {
+        let ready = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx);
+        if let Some(cause) = ready {
             cause.hand_over(&mut self.membership, &mut self.members, &mut self.cx);
             self.drain();
         }
         self.layers.update_willingness(&mut self.members, self.cx.now.instant);
     }
 
-    /// Takes the next step of the join protocol. Returns true if this peer founds one.
+    /// Takes the next step of the join protocol. Returns true if this peer founds a group.
     fn advance_join(&mut self) -> bool {
-        if !self.update_gate() {
+        let may_join = self.update_gate();
+        if !may_join {
             return false;
         }
         if !self.membership.is_member() {
-            // Events that are still queued predate the membership, so they must be handled before it begins.
+            // Events that are still queued predate the membership, so they must be handled before it begins. Otherwise
+            // the application could get a message twice: among the earlier ones, and again as a new one.
             self.drain();
         }
         self.membership.pursue(&mut self.members, &mut self.cx)
@@ -338,6 +340,7 @@ impl Engine {
     pub(super) fn drain(&mut self) {
         self.drain_members();
         while self.membership.follow_election(&mut self.members, &mut self.cx) {
+            // A new leader knows nothing of what its predecessor was asked.
             self.requests.ask_again();
             self.users.ask_again(self.cx.now.instant);
             self.drain_members();
@@ -358,26 +361,29 @@ impl Engine {
                 MembersEvent::Dropped(peer, why) => self.voting.handle_dropped(peer, why),
                 MembersEvent::Begun => {
                     self.voting.announce_open(&mut self.cx);
-                    // Reachable peers of other groups hear of this one.
+                    // This is how reachable peers of other groups hear of this group.
                     self.membership.send_versions(&mut self.members, &mut self.cx);
                 }
-                // Followers of the former leader may not reach this one yet, or not know of it.
+                // Followers of the former leader may not reach the new one yet, or not know of it.
                 MembersEvent::Replaced => {
                     self.membership.gossip_version(&mut self.members, &mut self.cx);
                     self.requests.ask_again();
                 }
+                // The leader has ignored this peer's requests while its roster lacked this peer.
                 MembersEvent::Readmitted => self.requests.ask_again(),
                 MembersEvent::Unwanted => self.membership.give_way(&mut self.members, &mut self.cx),
             }
         }
     }
 
+    /// Routes an event of the history.
     // Most calls of `drain` find no event, and should not pay for this function's stack frame.
     #[inline(never)]
     fn handle_timeline(&mut self, event: TimelineEvent) {
         let Self { cx, members, voting, .. } = self;
         match event {
             TimelineEvent::Leads => {
+                // The new leader's notes, such as those on who is present, go into the log before any waiting message.
                 voting.put_notes(members, cx);
                 cx.timeline.history_mut().lead(cx.now.instant);
             }
@@ -390,47 +396,32 @@ impl Engine {
             TimelineEvent::Skipped { index, state } => voting.handle_skipped(index, &state, members, cx),
             TimelineEvent::SnapshotDue(index) => {
                 self.layers.leasing.handle_snapshot(index.number());
-                if !cx.timeline.history_mut().keep_state(index, voting.kept()) {
+                let is_taken = cx.timeline.history_mut().keep_state(index, voting.kept());
+                if !is_taken {
                     warn!(%index, "there is no snapshot here");
                 }
             }
+            // Where two histories meet, a member of the one that will be replaced must not take the lead from anybody.
             TimelineEvent::Stands(stands) => members.election_mut().handle_caught_up(stands, cx.now.instant),
             TimelineEvent::HandOver(to) => {
                 info!(to = %members.peers().name_of(to), "a member of another history should lead: its history stays");
                 members.election_mut().hand_over(to, cx.now.instant);
             }
-            TimelineEvent::Left => self.advance_departure(true),
+            TimelineEvent::Left => self.advance_departure(Vote::NotNeeded),
         }
     }
+}
 
-    /// Sends the leader the claims that are due, and the requests that it has not received yet.
-    pub(super) fn send_to_leader(&mut self) {
-        let leader = self.members.election().leader().filter(|_| self.membership.is_member());
-        let claims = self.users.poll_claims(leader.is_some(), &mut self.members, &mut self.cx);
-        let Some(leader) = leader else { return };
-        if !claims.is_empty() {
-            if leader == self.members.me().id {
-                self.apply_claims(leader, claims);
-            } else {
-                self.cx.outbox.send(leader, Message::Claims(claims));
-            }
-        }
-        for (id, request) in self.requests.for_leader(leader, self.cx.now.instant) {
-            if leader == self.members.me().id {
-                self.serve(leader, id, &request);
-            } else {
-                self.cx.outbox.send(leader, Message::Request(id, request));
-            }
-        }
-    }
+/// Whether this member means to stay in the group. One that leaves releases its lease.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Intent {
+    Stay,
+    Leave,
+}
 
-    /// Takes the next step of a departure, if any. `has_left_log` is true if the log can commit without this peer.
-    fn advance_departure(&mut self, has_left_log: bool) {
-        if self.membership.hand_over(has_left_log, &mut self.members, self.cx.now.instant) {
-            self.drain();
-            // The next leader needs the users' claims again.
-            self.send_to_leader();
-        }
-        self.membership.finish_departure(&mut self.members, &mut self.cx);
-    }
+/// Whether the log can confirm entries without the vote of this member, which may be leaving.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Vote {
+    MayBeNeeded,
+    NotNeeded,
 }

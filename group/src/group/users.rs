@@ -1,9 +1,18 @@
-//! The users of this peer's gateway. They talk as members do, and have no part in elections, links or votes.
+//! Keeps the leader's roster in step with the users of this member's gateway.
 //!
-//! This peer is their *home*. It claims a place in the roster for each of them, and reports those that are gone. It
-//! repeats each claim to the present leader until the roster agrees. After a change of the roster it compares the
-//! roster with its users, and repeats its claims where the two differ. They differ if a leader died before it published
-//! an edit, or if two groups met.
+//! A *user* chats through a member without being one, and has no part in elections, links or votes. That member is the
+//! user's *home*. Users are still listed in the *roster*, the leader's list of who is in the group, so that their names
+//! are unique and private messages can find them (decision 9 in `docs/decisions`).
+//!
+//! Suppose that Ana connects to the gateway of b, while a leads:
+//!
+//! 1. b sends a the *claim* that Ana is here, and repeats it to whoever leads.
+//! 2. a adds her to the roster. When b sees her there, it closes the claim and reports that she is admitted. If a refuses
+//!    the name, or no leader answers in time, b turns her away.
+//! 3. When Ana disconnects, b claims that she is gone, until the roster lacks her.
+//!
+//! The roster can also lose an edit, because a leader died before publishing it, or because two groups met. So after each
+//! change, b compares the roster with its users, and makes a new claim wherever the two differ.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -18,45 +27,39 @@ use crate::message::{Claim, Join};
 use crate::name::Name;
 use crate::roster::UserId;
 
-/// The longest wait of a newcomer for a leader.
+/// How long a newcomer waits for a leader, as long as any request does. Its client then gets an error instead of silence.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The most newcomers that wait for a leader. One more fails as if there were none.
+/// The number of open claims from which a newcomer is refused as if there were no leader. It bounds the claims that pile
+/// up while nobody leads.
 const MAX_NEWCOMERS: usize = 1_024;
 
 /// The pause before a home repeats a claim. Users of a killed gateway try the next one at once, and may be there before
 /// the leader has noticed. So a home asks twice before it believes that another gateway has a name.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(300);
 
-/// A claim that the roster does not show.
-#[derive(Clone, Debug)]
-struct Open {
-    claim: Claim,
-    since: Instant,
-    /// The next time at which the home sends the claim.
-    due: Instant,
-}
-
-/// The claims of this home.
+/// The claims that this member makes as the home of its users.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Users {
-    open: BTreeMap<PeerId, Open>,
+    /// The latest claim about each user, until the roster agrees with it.
+    open: BTreeMap<PeerId, OpenClaim>,
 }
 
 impl Users {
     /// Asks for the admission of a user. [`Output::User`] follows.
     pub(super) fn admit(&mut self, user: PeerId, name: Name, members: &mut Members, cx: &mut Context) {
         if self.open.len() >= MAX_NEWCOMERS {
-            return cx.outbox.push(Output::User(user, Err(UserRefusal::NoLeader)));
+            cx.outbox.push(Output::User(user, Err(UserRefusal::NoLeader)));
+            return;
         }
         members.host(user);
-        self.claim(user, Claim::Here(Join { name, member: false }), cx.now.instant);
+        self.open.insert(user, OpenClaim::new(Claim::Here(Join { name, member: false }), cx.now.instant));
     }
 
-    /// Removes a user that is gone.
+    /// Removes a user that is gone. This replaces any claim that the user is here.
     pub(super) fn remove(&mut self, user: PeerId, why: Unreachable, members: &mut Members, cx: &mut Context) {
         members.dismiss(user, why, &mut cx.outbox);
-        self.claim(user, Claim::Gone(why), cx.now.instant);
+        self.open.insert(user, OpenClaim::new(Claim::Gone(why), cx.now.instant));
     }
 
     /// Handles the leader's refusal of a name.
@@ -68,89 +71,109 @@ impl Users {
         members: &mut Members,
         cx: &mut Context,
     ) {
-        let Some(Open { claim: Claim::Here(join), since, .. }) = self.open.get(&user) else { return };
+        let Some(OpenClaim { claim: Claim::Here(join), since, .. }) = self.open.get(&user) else { return };
+        // The leader refuses only newcomers, and a newcomer may ask again under another name. So in these two cases the
+        // refusal is a late answer to an earlier claim.
+        if join.member || join.name != *name {
+            return;
+        }
+        // Unless a member has the name, its holder may be this same person, still listed at a gateway that has just died.
+        // Then only the refusal of the repeated claim counts.
         let holder = members.roster().and_then(|roster| roster.holder(name.as_str()));
-        let is_doubtful = refusal == NameRefusal::InUse && holder.is_none_or(|holder| !holder.is_member());
-        if join.member || join.name != *name || is_doubtful && cx.now.instant < *since + REPEAT_INTERVAL {
+        let may_be_free_soon = refusal == NameRefusal::InUse && holder.is_none_or(|holder| !holder.is_member());
+        if may_be_free_soon && cx.now.instant < *since + REPEAT_INTERVAL {
             return;
         }
         self.refuse(user, refusal.into(), members, cx);
     }
 
-    /// Compares the roster with the users, after one of the two has changed.
+    /// Compares a changed roster with the users. Closes the claims that it fulfils, and opens those that it calls for.
     pub(super) fn handle_roster(&mut self, members: &Members, cx: &mut Context) {
-        let (me, now) = (members.me().id, cx.now.instant);
-        // A home that the roster lacks waits for its own admission first.
-        let Some(home) = members.roster().filter(|_| members.lists_run_of(me)).and_then(|roster| roster.home(me))
-        else {
+        let me = members.me().id;
+        let now = cx.now.instant;
+        // If the roster lacks this member, or has it only from before its restart, the member must be admitted first. Any
+        // users listed there are those of the earlier process, and the leader would ignore claims.
+        if !members.lists_run_of(me) {
             return;
-        };
-        let hosted = members.presence().hosted();
+        }
+        let Some(home) = members.roster().and_then(|roster| roster.home(me)) else { return };
+
         self.open.retain(|user, open| match (&open.claim, home.users.get(user)) {
             (Claim::Here(join), Some(listed)) => {
+                // Only a newcomer waits for an answer. A user that the roster had lost is already chatting.
                 if !join.member {
                     cx.outbox.push(Output::User(*user, Ok(listed.name.clone())));
                 }
                 false
             }
+            // A claim that is due still goes out, because the leader may have admitted the user a moment ago.
             (Claim::Gone(_), None) => open.due <= now,
             _ => true,
         });
-        let lacking = hosted.iter().filter(|user| !home.users.contains_key(user)).filter_map(|user| {
-            let name = members.name_of(UserId { home: me, user: *user })?.clone();
-            Some((*user, Claim::Here(Join { name, member: true })))
-        });
-        let strange = home.users.keys().filter(|user| !hosted.contains(user));
-        let wrong = lacking.chain(strange.map(|user| (*user, Claim::Gone(Unreachable::Left))));
-        for (user, claim) in wrong {
-            self.open.entry(user).or_insert(Open { claim, since: now, due: now });
+
+        // In both loops, a claim that is already open stays, with its reason and its deadline.
+        let hosted = members.presence().hosted();
+        for &user in hosted.iter().filter(|user| !home.users.contains_key(user)) {
+            // A newcomer has no name yet.
+            let Some(name) = members.name_of(UserId { home: me, user }) else { continue };
+            // `member` says that the user was admitted before. If the name is taken, the leader then gives the user
+            // another one instead of refusing.
+            let claim = Claim::Here(Join { name: name.clone(), member: true });
+            self.open.entry(user).or_insert(OpenClaim::new(claim, now));
+        }
+        for &user in home.users.keys().filter(|user| !hosted.contains(user)) {
+            self.open.entry(user).or_insert(OpenClaim::new(Claim::Gone(Unreachable::Left), now));
         }
     }
 
-    /// Makes all claims due again, because another peer leads, or the same one anew.
+    /// Makes all claims due again, because another peer leads, or the same one has been elected again.
     pub(super) fn ask_again(&mut self, now: Instant) {
-        self.open.values_mut().for_each(|open| open.due = now);
+        for open in self.open.values_mut() {
+            open.due = now;
+        }
     }
 
-    /// Gives up on newcomers whose time is over. Returns the claims that are due, first those of users that are gone:
-    /// their names are free. Without a leader, the claims wait.
+    /// Gives up on newcomers whose time is over, and returns the claims to send to the leader. Without one, they wait.
     pub(super) fn poll_claims(
         &mut self,
-        has_leader: bool,
+        leader: Option<PeerId>,
         members: &mut Members,
         cx: &mut Context,
     ) -> Vec<(PeerId, Claim)> {
         if self.open.is_empty() {
             return Vec::new();
         }
-        let (me, now) = (members.me().id, cx.now.instant);
+        let me = members.me().id;
+        let now = cx.now.instant;
         let late = self.open.iter().filter(|(_, open)| open.gives_up_at().is_some_and(|at| at <= now));
         for user in late.map(|(user, _)| *user).collect::<Vec<_>>() {
             self.refuse(user, UserRefusal::NoLeader, members, cx);
         }
+
+        // The deadlines move on even without a leader, or the driver would be woken again at once.
         let mut claims = Vec::new();
         for (user, open) in self.open.iter_mut().filter(|(_, open)| open.due <= now) {
             open.due = now + REPEAT_INTERVAL;
             claims.push((*user, open.claim.clone()));
         }
-        if !has_leader {
+        if leader.is_none() {
             return Vec::new();
         }
-        // One report is enough about a user that the roster lacks.
+
+        // It is enough to report once that a user is gone whom the roster lacks anyway.
         let is_listed = |user| members.roster().is_some_and(|roster| roster.user(UserId { home: me, user }).is_some());
-        self.open.retain(|user, open| matches!(open.claim, Claim::Here(_)) || open.due <= now || is_listed(*user));
+        self.open.retain(|user, open| matches!(open.claim, Claim::Here(_)) || is_listed(*user));
+        // The users that are gone come first, so that their names are free for the newcomers in the same message.
         claims.sort_by_key(|(_, claim)| matches!(claim, Claim::Here(_)));
         claims
     }
 
+    /// Returns the next time at which a claim is repeated, or a newcomer gives up.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.open.values().flat_map(|open| open.gives_up_at().into_iter().chain([open.due])).min()
     }
 
-    fn claim(&mut self, user: PeerId, claim: Claim, now: Instant) {
-        self.open.insert(user, Open { claim, since: now, due: now });
-    }
-
+    /// Turns a newcomer away.
     fn refuse(&mut self, user: PeerId, refusal: UserRefusal, members: &mut Members, cx: &mut Context) {
         self.open.remove(&user);
         members.dismiss(user, Unreachable::Left, &mut cx.outbox);
@@ -158,10 +181,27 @@ impl Users {
     }
 }
 
-impl Open {
-    /// Returns the time at which a newcomer gives up.
+/// A claim that the roster does not show yet.
+#[derive(Clone, Debug)]
+struct OpenClaim {
+    claim: Claim,
+    /// The time at which the claim was first made.
+    since: Instant,
+    /// The next time at which the home sends the claim.
+    due: Instant,
+}
+
+impl OpenClaim {
+    /// Creates a claim that is due at once.
+    fn new(claim: Claim, now: Instant) -> Self {
+        Self { claim, since: now, due: now }
+    }
+
+    /// Returns the time at which a newcomer gives up. Any other claim is repeated for as long as it takes.
     fn gives_up_at(&self) -> Option<Instant> {
-        let is_newcomer = matches!(self.claim, Claim::Here(Join { member: false, .. }));
-        is_newcomer.then(|| self.since + ADMISSION_TIMEOUT)
+        match self.claim {
+            Claim::Here(Join { member: false, .. }) => Some(self.since + ADMISSION_TIMEOUT),
+            _ => None,
+        }
     }
 }

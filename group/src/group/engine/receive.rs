@@ -1,4 +1,16 @@
-//! Dispatches messages from peers to the parts, and serves those addressed to the leader.
+//! Decodes the frames that peers send, checks who may say what, and gives each message to the part that it is for.
+//!
+//! Being reachable does not make a peer a member. Host c may be a newcomer that waits for admission, a member of another
+//! group, or a member that was removed. So a frame from c passes these checks in turn:
+//!
+//! 1. With fixed voters, the *gate* blocks c until it has shown the same *charter*, the ids of the group's founders. Until
+//!    then only the messages by which it shows that are handled.
+//! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
+//! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not chat,
+//!    take part in the log or send requests.
+//!
+//! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a program's
+//! broadcast that bypasses the history. Messages that were added after version 0.1.0 travel in an [`Envelope`].
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -7,17 +19,21 @@ use tracing::{debug, trace};
 use super::Engine;
 use crate::envelope::{Envelope, IDENTITIES, OBSERVER};
 use crate::extension::Extension;
-use crate::group::{admission, membership, requests};
-use crate::message::{self, Claim, Incoming, Message, Request, Response};
+use crate::group::{admission, membership};
+use crate::message::{self, Incoming, Message};
 use crate::news::News;
+use crate::register::Decision;
 
 impl Engine {
+    /// Handles frames that have arrived together from one peer, in their order.
     pub(crate) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
+        // Casts in a row go to the application as one batch, which is cheaper in a flood than an event for each.
         let mut casts = Vec::new();
         for frame in frames {
             match message::read_frame(frame) {
+                // This arm comes first, because these messages are how a blocked peer gets unblocked.
                 Ok(Incoming::Message(message)) if matches!(&*message, Message::Envelope(it) if it.is_for_gate()) => {
-                    self.handle_bootstrap_state(from, *message);
+                    self.handle_gate_message(from, *message);
                 }
                 read if self.gate.is_blocked(from) => self.handle_blocked(from, read.ok()),
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
@@ -27,6 +43,7 @@ impl Engine {
                     }
                 }
                 Ok(Incoming::Message(message)) => {
+                    // The casts so far were sent before this message, and must not be overtaken by it.
                     self.deliver_casts(from, &mut casts);
                     trace!(%from, ?message, "received");
                     self.handle_message(from, *message);
@@ -40,37 +57,46 @@ impl Engine {
         self.settle();
     }
 
-    fn handle_bootstrap_state(&mut self, from: PeerId, message: Message) {
-        let peer = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned();
-        match (peer, message) {
-            (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) => {
+    /// Handles what peers tell each other before they know that they have the same fixed voters. The sender may be blocked.
+    fn handle_gate_message(&mut self, from: PeerId, message: Message) {
+        let Some(peer) = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned() else { return };
+        let Message::Envelope(envelope) = message else { return };
+        match envelope {
+            // A stance says which charter its sender has, if any. A peer asks for one in return while it blocks this one.
+            Envelope::Stance(stance, asks) => {
                 self.update_gate();
                 self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
-                // The peer has lost this one without the reverse, and has dropped any hello while its gate was shut.
+                // After a long pause, the peer may have lost this member while this member never lost the peer. It has
+                // dropped any hello while it was blocking, and without another would take this member for version 0.1.0.
                 if asks && self.members.peers().reaches(from) {
                     self.layers.greet(from, &self.members, &mut self.cx);
                 }
-                // The peer's next messages may be in the same read.
+                // The peer's next messages may be among the same frames, and would be dropped if it were still blocked.
                 self.update_gate();
             }
-            (Some(_), Message::Envelope(Envelope::Levels(levels))) => self.gate.upgrade.handle_report(from, levels),
-            (Some(_), Message::Envelope(Envelope::Counts(counts))) => self.gate.bootstrap.handle_counts(from, counts),
-            (Some(_), Message::Envelope(Envelope::Testimony(testimony))) if self.gate.charter().is_some() => {
+            Envelope::Levels(levels) => self.gate.upgrade.handle_report(from, levels),
+            Envelope::Counts(counts) => self.gate.bootstrap.handle_counts(from, counts),
+            Envelope::Testimony(testimony) if self.gate.charter().is_some() => {
                 self.gate.witness.handle_testimony(from, testimony, &mut self.cx);
             }
             _ => {}
         }
     }
 
+    /// Handles any other frame from a blocked peer. It reaches no part but the gate.
     fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
+        // A member of another group says in its hello whether it votes there. From the number of such voters, this member
+        // can tell its operator whether both groups may be running the job.
         if let Some(Incoming::Message(message)) = incoming
             && let Message::Envelope(Envelope::Hello(hello)) = *message
         {
-            self.gate.foreigners.handle_role(from, hello.features & OBSERVER == 0);
+            let is_voter = hello.features & OBSERVER == 0;
+            self.gate.foreigners.handle_role(from, is_voter);
         }
         self.gate.handle_other(from, &mut self.cx);
     }
 
+    /// Gives the collected casts to the application, or drops them if their sender is not in the roster.
     fn deliver_casts(&mut self, from: PeerId, casts: &mut Vec<Bytes>) {
         if !casts.is_empty() && self.members.is_listed(from) {
             self.cx.outbox.emit_all(News::casts(from, std::mem::take(casts)));
@@ -78,19 +104,23 @@ impl Engine {
         casts.clear();
     }
 
+    /// Dispatches a message from a peer that the gate has let through, if that peer may send it.
     fn handle_message(&mut self, from: PeerId, message: Message) {
         let Self { cx, members, membership, .. } = self;
         let is_stranger = message.is_for_members() && !members.is_listed(from);
         if !members.peers().reaches(from) || is_stranger || members.register().is_barred(from) {
             return;
         }
+        // The pre-vote has no message of its own. Any message shows a new leader that its sender is there.
         self.layers.pre_vote.handle_contact(from);
-        // The queue most likely holds what the peer asks for. It asks again if it still lacks anything afterwards.
+        // A long queue to the peer most likely holds what it asks for, and an answer would only add a second copy. The
+        // peer asks again if it still lacks anything afterwards.
         if message.asks_for_data() && self.layers.checkup.links.is_backed_up(from) {
             return;
         }
         match message {
             Message::Have(version) => {
+                // Peers compare the versions of their rosters regularly, so this is the occasion to repeat a lost hello.
                 self.layers.versions.remind(from, &mut cx.outbox);
                 membership.handle_version(from, version, members, cx);
             }
@@ -99,7 +129,8 @@ impl Engine {
             Message::Change(change) => membership.handle_change(from, &change, members, cx),
             Message::Join(join) => membership.handle_join(from, join, members, cx),
             Message::Welcome(welcome) => {
-                if membership.handle_welcome(from, welcome, members, cx) {
+                let is_admitted = membership.handle_welcome(from, welcome, members, cx);
+                if is_admitted {
                     self.drain();
                     membership::begin(&mut self.members, &mut self.cx);
                 }
@@ -107,6 +138,7 @@ impl Engine {
             Message::Refused { user, refusal, .. } if user == members.me().id => {
                 membership.handle_refused(refusal, self.layers.versions.supports(from, IDENTITIES), members, cx);
             }
+            // Only the leader may refuse the name of a gateway's user, or any member could turn that user away.
             Message::Refused { user, name, refusal } if members.election().leader() == Some(from) => {
                 self.users.handle_refused(user, &name, refusal, members, cx);
             }
@@ -126,24 +158,28 @@ impl Engine {
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
             Message::Envelope(envelope) => {
-                // Hellos are repeated, so this repairs a report that a relay has lost.
+                // Hellos are repeated, so this repairs a report of the levels that a relay has lost.
                 if matches!(envelope, Envelope::Hello(_)) && self.gate.charter().is_some() {
                     self.gate.send_levels(vec![from], &mut cx.outbox);
                 }
                 self.layers.handle_envelope(from, envelope, members, cx);
             }
             Message::Claims(claims) => self.apply_claims(from, claims),
-            Message::Decisions(decisions) => {
-                // A member that has removed the leader cannot get onto that leader's roster, and must still tell the
-                // others. So it is enough that the group has admitted the sender before.
-                if !members.is_listed(from) && !members.known_register().is_last_holder(from) {
-                    return;
-                }
-                members.learn_decisions(&decisions);
-                if members.leads() {
-                    admission::recall_decisions(members, cx);
-                }
-            }
+            Message::Decisions(decisions) => self.handle_decisions(from, &decisions),
+        }
+    }
+
+    /// Handles a reminder of removals and readmissions that this member may have missed.
+    fn handle_decisions(&mut self, from: PeerId, decisions: &[Decision]) {
+        let Self { cx, members, .. } = self;
+        // Without this check, any linked peer could remove a member. But a member that has removed the leader cannot get
+        // onto that leader's roster, and must still tell the others. So it is enough that it was admitted at some time.
+        if !members.is_listed(from) && !members.known_register().is_last_holder(from) {
+            return;
+        }
+        members.learn_decisions(decisions);
+        if members.leads() {
+            admission::recall_decisions(members, cx);
         }
     }
 
@@ -153,7 +189,7 @@ impl Engine {
         if is_heartbeat {
             self.align_gossip();
         }
-        // Later messages may depend on the new leader.
+        // The next frames may depend on a new leader, so all parts must hear of it first.
         self.drain();
     }
 
@@ -171,6 +207,8 @@ impl Engine {
             Message::Envelope(Envelope::CompactLearn(lesson)) => {
                 cx.timeline.history_mut().handle_lesson(from, *lesson, now)
             }
+            // The id of a private message must be one of its sender's. The receiver shows each id only once, so a forged
+            // id could suppress the message that somebody else sends under it.
             Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
                 if !members.peers().is_private_session(from, line.id.session) =>
             {
@@ -181,44 +219,6 @@ impl Engine {
                 self.direct.handle_private(from, line, Some(name), members, cx);
             }
             _ => {}
-        }
-    }
-
-    /// Applies a gateway's claims about its users to the roster, if this peer leads.
-    pub(super) fn apply_claims(&mut self, home: PeerId, claims: Vec<(PeerId, Claim)>) {
-        let refused = admission::follow_claims(&mut self.members, home, claims, &mut self.cx);
-        self.drain_members();
-        for (user, name, refusal) in refused {
-            if home == self.members.me().id {
-                self.users.handle_refused(user, &name, refusal, &mut self.members, &mut self.cx);
-            } else {
-                self.cx.outbox.send(home, Message::Refused { user, name, refusal });
-            }
-        }
-    }
-
-    /// Serves a request, if this peer leads.
-    pub(super) fn serve(&mut self, from: PeerId, id: u64, request: &Request) {
-        if !self.members.election().is_leader() {
-            return;
-        }
-        // A leader that is handing over starts no request of a program. Its sender asks the successor instead.
-        let is_handing_over = self.layers.handover.is_pending() || self.membership.is_leaving();
-        let fence = if is_handing_over { None } else { self.layers.fence(&self.members, &self.cx) };
-        let response = requests::serve((from, id), request, fence, &mut self.replies, &mut self.members, &mut self.cx);
-        if let Some(response) = response {
-            self.drain_members();
-            self.respond(from, id, response);
-        }
-    }
-
-    /// Sends a response to the requester, which may be this peer. Roster edits that it depends on are sent first.
-    pub(crate) fn respond(&mut self, to: PeerId, id: u64, response: Response) {
-        if to == self.members.me().id {
-            self.requests.handle_response(to, id, response, &mut self.cx);
-        } else if self.members.peers().reaches(to) {
-            self.membership.publish(&mut self.members, &mut self.cx);
-            self.cx.outbox.send(to, Message::Response(id, response));
         }
     }
 }

@@ -1,0 +1,115 @@
+//! Decides which reachable peers the parts of a member get to see, and switches the parts to fixed voters.
+//!
+//! A group with fixed voters must never mix with another group, or two leaders could hold the same lock. Suppose that host
+//! c loses its disk and is set up again as part of a new group, while a and b still dial its address. The *gate* then
+//! *blocks* c: the election, the roster and the log never hear that it is reachable. A peer is unblocked once it has shown
+//! the same *charter*, the ids of the group's founders, and understands the *level* (the version of the group's rules)
+//! that this member is bound to. A charter is *sealed* once all founders have stored it.
+//!
+//! The [`Gate`] makes those decisions, and this module carries them out in the other parts. Decisions 21 and 24 in
+//! `docs/decisions` explain charters and levels.
+
+use overlay::{PeerId, PeerInfo, Unreachable};
+
+use super::Engine;
+use crate::extension;
+use crate::group::gate::Gate;
+use crate::group::peers::run_of;
+
+impl Engine {
+    /// Tells all parts that a peer is reachable. `direct` is true if the two have a link of their own.
+    pub(crate) fn add_peer(&mut self, peer: PeerInfo, direct: bool) {
+        let id = peer.id;
+        self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
+        self.members.handle_reachable(peer, direct, &mut self.cx);
+        self.drain_members();
+        self.direct.handle_path(id, &self.members, &mut self.cx);
+        self.membership.handle_reachable(id, &mut self.members, &mut self.cx);
+    }
+
+    /// Tells all parts that a peer is unreachable.
+    pub(crate) fn remove_peer(&mut self, peer: PeerId, why: Unreachable) {
+        self.membership.handle_unreachable(peer, self.cx.now.instant);
+        self.forgers.handle_unreachable(peer);
+        self.members.handle_unreachable(peer, why, &mut self.cx);
+        self.layers.handle_unreachable(peer, why, &mut self.cx);
+        self.drain_members();
+        self.requests.handle_lost(peer);
+    }
+
+    /// Switches all parts to fixed voters if the charter is sealed, and returns true if it is.
+    pub(crate) fn apply_fixed_voters(&mut self) -> bool {
+        let Some(charter) = self.gate.charter() else { return false };
+        let history = self.cx.timeline.history_mut();
+        let me = self.members.me();
+        let now = self.cx.now.instant;
+        history.log_mut().fix_voters(charter.founders(), now);
+        // If an entry loses its place to another history, only chat is offered again. An old write of a service could
+        // otherwise be confirmed on top of a newer value.
+        history.repeat_only(extension::is_chat);
+        // Each founder may begin the log, because all of them derive the same first configuration from the charter.
+        // This does nothing if the disk already has a log.
+        if charter.founders().contains(&me.id) {
+            history.begin(now);
+        }
+        self.voting.fix_voters();
+        // The lease belongs to this process and not to the member's id, because the job of a member that was killed may
+        // still be stopping when that member is back.
+        let lease_holder = PeerId::new(run_of(me).session().uuid());
+        self.layers.leasing.fix_voters(lease_holder, self.gate.stopping);
+        self.layers.handover.allow_for_stopping(self.gate.stopping);
+        true
+    }
+
+    /// Adds the peers that the gate lets through, and blocks those that must prove themselves again. Returns false while
+    /// this member may not join a group.
+    pub(super) fn update_gate(&mut self) -> bool {
+        // The gate is *strict* if this member deals only with peers that have its sealed charter.
+        let was_strict = self.gate.bootstrap.is_strict();
+        if self.members.roster().is_some() {
+            self.gate.bootstrap.handle_joined();
+        }
+        while let Some((peer, is_direct)) = self.gate.poll_unblocked(&mut self.cx) {
+            self.add_peer(peer, is_direct);
+        }
+
+        let has_level_risen = self.review_bound();
+        let has_become_strict = !was_strict && self.gate.bootstrap.is_strict();
+        if has_level_risen || has_become_strict {
+            // The parts may be seeing peers that passed under the looser rules. If the gate was not strict, nobody had to
+            // show a charter, so all of them are blocked. Otherwise only those are that it would now keep out.
+            let unproved = self.members.peers().reachable().filter(|peer| !was_strict || !self.gate.accepts(*peer));
+            for peer in unproved.collect::<Vec<_>>() {
+                self.block_visible_peer(peer);
+            }
+        }
+        self.review_counts();
+        self.gate.allows_join(&mut self.membership, &mut self.cx)
+    }
+
+    /// Blocks a peer that the parts already see. To them it looks as if the peer had fallen silent.
+    fn block_visible_peer(&mut self, peer: PeerId) {
+        let info = self.members.peers().info(peer).cloned();
+        self.remove_peer(peer, Unreachable::Silent);
+        if let Some(info) = info {
+            self.gate.block(info, true, &mut self.cx);
+        }
+    }
+
+    /// Checks the number of voters that this member was started with against those that its log and its peers know.
+    pub(super) fn review_counts(&mut self) {
+        self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
+    }
+
+    /// Binds this member to the level of its log, or in a new group to the highest that all founders understand. Returns
+    /// true if the level to which it is bound has risen since the last call.
+    fn review_bound(&mut self) -> bool {
+        let Gate { bootstrap, upgrade, .. } = &mut self.gate;
+        let peers = self.members.peers();
+        // Only a group with fixed voters has levels.
+        let Some(charter) = bootstrap.stance().sealed() else { return false };
+        upgrade.bind(self.voting.fold().level());
+        upgrade.review_founding(self.members.me().id, charter.founders(), |peer| peers.reaches(peer));
+        self.gate.poll_bound(peers.reachable(), &mut self.cx.outbox)
+    }
+}
