@@ -1,4 +1,12 @@
-//! Whom a name belongs to, and whom it means.
+//! Decides who may take a name, and whom a name means when somebody is to be removed.
+//!
+//! The leader only makes sure that no two who are present share a name. Suppose that Ana's laptop, a member called
+//! `ana`, is closed. A guest in a browser could then call himself `ana`, and pass for her. Or he could use the name and
+//! leave, so that `remove ana` would hit him and leave the stolen laptop in the group.
+//!
+//! So a member with a data directory, which returns with the same id, is the *owner* of its name even while it is away.
+//! Two sources say who that is. The group's *register* lists the last member to join under each name, and the removed
+//! (*barred*) members. The *chat* remembers the people that this member has met, and the authors in its history.
 
 use chat::mention::EVERYONE;
 use chat::{AmbiguousName, Chat, Hook, Person, Role};
@@ -20,73 +28,104 @@ pub enum Removable {
     Several(AmbiguousName),
 }
 
-/// Returns the member with a data directory that may return to a name.
+/// Returns the member with a data directory that may return to a name, unless another member has that name at present.
 pub(crate) fn absent_owner(name: &Name, chat: &Chat, group: &Group) -> Option<PeerId> {
-    let is_here = |id: &PeerId| chat.is_here(&id.to_string());
-    let registered = group.register().last_holder(name.as_str());
-    // The register keeps one member for each name, and a group that is founded anew may have none.
-    let mut owners = registered.into_iter().chain(chat.owner(name.as_str()));
-    let is_taken = || chat.is_here(name.as_str()) && chat.find(name.as_str()).is_some_and(|(_, role)| is_member(role));
-    owners.find(|id| !is_here(id) && !group.register().is_barred(*id)).filter(|_| !is_taken())
+    let register = group.register();
+    // The register keeps one member for each name, and a group that is founded anew may have none. So the chat's memory
+    // is asked too.
+    let mut owners = register.last_holder(name.as_str()).into_iter().chain(chat.owner(name.as_str()));
+    let owner = owners.find(|id| !chat.is_here(&id.to_string()) && !register.is_barred(*id))?;
+    if present_role(name.as_str(), chat).is_some_and(is_member) { None } else { Some(owner) }
 }
 
-/// Returns true for a guest who asks for the name of a member with a data directory. If that member is here, it may be
-/// gone by the time that the leader decides. Nor may anybody ask for a name like that of a hook, or for
-/// the name of somebody else's account. A guest called `all` would capture the word that calls everyone.
+/// Returns true if a user must not even ask the leader for a name.
 pub(crate) fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) -> bool {
+    // The name of an account is reserved for its person, whether they are here or not.
     if let Some(account) = chat.guests().reserved(name.as_str()) {
         return account.person() != Person::of(user);
     }
-    let is_held = || chat.is_here(name.as_str()) && matches!(chat.find(name.as_str()), Some((_, Role::Member)));
-    let is_protected =
-        || EVERYONE.contains(&name.key().as_str()) || is_held() || absent_owner(name, chat, group).is_some();
-    Hook::is_author(name) || chat.is_guest(Person::of(user)) && is_protected()
+    // A guest called `all` would capture the word that calls everyone.
+    let is_special = || EVERYONE.contains(&name.key().as_str());
+    // The leader would refuse the name of an owner that is here, but that may be gone by the time the leader decides.
+    let is_owned =
+        || present_role(name.as_str(), chat) == Some(Role::Member) || absent_owner(name, chat, group).is_some();
+    // Those two rules bind guests only, but no user at all may pass for a webhook.
+    Hook::is_author(name) || (chat.is_guest(Person::of(user)) && (is_special() || is_owned()))
 }
 
+/// Returns whom a name or an id means in a removal. A name means its present holder, or else its absent owner, or else
+/// the guest who had it last.
 pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<Removable> {
     let guest = chat.find_guest(given);
     if let Some(id) = Name::id_in(given) {
-        let removed = || group.register().barred().find(|barred| barred.id == id).map(|barred| barred.name.clone());
-        let registered = || Some(group.name_of(id)).filter(|name| *name != Name::of_stranger(id));
-        return match chat.person(id) {
-            _ if guest.is_some() || chat.is_guest(Person::of(id)) => Some(Removable::Guest(guest.unwrap_or(id))),
-            Some((name, role)) if is_member(role) => Some(Removable::Member(id, name)),
-            // The leader says why a gateway's client cannot be removed.
-            Some((name, _)) => (chat.find(name.as_str()) == Some((id, Role::User)) && chat.is_here(given))
-                .then_some(Removable::Named(name)),
-            None => removed().or_else(registered).map(|name| Removable::Member(id, name)),
-        };
+        if guest.is_some() || chat.is_guest(Person::of(id)) {
+            return Some(Removable::Guest(guest.unwrap_or(id)));
+        }
+        return removable_by_id(id, given, chat, group);
     }
     let name: Name = given.parse().ok()?;
-    // Nobody shields an absent member by having used its name, or by being slow to leave after their removal.
+    // A guest must not shield an absent member by having used its name, or by being slow to leave after their own
+    // removal. So they count as its holder only while they are here with a valid token.
     let is_admitted = |guest: PeerId| chat.guests().get(Person::of(guest)).is_some();
     let is_held = chat.is_here(given) && guest.is_none_or(is_admitted);
-    Some(match (absent_owner(&name, chat, group).filter(|_| !is_held), guest) {
-        (Some(owner), _) => Removable::Member(owner, name),
-        (None, Some(guest)) => Removable::Guest(guest),
-        (None, None) if is_held => Removable::Named(name),
-        (None, None) => removable_author(name, chat, group),
+    if !is_held && let Some(owner) = absent_owner(&name, chat, group) {
+        return Some(Removable::Member(owner, name));
+    }
+    Some(match guest {
+        Some(guest) => Removable::Guest(guest),
+        None if is_held => Removable::Named(name),
+        None => removable_author(name, chat, group),
     })
-}
-
-/// After groups have met, the register may lack a member whose messages are in the history.
-fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
-    if let Err(ambiguous) = chat.directory().check_unambiguous(name.as_str()) {
-        return Removable::Several(ambiguous);
-    }
-    let register = group.register();
-    match chat.find(name.as_str()).filter(|_| register.last_holder(name.as_str()).is_none()) {
-        Some((id, Role::Member)) if !register.is_barred(id) => Removable::Member(id, name),
-        _ => Removable::Named(name),
-    }
 }
 
 /// Returns the name of the member that a name or an id means, if this member knows of its removal.
 pub(crate) fn removed_member(given: &str, chat: &Chat, group: &Group) -> Option<Name> {
+    // This decides whether a private message is refused, so it looks first at whoever would get that message.
     let id = chat.directory().recipient_id(given).or_else(|| chat.find(given).map(|(id, _)| id))?;
+    barred_name(id, group)
+}
+
+/// Returns whom an id means, if it is not that of a guest. `given` is the id as it was typed.
+fn removable_by_id(id: PeerId, given: &str, chat: &Chat, group: &Group) -> Option<Removable> {
+    let Some((name, role)) = chat.person(id) else {
+        // The chat has not met it, but the group may know it. For an id that it does not know, it makes up a name.
+        let registered = || Some(group.name_of(id)).filter(|name| *name != Name::of_stranger(id));
+        return barred_name(id, group).or_else(registered).map(|name| Removable::Member(id, name));
+    };
+    if is_member(role) {
+        return Some(Removable::Member(id, name));
+    }
+    // A gateway's client cannot be removed, and the leader says why. The leader is asked by name, so that name must
+    // still mean this client, or somebody else could be removed.
+    let has_name = chat.find(name.as_str()) == Some((id, Role::User)) && chat.is_here(given);
+    if has_name { Some(Removable::Named(name)) } else { None }
+}
+
+/// Returns whom a name means that has no holder, no absent owner and no guest. After two groups have merged, the
+/// register may lack a member whose messages are in the history, and the leader could not find that one by name.
+fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
+    // The history records no renames, so a guess could ban somebody who had only borrowed the name.
+    if let Err(ambiguous) = chat.directory().check_unambiguous(name.as_str()) {
+        return Removable::Several(ambiguous);
+    }
+    let is_registered = group.register().last_holder(name.as_str()).is_some();
+    match chat.find(name.as_str()) {
+        Some((id, Role::Member)) if !is_registered && !group.register().is_barred(id) => Removable::Member(id, name),
+        _ => Removable::Named(name),
+    }
+}
+
+/// Returns the role of whoever a name means, if they are here.
+fn present_role(name: &str, chat: &Chat) -> Option<Role> {
+    if chat.is_here(name) { chat.find(name).map(|(_, role)| role) } else { None }
+}
+
+/// Returns the name of a member, if the register lists it as removed.
+fn barred_name(id: PeerId, group: &Group) -> Option<Name> {
     group.register().barred().find(|barred| barred.id == id).map(|barred| barred.name.clone())
 }
 
+/// Returns true for a member, with or without a data directory.
 fn is_member(role: Role) -> bool {
     matches!(role, Role::Member | Role::Diskless)
 }
