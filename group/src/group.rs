@@ -1,4 +1,48 @@
-//! The state machine of one member.
+//! [`Group`], the state machine of one member: the inputs of its driver, and the commands of its application.
+//!
+//! A *driver* owns the sockets, the disk and the clock. It passes in one input at a time, and carries out the outputs.
+//! When Ana writes a message, her driver calls [`Group::say`], and then gets an [`Output::Send`] from
+//! [`Group::poll_output`]. Ben's driver passes those bytes to [`Group::handle_frames`], and gets an [`Output::News`]
+//! that shows him the message.
+//!
+//! The methods in this file only hand their input to the right parts of the [`Engine`], which is the place to read
+//! next. The *roster* is the leader's list of members, and a *user* chats through a member's *gateway* without being a
+//! member. With *fixed voters*, a group has a set number of voters and stops without a majority. `docs/glossary.md` has
+//! the other terms.
+//!
+//! # The parts of a member
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `engine` | holds the parts, dispatches messages from peers, and routes events between the parts |
+//! | `context`, `outbox` | what every part is lent: the time, the history and the queue of outputs |
+//! | `timeline` | drives the history, and turns it into messages and confirmations for the application |
+//! | `members`, `peers` | know the roster, who is reachable and under which name, and run the election |
+//! | `membership` | joins, founds and leaves a group, and keeps the members' rosters equal |
+//! | `admission` | decides, at the leader, about newcomers, names and removals |
+//! | `requests`, `users` | send requests to the leader and serve them; keep a gateway's users in the roster |
+//! | `direct` | delivers private messages |
+//! | `voting` | follows the log for proposals, votes, and the other state that derives from it |
+//! | `layers` | run the lease, handovers, the pre-vote, safe reads, health checks and the recovery of messages |
+//! | `gate` | with fixed voters, hides the peers of other groups and those whose version is too old |
+//! | `upgrade`, `resize` | with fixed voters, raise the level of the group's rules; change the number of voters |
+//! | `witness` | notices that this member's disk was replaced by an old copy |
+//! | `takeover` | goes on without voters that a person has declared dead |
+//! | `rhythm`, `forgers` | move gossip onto the leader's heartbeats; warn of peers that speak in the name of another |
+//!
+//! # More methods of `Group`
+//!
+//! | module | its methods |
+//! | --- | --- |
+//! | `inspect`, `backlog` | show the members, the leader and the history; show the unconfirmed messages |
+//! | `features`, `peer_view`, `voter_view` | show the peers' versions and roles, and which voters are missing |
+//! | `services` | found a group with fixed voters, upgrade and resize it, and serve its lease and replicated state |
+//! | `runs` | claim and record jobs that must run at most once |
+//! | `steering`, `health` | let a higher layer move the lead, and judge whether members are fit for it |
+//! | `integrity` | report damaged, outdated and diverged copies of the log |
+//!
+//! The types that a driver deals with are in `settings`, `retention`, `now`, `output` and `outgoing`. The module
+//! `tests` runs whole groups on a simulated network.
 
 mod admission;
 mod backlog;
@@ -90,10 +134,12 @@ impl Group {
         self.engine.settle();
     }
 
+    /// Applies an input to the history, and propagates its effects to all parts.
     fn step_history(&mut self, now: Now, input: impl FnOnce(&mut History<PeerId>)) {
         self.step(now, |engine| input(engine.cx.timeline.history_mut()));
     }
 
+    /// Sends a request to the leader, and to each later one until it is answered or times out.
     fn ask(&mut self, id: u64, request: Request, now: Now) {
         let engine = self.at(now);
         engine.requests.ask(id, request, &mut engine.cx);
@@ -110,6 +156,7 @@ impl Group {
     /// Notes that a peer is reachable. `direct` is true if the two have a link of their own.
     pub fn handle_reachable(&mut self, peer: PeerInfo, direct: bool, now: Now) {
         self.step(now, |engine| {
+            // With fixed voters, the other parts must not see a peer before it has shown that it is of the same group.
             if engine.gate.accepts(peer.id) {
                 engine.add_peer(peer, direct);
             } else {
@@ -118,16 +165,18 @@ impl Group {
         });
     }
 
-    /// Notes that a reachable peer is reached another way. Messages on a link that ended may be lost.
+    /// Notes that a reachable peer is reached another way. `direct` is true if the two have gained a link of their own,
+    /// and false if messages take a route through other peers. Messages on a link that ended may be lost.
     pub fn handle_path(&mut self, peer: PeerId, direct: bool, now: Now) {
         let Engine { gate, layers, members, requests, direct: private, membership, cx, .. } = self.at(now);
         if gate.is_blocked(peer) {
-            return gate.handle_path(peer, direct);
+            gate.handle_path(peer, direct);
+            return;
         }
         layers.greet(peer, members, cx);
         members.handle_path(peer, direct, cx);
         if !direct {
-            // Messages on the link that ended may be lost.
+            // Whatever was on the link that ended may be lost, so the parts that wait for this peer send theirs again.
             requests.handle_lost(peer);
             private.handle_path(peer, members, cx);
             membership.send_version(peer, members, cx);
@@ -137,36 +186,49 @@ impl Group {
 
     /// Notes that a peer is unreachable, or that more is known of the reason.
     pub fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, now: Now) {
-        if !self.at(now).gate.handle_unreachable(peer) {
+        // The other parts have never heard of a peer that the gate has blocked.
+        let was_blocked = self.at(now).gate.handle_unreachable(peer);
+        if !was_blocked {
             self.engine.remove_peer(peer, why);
         }
         self.engine.settle();
     }
 
-    /// Notes that another peer refuses this one, because the group has removed it. `by` is the id that it has proved.
+    /// Notes that another peer refuses this one, because the group has removed it. `by` is the id that the other peer
+    /// has proved, if any.
+    ///
+    /// One refusal may be a mistake, since the other peer may have missed a readmission. So [`Output::Expelled`]
+    /// follows only if no member is reachable, or if at least as many have been refusing this one for a while as are
+    /// reachable.
     pub fn handle_barred(&mut self, by: Option<PeerId>, now: Now) {
         let Engine { gate, members, membership, cx, .. } = self.at(now);
-        // A drill knows this member's id from the backup, but its removals count only there.
+        // A group that was restored from this group's backup, for example as a drill, knows this member's id. But its
+        // removals count only there.
         if by.is_some_and(|by| gate.foreigners.charter_of(by).is_some()) {
             return;
         }
-        // An absent member soon drops off the roster, but it remains a voter while this side has no quorum.
+        // Only the refusals of members are counted. One that refuses this peer is unreachable, and so soon drops off
+        // the roster here. It still counts if it is a voter, or if it has begun to refuse before.
         let voters = cx.timeline.history().log().voters();
-        let by = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
+        let refuser = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
         // A non-member may not know that the group has readmitted this peer.
-        let is_outdated = by.is_none() && members.known_register().has_allowed(members.me().id);
-        if let Some(by) = by {
-            members.note_refusal(by, now.instant);
+        let is_outdated = refuser.is_none() && members.known_register().has_allowed(members.me().id);
+        if let Some(refuser) = refuser {
+            members.note_refusal(refuser, now.instant);
         }
         if !is_outdated && membership.is_member() && members.is_shut_out() {
             membership.end(Output::Expelled, members, cx);
         } else if membership.is_member() && gate.charter().is_some() {
+            // The wait for more refusals is long enough to run a job twice. So with fixed voters, the first refusal by
+            // a voter already suspends this member's work, which happens as the engine settles (decision 18).
             self.engine.settle();
         }
     }
 
     /// Notes that an address to join through failed.
     pub fn handle_seed_failed(&mut self, address: Address, error: DialError, now: Now) {
+        // A fixed voter that has just started waits a moment before it leads, in case another voter has removed it. If
+        // nothing listens at that voter's address, there is no need to wait for it.
         let suspension = &mut self.engine.layers.suspension;
         let is_answer = error == DialError::NobodyThere && suspension.handle_nobody_at(&address, now.instant);
         let error = self.engine.gate.handle_seed_failed(&address, error);
@@ -176,19 +238,22 @@ impl Group {
         }
     }
 
-    /// Takes the [patience](overlay::LinkHealth::patience) of the link to each neighbour. Call it before a timeout.
+    /// Takes the [patience](overlay::LinkHealth::patience) of the link to each neighbour, which is how long that link
+    /// may be silent before it counts as lost. Call it before a timeout.
     ///
-    /// The group's own timeouts follow the link to the leader, or the median one: a single slow member slows nobody else.
+    /// The group's own timeouts follow the link to the leader or the median link, whichever is slower. So a single slow
+    /// member slows nobody else.
     pub fn handle_patience(&mut self, links: &BTreeMap<PeerId, Duration>, now: Now) {
         let Engine { members, cx, layers, .. } = self.at(now);
         let mut sorted: Vec<_> = links.values().collect();
         sorted.sort_unstable();
+        let Some(slowest) = sorted.last() else { return };
+        let median = sorted[(sorted.len() - 1) / 2];
         let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
-        if let Some(patience) = sorted.get(sorted.len().saturating_sub(1) / 2).copied().max(to_leader) {
-            layers.patience = *patience;
-            layers.update_election_timeout(links.len(), members, now.instant);
-            cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(layers.timeout));
-        }
+        layers.patience = *to_leader.unwrap_or(median).max(median);
+        layers.update_election_timeout(links.len(), members, now.instant);
+        // The log's own wait for an answer grows by as much as the slowest link needs beyond the timeout.
+        cx.timeline.history_mut().log_mut().set_slack(slowest.saturating_sub(layers.timeout));
     }
 
     /// Takes this member's condition, and tells the others if it has changed. Call it every second or two.
@@ -207,12 +272,13 @@ impl Group {
         self.step_history(now, |history| history.log_mut().handle_read(read, entries, now.instant));
     }
 
-    /// Takes the snapshot that has replaced those entries: see [`history::Log::handle_trimmed`].
+    /// Takes the snapshot that has replaced the entries that [`Output::Read`] asked for: see
+    /// [`history::Log::handle_trimmed`].
     pub fn handle_trimmed(&mut self, read: Read<PeerId>, start: &history::Snapshot<PeerId>, now: Now) {
         self.step_history(now, |history| history.log_mut().handle_trimmed(read, start, now.instant));
     }
 
-    /// Notes if the disk keeps up. A leader with a slow disk lets another member lead.
+    /// Notes whether the disk keeps up. A leader with a slow disk lets another member lead.
     pub fn handle_disk(&mut self, fit: bool, now: Now) {
         self.step(now, |engine| engine.members.election_mut().handle_fit(fit, now.instant));
     }
@@ -222,11 +288,13 @@ impl Group {
         self.step_history(now, |history| history.handle_disk_failure(has_failed, now.instant));
     }
 
-    /// Takes the rest of what the disk kept, before any other input. The driver must then serve
+    /// Takes what the disk has kept besides [`Restored`], before any other input. The driver must then serve
     /// [`poll_displaced`](Self::poll_displaced).
     pub fn recover(&mut self, recovered: Recovered, now: Now) {
         self.engine.members.remember_names(recovered.names);
         self.engine.cx.timeline.note_shown(recovered.displaced);
+        // A sole voter whose damaged store was moved aside would otherwise found an empty group. Clients would take
+        // that for the old one, and finished jobs would run again.
         if recovered.has_damaged_store {
             self.engine.gate.bootstrap.forbid_founding();
         }
@@ -256,24 +324,26 @@ impl Group {
         self.engine.layers.versions.is_headless = true;
     }
 
-    /// Returns the next input for the layers.
+    /// Returns the next input for the [layers](crate::extension) above the group.
     pub fn poll_extension(&mut self) -> Option<Extension> {
         self.engine.cx.outbox.pop_extension()
     }
 
-    /// Returns a read of the messages that the disk saved when it truncated committed entries. Poll it after the last
-    /// output, and serve it after all writes so far.
+    /// Returns a read of the *displaced* messages: those that were confirmed in a history that lost a merge, and that
+    /// the disk has saved so that they can be offered again. Poll it after the last output, and serve it after all
+    /// writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
         self.engine.layers.recovery.poll_read()
     }
 
-    /// Takes the result of such a read: see [`history::Salvage::handle_read`].
+    /// Takes the result of a read from [`poll_displaced`](Self::poll_displaced): see [`history::Salvage::handle_read`].
     pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Now) {
         self.step(now, |engine| engine.layers.recovery.handle_read(read, page, now.instant));
     }
 
     /// Takes the outcome of an [`Output::Execute`], and sends it to the peer that asked.
     pub fn handle_done(&mut self, from: PeerId, id: u64, done: Done, now: Now) {
+        // The response is cached, so that a repeat of the request gets it without running again.
         let response = self.engine.replies.give((from, id), requests::answer(done), now.instant);
         self.step(now, |engine| engine.respond(from, id, response));
     }
@@ -342,7 +412,9 @@ impl Group {
         (tag, content): (u16, &[u8]),
         now: Now,
     ) -> Result<MessageId, SayError> {
-        self.is_member().then_some(()).ok_or(Ended)?;
+        if !self.is_member() {
+            return Err(Ended.into());
+        }
         let timeline = &mut self.at(now).cx.timeline;
         let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
         let body = Body::Line(Line { name, sent_at: now.wall, text });
@@ -352,8 +424,8 @@ impl Group {
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it
     /// is committed, and shows nothing before.
     ///
-    /// The entry travels through the pools, with a session and a number. So the group confirms it exactly once, even if
-    /// members die, and it needs no retry.
+    /// Like a chat message, the entry has a unique id, and members keep it until it is confirmed. So the group confirms
+    /// it exactly once, even if members die, and it needs no retry.
     ///
     /// # Errors
     ///
@@ -363,8 +435,8 @@ impl Group {
         self.at(now).cx.timeline.say(author, &Body::Entry { kind, bytes }, now)
     }
 
-    /// Sends a text to one member in the name of a user, as [`say`](Self::say) does. The outcome follows as
-    /// [`Output::Delivered`].
+    /// Sends a private message to the person called `to`. As for [`say`](Self::say), `user` is this peer itself or a
+    /// user of its gateway. The outcome follows as [`Output::Delivered`].
     ///
     /// # Errors
     ///
@@ -392,8 +464,8 @@ impl Group {
         self.engine.direct.set_attended(is_attended);
     }
 
-    /// Hands over private messages to this member as [`Output::Direct`], like those to its users. Their senders then hear
-    /// nothing before [`handle_handed`](Self::handle_handed).
+    /// Hands over private messages to this member as [`Output::Direct`], like those to its users. Their senders then
+    /// hear nothing before [`handle_handed`](Self::handle_handed).
     pub fn defer_receipts(&mut self) {
         self.engine.direct.defer_receipts();
     }
@@ -404,30 +476,40 @@ impl Group {
         self.ask(id, Request::Rename { user, name }, now);
     }
 
-    /// Asks the leader to remove the member with this name for good, or who had it last. The answer follows as
+    /// Asks the leader to remove the member that has this name, or that had it last, for good. The answer follows as
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
-        // The leader checks this too. But a request is repeated, and the next leader may not know of earlier removals.
+        // A host that is cut off must not remove the majority of the fixed voters. The leader checks this too, but a
+        // request is repeated, and the next leader may not know of earlier removals.
         if self.voter_view().would_bar_majority(&name) {
-            return self.engine.cx.outbox.push(Output::Removed(id, Err(LeaderError::NoLeader.into())));
+            self.engine.cx.outbox.push(Output::Removed(id, Err(LeaderError::NoLeader.into())));
+            return;
         }
         self.ask(id, Request::Remove(name), now);
     }
 
-    /// Does the same for a peer that had `name`, whoever has it now. Returns false, and asks nobody, if the name means
-    /// somebody else and the leader is too old to take an id.
+    /// Like [`remove`](Self::remove), but for a certain peer that had `name`, whoever has that name now. Returns false,
+    /// and asks nobody, if the name means somebody else and the leader is too old to take an id.
     pub fn remove_peer(&mut self, id: u64, peer: PeerId, name: Name, now: Now) -> bool {
         let roster = self.engine.members.roster();
         let is_unambiguous = roster.is_some_and(|roster| roster.member_called(&name) == Ok(peer));
-        let may_ask = is_unambiguous || roster.is_none_or(|roster| !self.predates_identities(roster.leader()));
-        may_ask.then(|| self.remove(id, if is_unambiguous { name } else { Name::for_id(peer) }, now)).is_some()
+        if is_unambiguous {
+            self.remove(id, name, now);
+            return true;
+        }
+        // The name could remove the wrong member, so the request carries the id, written as a name.
+        if roster.is_some_and(|roster| self.predates_identities(roster.leader())) {
+            return false;
+        }
+        self.remove(id, Name::for_id(peer), now);
+        true
     }
 
     /// Like [`remove_peer`](Self::remove_peer), but names a voter by its id, because a namesake may join at any moment.
     #[doc(hidden)]
     pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) -> bool {
         let has_old_leader = self.leader().is_some_and(|leader| self.predates_identities(leader.id));
-        // For any other id, the leader may know no name to put on record.
+        // An old leader takes no id. And for an id that is not a voter's, the leader may know no name to put on record.
         if has_old_leader || !self.history().log().voters().contains(&peer) {
             return self.remove_peer(request, peer, name, now);
         }
@@ -472,7 +554,7 @@ impl Group {
         self.engine.drain();
     }
 
-    /// Asks the leader to admit a user of this peer's gateway. [`user_id`](crate::user_id) made its id.
+    /// Asks the leader to admit a user of this peer's gateway, whose id comes from [`user_id`](crate::user_id).
     /// [`Output::User`] follows. After a refusal, the caller may ask for the same id again.
     pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
         self.step(now, |engine| engine.users.admit(user, name, &mut engine.members, &mut engine.cx));
@@ -490,7 +572,9 @@ impl Group {
     /// There is a quorum, another peer leads, or the names are not exactly those of the missing voters.
     pub fn takeover(&mut self, lost: &[String], now: Now) -> Result<(), TakeoverError> {
         let engine = self.at(now);
-        takeover::take_over(lost, &engine.members, &mut engine.cx).map(|()| engine.settle())
+        takeover::take_over(lost, &engine.members, &mut engine.cx)?;
+        engine.settle();
+        Ok(())
     }
 
     /// Lets a spare take this member's seat among fixed voters, because the member is about to [leave](Self::leave).

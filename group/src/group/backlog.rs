@@ -1,7 +1,7 @@
 //! The messages and entries that a member has, but that the group has not confirmed yet.
 //!
-//! A message is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two laptops
-//! that chat while the other three are away collect a backlog, which this view lists and measures.
+//! A message is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two
+//! laptops that chat while the other three are away collect a backlog, which this view lists and measures.
 
 use history::MessageId;
 
@@ -23,8 +23,10 @@ impl Group {
 }
 
 impl Backlog<'_> {
-    /// Returns true if an entry no longer waits: it is confirmed, or was withheld when histories met.
+    /// Returns true if an entry no longer waits. Either it is confirmed, or it was withheld when two histories met, so
+    /// that an old write cannot land on top of newer ones.
     pub fn has_settled(self, id: MessageId) -> bool {
+        // A session is one author during one run. Its entries take effect in the order of their numbers.
         id.number < self.group.history().log().applied().next(id.session)
     }
 

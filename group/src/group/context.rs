@@ -1,4 +1,9 @@
-//! The context in which all parts above the history work.
+//! [`Context`], the three things that nearly every part of a member needs: the time, the history and the queue of
+//! outputs.
+//!
+//! The engine lends it to the parts as the argument `cx`. To put a proposal to the group, for example, a part reads
+//! `cx.now`, adds an entry through `cx.timeline`, and may report an error in `cx.outbox`. It is a struct apart from the
+//! engine, so that a part can change it while that part is itself borrowed from the engine.
 
 use super::now::Now;
 use super::outbox::Outbox;
@@ -8,14 +13,17 @@ use super::timeline::{Timeline, TimelineEvent};
 /// The present moment, the history, and the outputs.
 #[derive(Clone, Debug)]
 pub(super) struct Context {
-    /// The moment of the last input.
+    /// The moment of the last input. The group reads no clock, so this is the present for every part.
     pub(super) now: Now,
+    /// The unconfirmed messages and the replicated log, with what the application has been told of them.
     pub(super) timeline: Timeline,
+    /// The outputs that the driver has yet to take.
     pub(super) outbox: Outbox,
 }
 
 impl Context {
-    /// Emits the writes, reads and messages of the log. Returns true if there was one to write or to send.
+    /// Queues the log's writes, reads and messages as outputs. Returns true if there was anything to write or to send,
+    /// after which the log may have more.
     pub(super) fn flush_log(&mut self) -> bool {
         self.timeline.flush(&mut self.outbox, self.now.instant)
     }

@@ -8,17 +8,17 @@
 //! 4. Once a quorum has answered, the log has a *ballot*, its number for b's term. Then [`Layers`] takes the *lease*,
 //!    the leader's permission to work.
 //!
-//! A part owns its fields, and takes the lower parts that it needs as arguments. It never calls a higher part, but queues
-//! an event instead. [`Group`](super::Group) gives each input to the parts that it concerns, and then calls one of three
-//! methods, of which each includes the one before:
+//! A part owns its fields, and takes the lower parts that it needs as arguments. It never calls a higher part, but
+//! queues an event instead. [`Group`](super::Group) gives each input to the parts that it concerns, and then calls one
+//! of three methods, of which each includes the one before:
 //!
 //! - [`Engine::drain`] routes the queued events.
 //! - [`Engine::advance`] also updates the ballot and the lease.
 //! - [`Engine::settle`] also lets each part review its state, and moves a join or a departure on.
 //!
-//! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries requests
-//! to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`] tracks the
-//! application's own state. `docs/glossary.md` defines *fixed voters*, *seat*, *spare*, *guard* and *level*.
+//! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
+//! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
+//! tracks the application's own state. `docs/glossary.md` defines *fixed voters*, *seat*, *spare*, *guard* and *level*.
 
 mod receive;
 mod saved_state;
@@ -114,8 +114,8 @@ impl Engine {
             rhythm: Rhythm::default(),
         };
 
-        // The log may raise no ballot until the pre-vote has heard from a quorum. A ballot that a member raises while it
-        // is cut off would unseat the healthy leader later.
+        // The log may raise no ballot until the pre-vote has heard from a quorum. A ballot that a member raises while
+        // it is cut off would unseat the healthy leader later.
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         engine.apply_fixed_voters();
         // This closes the gate if the member was started with a number of voters that its log does not know.
@@ -133,8 +133,8 @@ impl Engine {
     /// Lets every part do the work that is due.
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
-        // A timer that is this late shows that the process was stopped or starved. The parts must hear of that first, or
-        // they would blame this member's own pause on its peers or its disk.
+        // A timer that is this late shows that the process was stopped or starved. The parts must hear of that first,
+        // or they would blame this member's own pause on its peers or its disk.
         let was_paused = self.poll_timeout().is_some_and(|due| due + self.layers.timeout / 2 < now);
         if was_paused {
             self.members.handle_resumed(now);

@@ -1,4 +1,8 @@
-//! Peers that said something in the name of another.
+//! Warns the operator of *forgers*: peers that have sent something in the name of another.
+//!
+//! The id of a message derives from its author's id, so every member can tell if c sends a message that claims to be
+//! Ben's. Other parts drop such a message, and report c here. A faulty peer may send thousands, so this module
+//! remembers whom it has warned of, and the log gets one line for each.
 
 use std::collections::BTreeSet;
 
@@ -14,13 +18,16 @@ pub(super) struct Forgers {
 }
 
 impl Forgers {
-    /// Warns of a peer, once while it is reachable.
+    /// Warns of a peer, unless that has happened since it became reachable.
     pub(super) fn report(&mut self, peer: PeerId, peers: &Peers) {
-        if self.known.insert(peer) {
+        let is_new = self.known.insert(peer);
+        if is_new {
             warn!(by = %peers.name_of(peer), "ignored what this member sent in the name of another");
         }
     }
 
+    /// Forgets a peer, so that the set never outgrows the reachable peers. If it forges again later, it is reported
+    /// again.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.known.remove(&peer);
     }

@@ -1,4 +1,22 @@
-//! Views of the group state machine for its driver and for tests. Nothing here changes anything.
+//! The methods of [`Group`] that show its state to the driver and to tests. Nothing here changes anything.
+//!
+//! When Ana asks who is here, who leads, or what was said yesterday, her member answers from its own state and asks
+//! nobody. So each answer is what this member knows, and a member that is cut off may know less than the others.
+//!
+//! - The *roster* is the leader's list of members and of *users*, who chat through a member's gateway. It can list a
+//!   member that is away at the moment. A *partner* is a member that is both listed and reachable.
+//! - The *register* records which peers were removed, and who had each name last.
+//! - A *line* is a chat message. It waits in the *backlog* until a quorum of voters has *confirmed* it, which gives it
+//!   its *index* in the log. Only the latest part of the log is in memory.
+//! - The *welcome* is the leader's answer to a newcomer, and brings the latest messages. The newcomer fetches the
+//!   earlier ones afterwards, so for a while its history has a *hole*.
+//!
+//! Three things say that a member leads, from the weakest to the strongest. Two members can both [believe
+//! so](Group::believes_to_lead). A [fence](Group::fence) needs a quorum, and lets a database refuse an earlier leader.
+//! A [lease](Group::lease) is the permission to work, and expires unless a quorum keeps renewing it.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
 
 use election::{Epoch, Rank};
 use history::{Ballot, History, Index, MessageId};
@@ -19,13 +37,12 @@ use crate::reply::Page;
 use crate::roster::{Roster, UserId};
 use crate::text;
 use crate::timestamp::Timestamp;
-use std::collections::BTreeMap;
-use std::time::Instant;
 
-/// The places of the backlog that texts leave free while they can wait.
+/// The slots of the backlog that chat messages leave free while they can wait. Without them, a long paste would keep
+/// the backlog full, and every entry, proposal and vote would fail meanwhile.
 const RESERVED_LINES: u64 = 64;
 
-/// A member as the roster lists it, here or not.
+/// A member as the roster lists it, whether or not it is here.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Listed<'a> {
     /// Its rank in elections.
@@ -34,20 +51,20 @@ pub struct Listed<'a> {
     pub name: &'a Name,
     /// The address at which others dial it.
     pub address: &'a Address,
-    /// Its run, to which its users belong.
+    /// The lifetime of its process that the leader has admitted. Its users belong to that one, and end with it.
     pub incarnation: Incarnation,
 }
 
 /// The sizes of what the group state machine keeps. Each has a bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sizes {
-    /// The kept lines, in bytes with overhead.
+    /// The unconfirmed messages that are kept, in bytes with overhead.
     pub line_bytes: usize,
-    /// The sessions with known lines.
+    /// The sessions with known messages. A session identifies one author during one run of its program.
     pub sessions: usize,
     /// The entries that the log has accepted and does not know to be decided, in bytes with overhead.
     pub undecided_bytes: usize,
-    /// The sessions in the exactly-once table.
+    /// The sessions in the deduplication table, which makes a message that is in the log twice count once.
     pub applied: usize,
     /// The private messages on their way.
     pub privates: usize,
@@ -66,32 +83,33 @@ pub struct Sizes {
 impl Group {
     // This peer.
 
-    /// Returns this peer, as its hello describes it.
+    /// Returns this peer, as it describes itself to others.
     pub fn me(&self) -> &PeerInfo {
         self.engine.members.me()
     }
 
-    /// Returns its name. It is not the one that it asked for if two groups met that both had that name.
+    /// Returns this peer's name. It is not the one that it asked for if two groups met that both had that name.
     pub fn name(&self) -> &Name {
         self.engine.members.name()
     }
 
-    /// Returns true if the group has admitted it, and it has not left.
+    /// Returns true if the group has admitted this peer, and it has not left.
     pub fn is_member(&self) -> bool {
         self.engine.membership.is_member()
     }
 
-    /// Returns true if it was asked to leave, and waits until the others can go on without it.
+    /// Returns true if this member was asked to leave, and waits until the others can go on without it.
     pub fn is_leaving(&self) -> bool {
         self.engine.membership.is_leaving()
     }
 
-    /// Returns true if it believes that it leads.
+    /// Returns true if this member has won the election, as far as it knows. During a partition, another may believe
+    /// the same.
     pub fn believes_to_lead(&self) -> bool {
         self.engine.members.election().is_leader()
     }
 
-    /// Returns its own rank in elections, once the group has admitted it.
+    /// Returns this peer's rank in elections, once the group has admitted it.
     pub fn rank(&self) -> Option<Rank<PeerId>> {
         self.engine.members.election().rank()
     }
@@ -103,12 +121,12 @@ impl Group {
         self.engine.members.leader()
     }
 
-    /// Returns the greatest epoch known.
+    /// Returns the greatest epoch known. The epoch numbers the leaders' terms.
     pub fn epoch(&self) -> u64 {
         self.engine.members.election().epoch().map_or(0, |epoch| epoch.counter)
     }
 
-    /// Returns the newest epoch that it has heard of. It has to remember that epoch if it comes back.
+    /// Returns the newest epoch that this peer has heard of, which its disk must keep for the next start.
     pub fn newest_epoch(&self) -> Option<Epoch<PeerId>> {
         self.engine.members.election().last_epoch()
     }
@@ -118,12 +136,12 @@ impl Group {
         self.engine.members.list(self.leader().map(|leader| leader.id))
     }
 
-    /// Returns the version of its roster: the epoch, and the number of that leader's changes.
+    /// Returns the version of this peer's roster: the epoch, and the number of that leader's changes.
     pub fn roster_version(&self) -> Option<(Epoch<PeerId>, u64)> {
         self.engine.members.version().map(|version| (version.epoch, version.version))
     }
 
-    /// Returns the members in its roster, by id.
+    /// Returns the members in the roster, sorted by id.
     pub fn roster(&self) -> impl Iterator<Item = Listed<'_>> {
         let members = self.engine.members.roster().into_iter().flat_map(Roster::members);
         members.map(|(peer, home)| {
@@ -132,23 +150,24 @@ impl Group {
         })
     }
 
-    /// Returns the users of gateways in its roster, by id: the id, the name and the home of each.
+    /// Returns the users of gateways in the roster, sorted by id: the id and name of each, and the member that it chats
+    /// through.
     pub fn roster_users(&self) -> impl Iterator<Item = (PeerId, &Name, PeerId)> {
         let users = self.engine.members.roster().into_iter().flat_map(Roster::everybody);
         users.filter(|(id, _)| !id.is_member()).map(|(id, user)| (id.user, &user.name, id.home))
     }
 
-    /// Returns the register of the group, as far as this peer knows.
+    /// Returns the group's record of removed peers and of the last holder of each name, as far as this peer knows.
     pub fn register(&self) -> &Register {
         self.engine.members.known_register()
     }
 
-    /// Returns the peers that it can reach, by id.
+    /// Returns the peers that this one can reach, members or not, sorted by id.
     pub fn reachable(&self) -> impl Iterator<Item = PeerId> {
         self.engine.members.peers().reachable()
     }
 
-    /// Returns the partners: the members that this peer can reach, by id.
+    /// Returns the partners, which are the members that this peer can reach, sorted by id.
     pub fn partners(&self) -> Vec<PeerId> {
         self.engine.members.partners().iter().copied().collect()
     }
@@ -161,8 +180,12 @@ impl Group {
     /// Returns the name of a user of this peer: its own, or one of its gateway, once the group has admitted it. Nobody
     /// has a name while this peer is no member.
     pub fn user_name(&self, user: PeerId) -> Option<&Name> {
-        let name = self.engine.members.name_of(UserId { home: self.me().id, user });
-        name.filter(|_| self.is_member())
+        // Sending a message needs a name. Without this check, a member that has just left would accept one that nobody
+        // gets.
+        if !self.is_member() {
+            return None;
+        }
+        self.engine.members.name_of(UserId { home: self.me().id, user })
     }
 
     /// Returns the users of this peer's gateway by id, those that wait for admission included.
@@ -183,28 +206,30 @@ impl Group {
 
     // The history.
 
-    /// Returns true while the disk may have displaced lines that the group can still confirm.
+    /// Returns true while the disk may have messages from a history that lost a merge, which the group can still
+    /// confirm.
     pub fn is_salvaging(&self) -> bool {
         self.engine.layers.recovery.is_salvaging()
     }
 
-    /// Returns the last index up to which this run got a snapshot instead of the entries.
+    /// Returns the last index up to which this member, since its start, has got a snapshot instead of the entries.
     pub fn missed_through(&self) -> Option<Index> {
         self.engine.cx.timeline.missed_through()
     }
 
-    /// Returns its history: the lines said, and the log of the confirmed ones.
+    /// Returns this member's history: the unconfirmed messages, and the log of the confirmed ones.
     pub fn history(&self) -> &History<PeerId> {
         self.engine.cx.timeline.history()
     }
 
-    /// Returns the number of confirmed places in the history, as far as this peer knows.
+    /// Returns the number of confirmed entries in the history, as far as this peer knows.
     pub fn confirmed(&self) -> u64 {
         self.history().log().decided()
     }
 
-    /// Returns true if a line or an entry is confirmed, even if this peer got a snapshot instead of it.
+    /// Returns true if a message or an entry is confirmed, even if this peer got a snapshot instead of it.
     pub fn has_confirmed(&self, id: MessageId) -> bool {
+        // An entry also stops waiting if it was withheld when two histories met, but then it has had no effect.
         self.backlog().has_settled(id) && self.history().withholding().fate(id).is_none()
     }
 
@@ -213,19 +238,20 @@ impl Group {
         self.has_confirmed(id) || self.history().pool().line(id).is_some()
     }
 
-    /// Returns the number of lines that wait here for confirmation.
+    /// Returns the number of messages that wait here for confirmation.
     pub fn unconfirmed(&self) -> usize {
         self.history().pool().len()
     }
 
-    /// Returns true if the backlog of unconfirmed lines has room for another text. The last places are for entries,
+    /// Returns true if the backlog of unconfirmed messages has room for another text. The last slots are for entries,
     /// proposals and votes, whose callers don't wait for room.
     pub fn has_room(&self) -> bool {
+        // With a quorum, a small window paces the sender. Without one nothing is confirmed, so chat gets far more room.
         let (lines, bytes) = if self.has_quorum() { self.history().window() } else { self.history().room() };
         lines > RESERVED_LINES && bytes > text::MAX_TEXT_BYTES
     }
 
-    /// Returns the number of lines that came again, and that it ignored.
+    /// Returns the number of messages that this peer has ignored, because it already had them.
     pub fn duplicates(&self) -> u64 {
         self.history().pool().counts().duplicates
     }
@@ -235,15 +261,20 @@ impl Group {
         self.history().log().voters().len()
     }
 
-    /// Returns true if lines can be confirmed.
+    /// Returns true if enough voters are there to confirm messages.
     pub fn has_quorum(&self) -> bool {
         self.engine.cx.timeline.has_quorum()
     }
 
-    /// Returns the ballot of this leader, the fence for its actions. `None`: this peer does not lead, or has no quorum.
+    /// Returns this leader's ballot, which is the fencing token for its actions. It is `None` if this peer does not
+    /// lead, or has no quorum.
     pub fn fence(&self) -> Option<Ballot<PeerId>> {
         let Engine { cx, members, .. } = &self.engine;
-        cx.timeline.fence(members.meets_strangers()).filter(|_| self.leader().is_some_and(|leader| leader.me))
+        if !self.leader()?.me {
+            return None;
+        }
+        // A reachable peer that is about to join may have seen a greater ballot, so the log gives it time to say so.
+        cx.timeline.fence(members.meets_strangers())
     }
 
     /// Returns the lease, if this member holds it at the moment `now`.
@@ -269,7 +300,7 @@ impl Group {
         missing.map(|voter| self.engine.members.peers().name_of(voter)).collect()
     }
 
-    /// Returns true if the log still lacks lines that the leader's welcome brought.
+    /// Returns true if the log still lacks messages that the leader's welcome brought.
     pub fn is_catching_up(&self) -> bool {
         self.lookup().is_catching_up()
     }
@@ -281,11 +312,12 @@ impl Group {
             return self.lookup().hole();
         }
         let log = self.history().log();
+        // A member that has fallen behind its leader lacks everything after its own last confirmed index.
         let has_backlog = self.engine.layers.lag.has_backlog(log, now);
-        has_backlog.then_some(Hole { start: log.decided() + 1, end: None })
+        if has_backlog { Some(Hole { start: log.decided() + 1, end: None }) } else { None }
     }
 
-    /// Returns true if the history has a hole before the lines of the welcome, and a member in reach can fill it.
+    /// Returns true if the history has a hole before the messages of the welcome, and a member in reach can fill it.
     #[doc(hidden)]
     pub fn is_filling_hole(&self) -> bool {
         let lookup = self.lookup();
@@ -296,7 +328,7 @@ impl Group {
         self.has_quorum() || self.engine.members.partners().iter().any(|peer| lookup.may_teach(*peer))
     }
 
-    /// Looks up lines in memory, where a member without a disk has the last 100,000 entries by default.
+    /// Looks up messages in memory, where a member without a disk has the last 100,000 entries by default.
     ///
     /// # Errors
     ///
@@ -305,19 +337,19 @@ impl Group {
         self.lookup().lines(query)
     }
 
-    /// Returns the first place in memory, and the part of a page from there on. A member with a disk has the last lines
-    /// there. For a search, use [`searchable`](Self::searchable).
+    /// Returns the first index in memory, and the part of a page from there on. A member with a disk has only the last
+    /// messages in memory. For a search, use [`searchable`](Self::searchable).
     pub fn lines_in_memory(&self, query: &HistoryQuery) -> (u64, Page) {
         self.lookup().lines_in_memory(query)
     }
 
-    /// Returns the first place in memory, and the last lines there before a place.
+    /// Returns the first index in memory, and the last messages in memory before an index, at most `most` of them.
     pub fn lines_before(&self, before: Index, most: usize) -> (u64, Page) {
         (self.history().log().first_in_memory(), self.lookup().lines_before(before, most))
     }
 
-    /// Returns the first index in memory from `from` on whose message was sent at or after a time, or else the first that is
-    /// not confirmed.
+    /// Returns the first index in memory from `from` on whose message was sent at or after a time, or else the first
+    /// that is not confirmed.
     pub fn first_sent_since(&self, time: Timestamp, from: Index) -> Index {
         self.lookup().first_sent_since(time, from)
     }
@@ -327,21 +359,23 @@ impl Group {
         self.lookup().find(id, usize::MAX).map(|(line, _)| line)
     }
 
-    /// Does the same, but looks at only the last `batches` of confirmed messages. Also returns true if a user wrote it.
+    /// Like [`find`](Self::find), but looks at only the last `batches` of confirmed messages. Also returns true if a
+    /// user wrote the message.
     pub fn find_recent(&self, id: MessageId, batches: usize) -> Option<(crate::reply::Line, bool)> {
         self.lookup().find(id, batches)
     }
 
-    /// Returns programs' own entries from a place on, at most this many.
+    /// Returns programs' own entries from an index on, at most `most` of them.
     ///
     /// # Errors
     ///
-    /// The place is no longer in memory. The error is the first place that is.
+    /// The index is no longer in memory. The error is the first index that is.
     pub fn entries(&self, from: Index, most: usize) -> Result<Vec<event::Entry>, u64> {
         self.lookup().entries(from, most)
     }
 
-    /// Returns the first place in memory, and programs' own entries from there on. For a member with a disk.
+    /// Returns the first index in memory, and programs' own entries from there on. A member with a disk reads the
+    /// earlier ones from that.
     pub fn entries_in_memory(&self, from: Index, most: usize) -> (u64, Vec<event::Entry>) {
         self.lookup().entries_in_memory(from, most)
     }
@@ -351,7 +385,7 @@ impl Group {
         self.lookup().searchable()
     }
 
-    /// Does the same for pages of the messages that a filter picks.
+    /// Like [`searchable`](Self::searchable), but for pages of the messages that a filter picks.
     pub fn select(&self, filter: TextFilter) -> Selection {
         self.lookup().select(filter)
     }
@@ -377,12 +411,14 @@ impl Group {
         self.engine.cx.timeline.lookup()
     }
 
-    // Its memory.
+    // The use of memory.
 
-    /// Returns the sizes of what it keeps.
+    /// Returns the sizes of what this member keeps in memory.
     pub fn sizes(&self) -> Sizes {
         let Engine { cx, requests, replies, direct, voting, .. } = &self.engine;
-        let (pool, log, (privates, shown)) = (self.history().pool(), self.history().log(), direct.len());
+        let pool = self.history().pool();
+        let log = self.history().log();
+        let (privates, shown) = direct.len();
         Sizes {
             line_bytes: pool.weight(),
             sessions: pool.sessions(),

@@ -1,4 +1,17 @@
-//! What a member knows about damaged, outdated and diverged copies of the log.
+//! The methods of [`Group`] that report which members' copies of the log cannot be trusted.
+//!
+//! A member with a bad disk may go on running, and nobody would notice until its copy is needed. So members tell each
+//! other of their troubles, and `folkmoot doctor` on host a can name a problem on host c. A member's copy can be:
+//!
+//! - *damaged*: the member has found corrupt data on its disk;
+//! - *in doubt*: the disk looks whole but may have lost votes, for example because it was reverted to an old copy;
+//! - *diverged*: two members have confirmed different entries at the same index, which Paxos rules out on sound disks.
+//!
+//! A *stranded* message is on a member's disk but no longer in the history, as can happen after two histories have
+//! merged. No new host can fetch it, so the operator should know of it before retiring that member.
+//!
+//! An *observer* is a member that never votes, such as a laptop. The others report neither its damage nor its stranded
+//! messages, because the group does not depend on its disk.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +24,17 @@ use super::{Group, Now};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Defects {
-    /// Those that have found damage on their disks.
+    /// The members that have found damage on their disks.
     pub damaged: Vec<PeerId>,
     /// The voters whose disks may have lost votes.
     pub in_doubt: Vec<PeerId>,
-    /// The pairs that have confirmed different entries. A member stands twice if it does not know the other.
+    /// The pairs that have confirmed different entries. A member is paired with itself if it does not know the other.
     pub diverged: BTreeSet<[PeerId; 2]>,
 }
 
 impl Group {
-    /// Notes damage on a disk that still takes writes. [`Duty::Quarantine`](crate::service::Duty::Quarantine) follows once
-    /// the quorum no longer needs this member.
+    /// Notes damage on a disk that still takes writes. [`Duty::Quarantine`](crate::service::Duty::Quarantine) follows
+    /// once the quorum no longer needs this member.
     pub fn handle_damage(&mut self, what: String, now: Now) {
         self.step(now, |engine| engine.layers.checkup.integrity.damage = Some(what));
     }
@@ -31,7 +44,8 @@ impl Group {
         self.engine.layers.checkup.own.stranded = count;
     }
 
-    /// Returns the members that have such messages, with their counts. Other people's laptops are left out.
+    /// Returns the members that have messages on their disks but not in their logs, with the number of those. Observers
+    /// other than this member are left out.
     pub fn stranded(&self) -> impl Iterator<Item = (PeerId, u64)> {
         let checkup = &self.engine.layers.checkup;
         let others = checkup.reports.iter().filter(|(peer, _)| !self.is_observer(*peer));
@@ -39,7 +53,8 @@ impl Group {
         all.map(|(peer, vitals)| (peer, vitals.stranded)).filter(|(_, count)| *count > 0)
     }
 
-    /// Makes a leader take a fencing token above one that restored state has recorded.
+    /// Makes a leader take a fencing token above one that restored state has recorded. Whatever has seen that token
+    /// would refuse work under a lower one.
     pub fn outbid(&mut self, token: Ballot<PeerId>, now: Now) {
         self.step_history(now, |history| history.log_mut().outbid(token, now.instant));
     }
@@ -51,25 +66,26 @@ impl Group {
 
     /// Returns true if this member has confirmed other entries than its leader. It then serves no reads.
     pub fn has_diverged(&self) -> bool {
-        let reports = &self.engine.layers.checkup.reports;
-        self.engine
-            .members
-            .election()
-            .leader()
-            .is_some_and(|leader| reports.has_diverged_from(leader, self.history().log()))
+        let Some(leader) = self.engine.members.election().leader() else { return false };
+        self.engine.layers.checkup.reports.has_diverged_from(leader, self.history().log())
     }
 
     /// Returns what is wrong with the members' copies of the log. Members before version 0.1.3 report nothing.
     pub fn defects(&self) -> Defects {
         let log = self.history().log();
         let me = log.me();
+        // Both members of a pair may report it. Sorting the two makes that one entry.
         let pair = |one: PeerId, other: PeerId| [one.min(other), one.max(other)];
         let mut defects = Defects::default();
-        defects.damaged.extend(self.damage().map(|_| me));
+        if self.damage().is_some() {
+            defects.damaged.push(me);
+        }
         defects.in_doubt.extend(log.doubted().filter(|peer| log.voters().contains(peer)));
         defects.diverged.extend(log.diverged().map(|other| pair(me, other)));
         for (peer, theirs) in self.engine.layers.checkup.reports.iter() {
-            defects.damaged.extend((theirs.is_damaged && !self.is_observer(peer)).then_some(peer));
+            if theirs.is_damaged && !self.is_observer(peer) {
+                defects.damaged.push(peer);
+            }
             defects.diverged.extend(theirs.diverged.iter().map(|other| pair(peer, *other)));
         }
         defects

@@ -1,4 +1,14 @@
-//! The outputs on their way to the driver.
+//! Queues the outputs of all parts until the driver takes them.
+//!
+//! The group does no I/O. When a part wants to send Ben a message or show Ana an event, it puts an [`Output`] here, and
+//! the driver gets it from `Group::poll_output`. There is one queue for all parts, so the driver sees outputs in the
+//! order in which they were made.
+//!
+//! The outbox also keeps one promise for all parts: the application gets *events* only between its admission and the
+//! end of its membership. A part can therefore emit one without checking.
+//!
+//! A second queue holds the inputs for the *layers* above the group, such as rooms and replies: see
+//! [`crate::extension`].
 
 use std::collections::VecDeque;
 
@@ -18,9 +28,10 @@ pub(super) struct Outbox {
     outputs: VecDeque<Output>,
     /// True while the application knows that this peer is a member.
     is_member: bool,
-    /// The inputs for the layers above, if the driver runs any.
+    /// The inputs for the layers above. It is `None` if the driver runs none, because nobody would empty the queue.
     extensions: Option<VecDeque<Extension>>,
-    /// True if the driver has asked for a program's entries in batches.
+    /// True if the driver has asked for a program's entries in batches. One that has not may read each `News` as a
+    /// single event, and would miss a batch.
     batches_entries: bool,
 }
 
@@ -31,7 +42,7 @@ impl Outbox {
         self.push(Output::Admitted(members));
     }
 
-    /// Reports the end of the membership. No event follows.
+    /// Reports the end of the membership with the output `how`. No event follows.
     pub(super) fn end(&mut self, how: Output) {
         self.is_member = false;
         self.push(how);
@@ -41,12 +52,12 @@ impl Outbox {
         self.outputs.push_back(output);
     }
 
-    /// Adds an event for the application. Drops it while this peer is no member.
+    /// Adds an event for the application, or drops it while this peer is not a member.
     pub(super) fn emit(&mut self, event: Event) {
         self.emit_all(event.into());
     }
 
-    /// Adds events for the application. Drops them while this peer is no member.
+    /// Adds events for the application, or drops them while this peer is not a member.
     pub(super) fn emit_all(&mut self, news: News) {
         if self.is_member {
             self.push(Output::News(news));
@@ -72,7 +83,7 @@ impl Outbox {
         self.multicast(vec![to], message);
     }
 
-    /// Adds one message to several peers. Does nothing if there are none.
+    /// Adds one message for several peers, which the driver encodes only once. Does nothing if there are none.
     pub(super) fn multicast(&mut self, to: Vec<PeerId>, message: Message) {
         if !to.is_empty() {
             self.push(Output::Send(to, message.into()));
@@ -87,13 +98,15 @@ impl Outbox {
         self.extensions.is_some()
     }
 
+    /// Adds an input for the layers, or drops it if the driver runs none.
     pub(super) fn extend(&mut self, extension: Extension) {
         if let Some(extensions) = &mut self.extensions {
             extensions.push_back(extension);
         }
     }
 
-    /// Passes an entry to the layers if it is an annotation, which concerns the next entry of its session.
+    /// Passes an entry to the layers if it is an *annotation*, such as the note that a message is a reply. An author
+    /// sends that just before the message, so it concerns the entry with the next number.
     pub(super) fn annotate(&mut self, id: MessageId, body: &[u8]) {
         if let Some((tag, content)) = extension::annotation(body) {
             let message = MessageId { number: id.number.saturating_add(1), ..id };

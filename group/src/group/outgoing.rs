@@ -1,4 +1,9 @@
-//! A message on its way out.
+//! [`Outgoing`], a message to other members as the driver sees it.
+//!
+//! The messages between members are private to this crate, but the driver has to send them. So `Output::Send` wraps
+//! each in this type, which shows only what a driver or a simulator needs: the bytes, the priority, and a few facts
+//! about the content. For example, a heartbeat must not wait behind a long queue of chat, and [`Outgoing::class`] tells
+//! the driver so.
 
 use std::fmt;
 
@@ -13,12 +18,12 @@ use crate::message::Message;
 pub struct Outgoing(Box<Message>);
 
 impl Outgoing {
-    /// Returns its class, which decides which messages it overtakes.
+    /// Returns the class of the message, which decides which other messages it overtakes.
     pub fn class(&self) -> Class {
         self.0.class()
     }
 
-    /// Returns its bytes, as [`Group::handle_frames`](super::Group::handle_frames) takes them.
+    /// Returns the bytes of the message, as [`Group::handle_frames`](super::Group::handle_frames) takes them.
     ///
     /// # Errors
     ///
@@ -27,7 +32,7 @@ impl Outgoing {
         self.0.to_frame()
     }
 
-    /// Returns the log's message that it carries, if it is one.
+    /// Returns the message of the replicated log that this is, if it is one.
     pub fn log(&self) -> Option<&history::LogMessage<PeerId>> {
         match &*self.0 {
             Message::Log(message) => Some(message),
@@ -43,8 +48,10 @@ impl Outgoing {
         }
     }
 
-    /// Returns true if it may carry what users have written, or must keep its order with messages that do. A welcome
-    /// does not count, because it brings the removals along.
+    /// Returns true if the message may carry what users have written, or must keep its order with messages that do.
+    ///
+    /// Such a message is held back until its receiver knows of every removal, or the receiver could pass the content on
+    /// to a removed peer. The leader's welcome to a newcomer does not count, because it brings the removals along.
     #[doc(hidden)]
     pub fn is_content(&self) -> bool {
         matches!(

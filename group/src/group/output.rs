@@ -1,4 +1,13 @@
-//! Outputs of the group state machine.
+//! [`Output`], everything that a [`Group`](super::Group) asks its driver to do or tells it.
+//!
+//! The group does no I/O and never waits. So a command returns at once, and its result comes later as an output. When
+//! Ana asks for the members, her driver calls `request_members` with a number of its choice, say 7. It then gets an
+//! [`Output::Send`] with the question to the leader, and once the answer is in, an [`Output::Members`] with the same 7.
+//! In every variant, a leading `u64` is such a number.
+//!
+//! Other outputs ask for work on the disk or in the application, and name the method that takes the result. A *user*
+//! chats through this member's *gateway* without being a member, and a *program* is the application that embeds the
+//! member.
 
 use std::ops::Range;
 
@@ -29,14 +38,14 @@ pub enum Output {
         peer: PeerId,
         /// The address at which it listens.
         address: Address,
-        /// True if this peer dials at once, and does not leave it to the other.
+        /// True if this peer dials at once, instead of leaving it to the other.
         eager: bool,
     },
-    /// The admission of this peer, with all members.
+    /// The group has admitted this peer, and has these members. Events follow from here on.
     Admitted(Vec<Member>),
-    /// The leader's reason for refusing the name.
+    /// The leader has refused this peer's name for this reason, which ends the attempt to join.
     Refused(NameRefusal),
-    /// The end of a vain attempt to join, with the last error of each address.
+    /// This peer has given up joining. Each address comes with its last error.
     NotJoined(Vec<(Address, Option<DialError>)>),
     /// The outcome of a private message: true if it was delivered.
     Delivered(MessageId, bool),
@@ -44,9 +53,10 @@ pub enum Output {
     Write(Write<PeerId>),
     /// A read from the disk. Give its result to [`Group::handle_read`](super::Group::handle_read). Only with a disk.
     Read(Read<PeerId>),
-    /// Lines to keep on the disk until they are confirmed. Nobody waits for that. Only with a disk.
+    /// Messages to keep on the disk until they are confirmed. Nobody waits for that write. Only with a disk.
     Keep(Batch),
-    /// The numbers of a session's lines that the disk need not keep any longer. Only with a disk.
+    /// Messages from [`Keep`](Self::Keep) that the disk may drop, by their author's session and their numbers. Only
+    /// with a disk.
     Forget(Session, Range<u64>),
     /// The answer to a request for the members.
     Members(u64, Result<Members, LeaderError>),
@@ -54,10 +64,10 @@ pub enum Output {
     User(PeerId, Result<Name, UserRefusal>),
     /// The outcome of a user's request for another name.
     Renamed(u64, Result<(), UserRefusal>),
-    /// A private line for a user of this peer's gateway. Give its outcome to
+    /// A private message for a user of this peer's gateway. Give its outcome to
     /// [`Group::handle_handed`](super::Group::handle_handed).
     Direct(Direct),
-    /// The end of a departure: say goodbye, and wait for nothing more.
+    /// This peer has left the group. The driver says goodbye on its links, and waits for nothing more.
     Depart,
     /// The end of this peer's membership, because somebody removed it.
     Expelled,
@@ -79,12 +89,12 @@ pub enum Output {
     Voted(u64, Result<ProposalState, VoteError>),
 }
 
-/// A private line for a user of this peer's gateway.
+/// A private message for a user of this peer's gateway.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Direct {
-    /// The user.
+    /// The recipient.
     pub user: PeerId,
-    /// The line.
+    /// The message.
     pub private: Private,
     /// The peer that waits for the acknowledgement.
     pub sender: PeerId,
@@ -102,6 +112,6 @@ pub struct Task {
     pub name: String,
     /// The bytes that go with it.
     pub bytes: Bytes,
-    /// The ballot under which this peer leads.
+    /// The ballot under which this peer leads, which serves as the fencing token for the work.
     pub ballot: Ballot<PeerId>,
 }

@@ -1,7 +1,12 @@
 //! What a member knows about the peers that it reaches: what their versions lack, and what they may be sent.
 //!
-//! Groups upgrade one member at a time, so a layer checks here before it relies on a peer. For example, a member of version
-//! 0.1.3 drops a question about its disk, so `doctor` calls [`PeerView::predates_inquiries`] and does not wait for an answer.
+//! Groups upgrade one member at a time, so code above the group checks here before it relies on a peer. For example, a
+//! member of version 0.1.3 drops a question about its disk, so `doctor` calls [`PeerView::predates_inquiries`] and does
+//! not wait for an answer. Each peer lists its features in its *hello*, the first message of a contact.
+//!
+//! Removals spread one member at a time too. If Ana has removed Ben's laptop and host c has missed that, c would pass
+//! her later messages on to the laptop. So c gets none until it is *cleared*, by showing that it knows of the removal
+//! (decision 18 in `docs/decisions`).
 
 use std::time::{Duration, Instant};
 
@@ -30,7 +35,8 @@ impl PeerView<'_> {
         self.group.lacks(peer, LASTING_RECORDS)
     }
 
-    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its disk.
+    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its
+    /// disk.
     pub fn predates_inquiries(self, peer: PeerId) -> bool {
         self.group.lacks(peer, INQUIRIES)
     }
@@ -40,14 +46,15 @@ impl PeerView<'_> {
         self.group.lacks(peer, CLOCK_INQUIRIES)
     }
 
-    /// Returns true for a reachable peer that takes over only if it is told so directly. Those are the versions before
-    /// 0.1.4, and with fixed voters that one too.
+    /// Returns true for a reachable peer that cannot be asked by another member to go on without lost voters, and must
+    /// be given that command directly. Those are the versions before 0.1.4, and with fixed voters 0.1.4 too.
     pub fn predates_takeover_requests(self, peer: PeerId) -> bool {
         let feature = if self.group.charter().is_some() { FIXED_TAKEOVERS } else { TAKEOVER_REQUESTS };
         self.group.lacks(peer, feature)
     }
 
-    /// Returns true if the roster has a reachable peer's present run, and not only one from before its restart.
+    /// Returns true if the leader's roster has a reachable peer's present process, and not only one from before its
+    /// restart.
     pub fn is_admitted(self, peer: PeerId) -> bool {
         self.group.engine.members.lists_run_of(peer)
     }
@@ -57,24 +64,21 @@ impl PeerView<'_> {
         self.group.engine.layers.versions.supports(peer, OBSERVER)
     }
 
-    /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown that
-    /// it knows of every removal that this member knows of.
+    /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown
+    /// that it knows of every removal that this member knows of.
     pub fn is_cleared(self, peer: PeerId) -> bool {
         self.group.engine.membership.is_cleared(peer, &self.group.engine.members)
     }
 
-    /// Returns the partners that are not known to be removed. Nobody passes a cast on, so they need not be cleared.
+    /// Returns the reachable members that are not known to be removed. They get *casts*, a program's broadcasts that
+    /// bypass the history. Nobody passes a cast on, so its receivers need not be [cleared](Self::is_cleared).
     pub fn cast_receivers(self) -> impl Iterator<Item = PeerId> {
-        self.group
-            .engine
-            .members
-            .partners()
-            .iter()
-            .copied()
-            .filter(|peer| !self.group.register().is_surely_barred(*peer))
+        let partners = self.group.engine.members.partners().iter().copied();
+        partners.filter(|peer| !self.group.register().is_surely_barred(*peer))
     }
 
-    /// Returns the peers that this one has reached for less than `time`, and the members that it still expects to reach.
+    /// Returns the peers whose greetings may still be on their way: those that this one has reached for less than
+    /// `time`, and the members that it still expects to reach.
     pub fn arrivals(self, time: Duration, now: Instant) -> impl Iterator<Item = PeerId> {
         let members = &self.group.engine.members;
         let listed = members.roster().into_iter().flat_map(|roster| roster.members().map(|(peer, _)| peer));

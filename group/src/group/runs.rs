@@ -1,4 +1,21 @@
-//! The claims and the record of jobs that run once. Only a group with fixed voters can hold their entries.
+//! The methods of [`Group`] for jobs that run at most once, however many hosts try.
+//!
+//! Suppose that cron starts the nightly backup on a, b and c, each with the *key* `backup-2026-12-30`:
+//!
+//! 1. Each host puts a *claim* for that key into the log, with [`Group::claim_named`].
+//! 2. The first claim in the log wins. Every member reads the same log, so [`Group::run`] names the same winner
+//!    everywhere.
+//! 3. The winner records that it knows of its win ([`Group::begin_run`]), runs the job, and records the outcome
+//!    ([`Group::end_run`]). The claim alone does not show that the job began, because a claim that has timed out can
+//!    still be confirmed, ahead of its withdrawal.
+//!
+//! A claim holds only a hash of the key, so a *label* with its text follows. The form of a claim depends on the group's
+//! *level*, the version of its rules. From level 2 on, a claim carries the time on the voters' clocks, so that no
+//! single wrong clock can expire keys. From level 3 on, it also names the key's *family*, all keys that differ only in
+//! their digits.
+//!
+//! This file only appends entries and reads the result. The rules are in `crate::service::once`. Only a group with
+//! fixed voters can hold these entries.
 
 use history::{Author, MessageId};
 
@@ -19,7 +36,8 @@ impl Group {
         self.put(Step::Claim { key, runner: self.name().clone(), at: now.wall }.to_body(), now)
     }
 
-    /// Like [`claim`](Self::claim), at level 2. Only such claims let old keys expire there.
+    /// Like [`claim`](Self::claim), for a group at level 2 or above, with the time on the voters' clocks. Only such
+    /// claims let old keys expire there.
     ///
     /// # Errors
     ///
@@ -37,7 +55,7 @@ impl Group {
         self.put(Step::Begin { key, claim }.to_body(), now)
     }
 
-    /// Returns the used part of the limit on new keys within an hour. At 1, further keys are refused.
+    /// Returns how much of the limit on new keys within an hour is used, as a fraction. At 1, further keys are refused.
     pub fn run_key_usage(&self, now: Now) -> f64 {
         self.engine.voting.fold().run_key_usage(now.wall)
     }
@@ -77,12 +95,13 @@ impl Group {
                 self.put(Step::FamilyClaim { key, runner, at: now.wall, time, family: name.family() }.to_body(), now)
             }
         }?;
-        // The claim stands even if its text finds no room.
+        // A label decides nothing, so the claim stands even if the backlog has no room for its label.
         let _ = self.label_run(name, claim, now);
         Ok(claim)
     }
 
-    /// Records the text of a claim's key, and that this process of the member will report the end of its run.
+    /// Records the text of a claim's key, and that this process of the member will report the end of its run. A member
+    /// that has restarted during the run calls this again, or the run would count as lost.
     ///
     /// # Errors
     ///
@@ -118,14 +137,17 @@ impl Group {
         let mut run = fold.run(key)?.clone();
         let reporter = fold.labels().reporter(key, run.claim);
         let has_ended = run.state != RunState::Running;
-        let mut present = self.roster().map(|it| Author::new(it.rank.peer.uuid(), it.incarnation.0).session());
-        if !has_ended && !present.any(|session| session == reporter) {
+        // A process that dies logs no end, so its run would look active for ever. A session identifies one process of a
+        // member, which means that the same member after a restart does not count as the reporter.
+        let mut sessions = self.roster().map(|it| Author::new(it.rank.peer.uuid(), it.incarnation.0).session());
+        if !has_ended && !sessions.any(|session| session == reporter) {
             run.state = RunState::Lost;
         }
         Some(RecordedRun { key, name: fold.labels().name(key).cloned(), run, has_ended })
     }
 
-    /// Returns the runs on record whose logged state `is_wanted`, the oldest first.
+    /// Returns the runs on record, the oldest first. `is_wanted` picks them by their state in the log, in which a lost
+    /// run is still running.
     pub fn runs(&self, is_wanted: impl Fn(RunState) -> bool) -> Vec<RecordedRun> {
         let wanted = self.engine.voting.fold().runs().filter(|(_, run)| is_wanted(run.state));
         let mut runs: Vec<_> = wanted.filter_map(|(key, _)| self.recorded_run(key)).collect();

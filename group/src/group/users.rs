@@ -7,12 +7,12 @@
 //! Suppose that Ana connects to the gateway of b, while a leads:
 //!
 //! 1. b sends a the *claim* that Ana is here, and repeats it to whoever leads.
-//! 2. a adds her to the roster. When b sees her there, it closes the claim and reports that she is admitted. If a refuses
-//!    the name, or no leader answers in time, b turns her away.
+//! 2. a adds her to the roster. When b sees her there, it closes the claim and reports that she is admitted. If a
+//!    refuses the name, or no leader answers in time, b turns her away.
 //! 3. When Ana disconnects, b claims that she is gone, until the roster lacks her.
 //!
-//! The roster can also lose an edit, because a leader died before publishing it, or because two groups met. So after each
-//! change, b compares the roster with its users, and makes a new claim wherever the two differ.
+//! The roster can also lose an edit, because a leader died before publishing it, or because two groups met. So after
+//! each change, b compares the roster with its users, and makes a new claim wherever the two differ.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -27,11 +27,12 @@ use crate::message::{Claim, Join};
 use crate::name::Name;
 use crate::roster::UserId;
 
-/// How long a newcomer waits for a leader, as long as any request does. Its client then gets an error instead of silence.
+/// How long a newcomer waits for a leader, as long as any request does. Its client then gets an error instead of
+/// silence.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The number of open claims from which a newcomer is refused as if there were no leader. It bounds the claims that pile
-/// up while nobody leads.
+/// The number of open claims from which a newcomer is refused as if there were no leader. It bounds the claims that
+/// pile up while nobody leads.
 const MAX_NEWCOMERS: usize = 1_024;
 
 /// The pause before a home repeats a claim. Users of a killed gateway try the next one at once, and may be there before
@@ -77,8 +78,8 @@ impl Users {
         if join.member || join.name != *name {
             return;
         }
-        // Unless a member has the name, its holder may be this same person, still listed at a gateway that has just died.
-        // Then only the refusal of the repeated claim counts.
+        // Unless a member has the name, its holder may be this same person, still listed at a gateway that has just
+        // died. Then only the refusal of the repeated claim counts.
         let holder = members.roster().and_then(|roster| roster.holder(name.as_str()));
         let may_be_free_soon = refusal == NameRefusal::InUse && holder.is_none_or(|holder| !holder.is_member());
         if may_be_free_soon && cx.now.instant < *since + REPEAT_INTERVAL {
@@ -91,8 +92,8 @@ impl Users {
     pub(super) fn handle_roster(&mut self, members: &Members, cx: &mut Context) {
         let me = members.me().id;
         let now = cx.now.instant;
-        // If the roster lacks this member, or has it only from before its restart, the member must be admitted first. Any
-        // users listed there are those of the earlier process, and the leader would ignore claims.
+        // If the roster lacks this member, or has it only from before its restart, the member must be admitted first.
+        // Any users listed there are those of the earlier process, and the leader would ignore claims.
         if !members.lists_run_of(me) {
             return;
         }
@@ -199,9 +200,7 @@ impl OpenClaim {
 
     /// Returns the time at which a newcomer gives up. Any other claim is repeated for as long as it takes.
     fn gives_up_at(&self) -> Option<Instant> {
-        match self.claim {
-            Claim::Here(Join { member: false, .. }) => Some(self.since + ADMISSION_TIMEOUT),
-            _ => None,
-        }
+        let is_newcomer = matches!(self.claim, Claim::Here(Join { member: false, .. }));
+        if is_newcomer { Some(self.since + ADMISSION_TIMEOUT) } else { None }
     }
 }

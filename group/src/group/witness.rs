@@ -1,17 +1,18 @@
 //! Notices that this member's disk was replaced by an old copy, with the help of the other members.
 //!
-//! Paxos relies on a voter never forgetting what it has promised and accepted. A disk that was reverted, for example to a
-//! snapshot of its virtual machine, has forgotten, and yet looks whole. So each disk counts the commits that it has
+//! Paxos relies on a voter never forgetting what it has promised and accepted. A disk that was reverted, for example to
+//! a snapshot of its virtual machine, has forgotten, and yet looks whole. So each disk counts the commits that it has
 //! synced, and the fixed voters report their counts to the other members, which act as *witnesses*. A *run* is one
 //! lifetime of a member's process, and a [`Testimony`] is the message that carries the counts.
 //!
 //! 1. Voter c reports that it has synced 900 commits in its run 7, and a stores that.
 //! 2. Somebody reverts c's disk to a copy that was made at 600, and c starts run 8.
 //! 3. When they meet, a tells c what it has witnessed: 900 in run 7.
-//! 4. On c's disk, run 7 ended at 600. So c is *in doubt*: it neither promises nor votes until it has stored the log of a
-//!    new ballot. Had run 7 ended at 900 or more, c would have said so, and a would have dropped the old count.
+//! 4. On c's disk, run 7 ended at 600. So c is *in doubt*: it neither promises nor votes until it has stored the log of
+//!    a new ballot. Had run 7 ended at 900 or more, c would have said so, and a would have dropped the old count.
 //!
-//! "Forgetting" in `docs/internals/history.md` describes the recovery. [`crate::service::witness`] has the stored types.
+//! "Forgetting" in `docs/internals/history.md` describes the recovery. [`crate::service::witness`] has the stored
+//! types.
 
 use std::time::{Duration, Instant};
 
@@ -48,7 +49,8 @@ pub(super) struct Witness {
     count_at_start: u64,
     /// The final count of each earlier run on this disk.
     lineage: Option<Lineage>,
-    /// The number that identifies this run's doubt. The log needs a fresh one for each doubt, and a run has at most one.
+    /// The number that identifies this run's doubt. The log needs a fresh one for each doubt, and a run has at most
+    /// one.
     nonce: u64,
     /// The count that the others were last told.
     reported: u64,
@@ -98,8 +100,8 @@ impl Witness {
         let Some(record) = &mut self.record else { return };
         let voters = cx.timeline.history().log().voters();
         let should_record = match record.seen.get(&from) {
-            // The count of an earlier run is the only evidence of a loss. It stays until the peer has accounted for it or
-            // has recovered, so that it outlasts a lost message, or a crash of the peer before its doubt is stored.
+            // The count of an earlier run is the only evidence of a loss. It stays until the peer has accounted for it
+            // or has recovered, so that it outlasts a lost message, or a crash of the peer before its doubt is stored.
             Some(earlier) => !theirs.is_behind(*earlier),
             // Only a voter has votes to forget.
             None => voters.contains(&from),
@@ -109,9 +111,7 @@ impl Witness {
                 record.seen.retain(|peer, _| voters.contains(peer));
             }
             let previous = record.seen.insert(from, theirs.own);
-            if previous != Some(theirs.own) {
-                self.has_seen_changed = true;
-            }
+            self.has_seen_changed |= previous != Some(theirs.own);
         }
 
         // A disk is reverted between runs, so a count of the present run proves nothing.
@@ -127,10 +127,7 @@ impl Witness {
         let Some(mut answer) = self.testimony(witness) else { return };
         // What matters is the count with which the witnessed run ended. An old copy goes on counting from where it was
         // made, so a few restarts would take its present count past the one that the witness has seen.
-        answer.kept = match &self.lineage {
-            Some(lineage) => lineage.final_count(earlier.run),
-            None => self.count_at_start,
-        };
+        answer.kept = self.lineage.as_ref().map_or(self.count_at_start, |lineage| lineage.final_count(earlier.run));
         if !answer.is_behind(earlier) {
             cx.outbox.send(witness, Message::Envelope(Envelope::Testimony(answer)));
         } else if let Some(record) = &mut self.record
@@ -154,8 +151,8 @@ impl Witness {
         if record.is_in_doubt && log.doubt_of(log.me()).is_none() {
             info!("this member has the leader's log, and votes again");
             record.is_in_doubt = false;
-            // The disk can never account for the lost commits. Without this note, the same evidence would put it in doubt
-            // again and again.
+            // The disk can never account for the lost commits. Without this note, the same evidence would put it in
+            // doubt again and again.
             record.recovered_in = Some(self.own.run);
             self.has_doubt_changed = true;
         }

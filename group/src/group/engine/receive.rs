@@ -1,16 +1,17 @@
 //! Decodes the frames that peers send, checks who may say what, and gives each message to the part that it is for.
 //!
-//! Being reachable does not make a peer a member. Host c may be a newcomer that waits for admission, a member of another
-//! group, or a member that was removed. So a frame from c passes these checks in turn:
+//! Being reachable does not make a peer a member. Host c may be a newcomer that waits for admission, a member of
+//! another group, or a member that was removed. So a frame from c passes these checks in turn:
 //!
-//! 1. With fixed voters, the *gate* blocks c until it has shown the same *charter*, the ids of the group's founders. Until
-//!    then only the messages by which it shows that are handled.
+//! 1. With fixed voters, the *gate* blocks c until it has shown the same *charter*, the ids of the group's founders.
+//!    Until then only the messages by which it shows that are handled.
 //! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
-//! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not chat,
-//!    take part in the log or send requests.
+//! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not
+//!    chat, take part in the log or send requests.
 //!
-//! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a program's
-//! broadcast that bypasses the history. Messages that were added after version 0.1.0 travel in an [`Envelope`].
+//! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a
+//! program's broadcast that bypasses the history. Messages that were added after version 0.1.0 travel in an
+//! [`Envelope`].
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -57,17 +58,20 @@ impl Engine {
         self.settle();
     }
 
-    /// Handles what peers tell each other before they know that they have the same fixed voters. The sender may be blocked.
+    /// Handles what peers tell each other before they know that they have the same fixed voters. The sender may be
+    /// blocked.
     fn handle_gate_message(&mut self, from: PeerId, message: Message) {
         let Some(peer) = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned() else { return };
         let Message::Envelope(envelope) = message else { return };
         match envelope {
-            // A stance says which charter its sender has, if any. A peer asks for one in return while it blocks this one.
+            // A stance says which charter its sender has, if any. A peer asks for one in return while it blocks this
+            // one.
             Envelope::Stance(stance, asks) => {
                 self.update_gate();
                 self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
                 // After a long pause, the peer may have lost this member while this member never lost the peer. It has
-                // dropped any hello while it was blocking, and without another would take this member for version 0.1.0.
+                // dropped any hello while it was blocking, and without another would take this member for version
+                // 0.1.0.
                 if asks && self.members.peers().reaches(from) {
                     self.layers.greet(from, &self.members, &mut self.cx);
                 }
@@ -85,8 +89,8 @@ impl Engine {
 
     /// Handles any other frame from a blocked peer. It reaches no part but the gate.
     fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
-        // A member of another group says in its hello whether it votes there. From the number of such voters, this member
-        // can tell its operator whether both groups may be running the job.
+        // A member of another group says in its hello whether it votes there. From the number of such voters, this
+        // member can tell its operator whether both groups may be running the job.
         if let Some(Incoming::Message(message)) = incoming
             && let Message::Envelope(Envelope::Hello(hello)) = *message
         {
@@ -120,7 +124,8 @@ impl Engine {
         }
         match message {
             Message::Have(version) => {
-                // Peers compare the versions of their rosters regularly, so this is the occasion to repeat a lost hello.
+                // Peers compare the versions of their rosters regularly, so this is the occasion to repeat a lost
+                // hello.
                 self.layers.versions.remind(from, &mut cx.outbox);
                 membership.handle_version(from, version, members, cx);
             }
@@ -172,8 +177,9 @@ impl Engine {
     /// Handles a reminder of removals and readmissions that this member may have missed.
     fn handle_decisions(&mut self, from: PeerId, decisions: &[Decision]) {
         let Self { cx, members, .. } = self;
-        // Without this check, any linked peer could remove a member. But a member that has removed the leader cannot get
-        // onto that leader's roster, and must still tell the others. So it is enough that it was admitted at some time.
+        // Without this check, any linked peer could remove a member. But a member that has removed the leader cannot
+        // get onto that leader's roster, and must still tell the others. So it is enough that it was admitted at some
+        // time.
         if !members.is_listed(from) && !members.known_register().is_last_holder(from) {
             return;
         }
@@ -207,8 +213,8 @@ impl Engine {
             Message::Envelope(Envelope::CompactLearn(lesson)) => {
                 cx.timeline.history_mut().handle_lesson(from, *lesson, now)
             }
-            // The id of a private message must be one of its sender's. The receiver shows each id only once, so a forged
-            // id could suppress the message that somebody else sends under it.
+            // The id of a private message must be one of its sender's. The receiver shows each id only once, so a
+            // forged id could suppress the message that somebody else sends under it.
             Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
                 if !members.peers().is_private_session(from, line.id.session) =>
             {

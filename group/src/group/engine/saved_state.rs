@@ -3,13 +3,14 @@
 //! An application may build a *state machine* from the log, and save it from time to time. After a restart it loads the
 //! saved state, and applies the entries after it. So those entries must stay on the disk, without a gap.
 //!
-//! Suppose that c has saved its state at index 100, and is away while the others trim their logs up to 500. On its return,
-//! c's log *installs a snapshot*: it skips to 500 without ever getting the entries between. Now c is *restoring*, until it
-//! has fetched the state from a peer. If c voted meanwhile, a and c could go on while b falls behind and skips too, which
-//! would leave the state on a's disk alone. So c *withholds its disk*: it acknowledges nothing, and takes no voter's seat.
+//! Suppose that c has saved its state at index 100, and is away while the others trim their logs up to 500. On its
+//! return, c's log *installs a snapshot*: it skips to 500 without ever getting the entries between. Now c is
+//! *restoring*, until it has fetched the state from a peer. If c voted meanwhile, a and c could go on while b falls
+//! behind and skips too, which would leave the state on a's disk alone. So c *withholds its disk*: it acknowledges
+//! nothing, and takes no voter's seat.
 //!
-//! The *keyspace* is the built-in state machine behind locks. A group can gain it at any time, so unlike an application's
-//! own state machine it does not begin at the first entry, but at an index called its *origin*.
+//! The *keyspace* is the built-in state machine behind locks. A group can gain it at any time, so unlike an
+//! application's own state machine it does not begin at the first entry, but at an index called its *origin*.
 
 use crate::group::context::Context;
 
@@ -41,9 +42,7 @@ impl SavedState {
     /// Takes the origin of the group's keyspace from the confirmed log.
     pub(crate) fn handle_origin(&mut self, origin: Option<u64>) {
         self.origin = origin;
-        if origin.is_some() {
-            self.is_expected = true;
-        }
+        self.is_expected |= origin.is_some();
     }
 
     /// Notes the index up to which the state is saved, and whether the disk has all later entries.
@@ -72,7 +71,8 @@ impl SavedState {
     /// Returns true if the entry at this index is still needed to rebuild the state.
     pub(crate) fn needs(&self, index: u64) -> bool {
         let is_of_keyspace = self.origin.is_some_and(|origin| origin <= index);
-        // A member without a state machine keeps all entries of the group's keyspace, because it cannot save their result.
+        // A member without a state machine keeps all entries of the group's keyspace, because it cannot save their
+        // result.
         let Some(saved) = self.index else { return is_of_keyspace };
         // The keyspace is empty at its origin, so nothing before that matters to it.
         if self.has_keyspace && !is_of_keyspace {
@@ -81,23 +81,24 @@ impl SavedState {
         saved < index
     }
 
-    /// Works out whether the state must be restored from a peer, and tells the log whether to withhold this member's disk.
+    /// Works out whether the state must be restored from a peer, and tells the log whether to withhold this member's
+    /// disk.
     pub(super) fn update_log(&mut self, is_observer: bool, cx: &mut Context) {
         let log = cx.timeline.history().log();
         if self.index.is_some() {
-            // Only a skip since this member's start counts as a gap. After a restart, the log in memory also begins at a
-            // snapshot, but that is no reason to withhold votes.
+            // Only a skip since this member's start counts as a gap. After a restart, the log in memory also begins at
+            // a snapshot, but that is no reason to withhold votes.
             if self.installs != log.leaps() {
                 self.installs = log.leaps();
                 self.install_index = log.first_in_memory() - 1;
             }
             self.is_restoring = self.needs(self.install_index) || !self.is_complete;
         }
-        // A member that lacks the group's state machine could never pass the state on, so it takes no seat. It keeps one
-        // that it already has.
+        // A member that lacks the group's state machine could never pass the state on, so it takes no seat. It keeps
+        // one that it already has.
         let is_stateless_spare = self.is_lacking() && !log.voters().contains(&log.me());
-        // An observer, such as a laptop, must get no seat either. It withholds its disk because leaders of every version
-        // understand that, whereas an older one would not apply a new rule (decision 30).
+        // An observer, such as a laptop, must get no seat either. It withholds its disk because leaders of every
+        // version understand that, whereas an older one would not apply a new rule (decision 30).
         let withholds_disk = self.is_restoring || is_stateless_spare || is_observer;
         cx.timeline.history_mut().handle_restoring(withholds_disk, cx.now.instant);
     }

@@ -1,10 +1,10 @@
 //! Decides which reachable peers the parts of a member get to see, and switches the parts to fixed voters.
 //!
-//! A group with fixed voters must never mix with another group, or two leaders could hold the same lock. Suppose that host
-//! c loses its disk and is set up again as part of a new group, while a and b still dial its address. The *gate* then
-//! *blocks* c: the election, the roster and the log never hear that it is reachable. A peer is unblocked once it has shown
-//! the same *charter*, the ids of the group's founders, and understands the *level* (the version of the group's rules)
-//! that this member is bound to. A charter is *sealed* once all founders have stored it.
+//! A group with fixed voters must never mix with another group, or two leaders could hold the same lock. Suppose that
+//! host c loses its disk and is set up again as part of a new group, while a and b still dial its address. The *gate*
+//! then *blocks* c: the election, the roster and the log never hear that it is reachable. A peer is unblocked once it
+//! has shown the same *charter*, the ids of the group's founders, and understands the *level* (the version of the
+//! group's rules) that this member is bound to. A charter is *sealed* once all founders have stored it.
 //!
 //! The [`Gate`] makes those decisions, and this module carries them out in the other parts. Decisions 21 and 24 in
 //! `docs/decisions` explain charters and levels.
@@ -61,8 +61,8 @@ impl Engine {
         true
     }
 
-    /// Adds the peers that the gate lets through, and blocks those that must prove themselves again. Returns false while
-    /// this member may not join a group.
+    /// Adds the peers that the gate lets through, and blocks those that must prove themselves again. Returns false
+    /// while this member may not join a group.
     pub(super) fn update_gate(&mut self) -> bool {
         // The gate is *strict* if this member deals only with peers that have its sealed charter.
         let was_strict = self.gate.bootstrap.is_strict();
@@ -76,8 +76,8 @@ impl Engine {
         let has_level_risen = self.review_bound();
         let has_become_strict = !was_strict && self.gate.bootstrap.is_strict();
         if has_level_risen || has_become_strict {
-            // The parts may be seeing peers that passed under the looser rules. If the gate was not strict, nobody had to
-            // show a charter, so all of them are blocked. Otherwise only those are that it would now keep out.
+            // The parts may be seeing peers that passed under the looser rules. If the gate was not strict, nobody had
+            // to show a charter, so all of them are blocked. Otherwise only those are that it would now keep out.
             let unproved = self.members.peers().reachable().filter(|peer| !was_strict || !self.gate.accepts(*peer));
             for peer in unproved.collect::<Vec<_>>() {
                 self.block_visible_peer(peer);
@@ -101,8 +101,8 @@ impl Engine {
         self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
     }
 
-    /// Binds this member to the level of its log, or in a new group to the highest that all founders understand. Returns
-    /// true if the level to which it is bound has risen since the last call.
+    /// Binds this member to the level of its log, or in a new group to the highest that all founders understand.
+    /// Returns true if the level to which it is bound has risen since the last call.
     fn review_bound(&mut self) -> bool {
         let Gate { bootstrap, upgrade, .. } = &mut self.gate;
         let peers = self.members.peers();

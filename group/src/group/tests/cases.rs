@@ -1,4 +1,9 @@
-//! The behaviour of a group, one statement per test.
+//! Tests the everyday life of a group: joining, electing, chatting, splitting, merging and leaving.
+//!
+//! Each test builds a small group on the simulated network of the parent module, usually with alice as its founder and
+//! leader. It causes one incident, such as killing her, and lets time pass. It then checks that the members agree on
+//! the leader and the roster, or that each was told of a change exactly once. The name of a test is the statement that
+//! it checks.
 
 use super::*;
 

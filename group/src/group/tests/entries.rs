@@ -1,4 +1,8 @@
-//! A program's own entries, as its driver gets them.
+//! Tests how a driver gets the entries that a program has put into the history.
+//!
+//! A lone founder appends three entries at once, and the tests look at its outputs. By default there must be one event
+//! for each, because a driver that reads single events would miss a batch. A driver that has asked for batches gets one
+//! of three.
 
 use super::*;
 use crate::news::News;

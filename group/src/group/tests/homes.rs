@@ -1,4 +1,9 @@
-//! Members as the homes of their users: they end, come back at once, and say why a user left.
+//! Tests members as the *homes* of users, who chat through a member's gateway without being members.
+//!
+//! A home can crash and be back before the leader has dropped it, and its former users must not come back with it. The
+//! tests kill and restart a home on the simulated network of the parent module, or drop users and members for various
+//! reasons. They then check who is listed under which name, and which departures the others were told of, with which
+//! reason.
 
 use super::users::user;
 use super::*;

@@ -1,4 +1,9 @@
-//! Whole group state machines on a simulated network: no socket, no clock. The schedule decides everything.
+//! Tests of whole groups on a simulated network, without a socket or a clock.
+//!
+//! A [`Net`] holds one [`Group`] for each peer, and plays their driver. A test starts peers, kills or pauses them, or
+//! splits the network, and calls `run` to let some milliseconds pass. That goes in steps of 5 ms, each of which makes
+//! links, fires timers and delivers frames in a fixed order, so every run is the same. The test then checks the events
+//! and outputs that each peer's [`Mind`] has collected. This file is the harness, and the submodules have the tests.
 
 mod cases;
 mod entries;

@@ -1,4 +1,8 @@
-//! Names: who gets which, and what happens to them where two groups meet.
+//! Tests changes of name, which go through the leader so that no two people have the same one.
+//!
+//! On the simulated network of the parent module, members and the users of their gateways ask for names that are free
+//! or in use. The tests check each answer and what everybody is told, and that a new name outlasts the leader that gave
+//! it.
 
 use super::users::user;
 use super::*;

@@ -1,4 +1,8 @@
-//! Races that random schedules seldom meet.
+//! Tests races that random schedules seldom meet, such as a leader that is replaced before it has published a change.
+//!
+//! Each test starts from the simulated network of the parent module, and forces one order of events by hand. For that
+//! it may pause a peer, move the clock, pass in frames of its own making, or call a part of the engine directly. It
+//! then checks the roster, the events, or that the peers do not keep sending each other messages.
 
 use super::*;
 use crate::envelope::{Envelope, Hello};

@@ -1,4 +1,9 @@
-//! Members that others remove, and names that another peer had before.
+//! Tests the removal of members for good, their readmission, and names that another peer had before.
+//!
+//! A removal must hold even if some members missed it, and must never hit somebody else of the same name. On the
+//! simulated network of the parent module, the tests remove and allow peers while others are away or cut off, and then
+//! bring everybody together. They check whom each member *bars*, which means that it refuses their links, and who
+//! learns that it is expelled.
 
 use super::users::user;
 use super::*;

@@ -1,4 +1,9 @@
-//! Strangers: a member handles their request to join, and ignores all else that they say.
+//! Tests that a member ignores what a peer has no right to say.
+//!
+//! A *stranger* is reachable but not in the roster, and may do little more than ask to join. A member may not speak,
+//! vote or answer in the name of another. The tests build such messages by hand, pass them to members on the simulated
+//! network of the parent module, and check that nothing is shown, counted or answered. The last test spoils messages of
+//! every kind at random, and checks that none of them stops a member.
 
 use std::sync::Arc;
 

@@ -1,4 +1,9 @@
-//! Requests to the leader, and decisions of all members, one statement per test.
+//! Tests requests to the leader, and proposals, which are accepted only if every member consents.
+//!
+//! Both must come to one outcome even if the leader dies, the quorum is lost, or two groups meet halfway through. Each
+//! test makes a request or a proposal on the simulated network of the parent module, and most then cause such an
+//! incident. They check how often the request was executed and what its sender was told, or how each member sees the
+//! proposal.
 
 use super::*;
 use crate::error::{CalcError, RequestError, VoteError};

@@ -1,4 +1,9 @@
-//! The users of gateways.
+//! Tests *users*, who chat through the gateway of a member, their *host*, without being members.
+//!
+//! The tests admit and drop users on the simulated network of the parent module, send messages for them, and kill hosts
+//! or leaders meanwhile. They check that names stay unique, that private messages arrive once, and what each member is
+//! told. `tidings` gives the latter in short: `+bob` has joined, `+dora*` has joined as a user, `-bob failed` has left,
+//! and `dora>thea` was renamed.
 
 use super::*;
 use crate::error::UserRefusal;
