@@ -59,28 +59,28 @@ impl Chat {
         now: Instant,
     ) -> Result<Confirmation, AccountError> {
         let guests = self.guests().clone();
-        let mut accounts = self.select_accounts(names)?;
+        let mut accounts = match names {
+            Some(names) => names.iter().map(|name| self.find_account(name)).collect::<Result<Vec<_>, _>>()?,
+            None => guests.all_accounts().cloned().collect(),
+        };
+        accounts.sort_by_cached_key(|account| account.name.key());
+        accounts.dedup();
 
         // An account from a backup may have been removed since, and confirming it would revive that link. It is left
         // out of a confirmation of all, but it is an error to ask for it, or if nothing else is left.
         let from_backup = accounts.extract_if(.., |account| guests.is_restored(account.person()));
         let restored: Vec<Name> = from_backup.map(|account| account.name).collect();
-        if let Some(name) = restored.first()
-            && (names.is_some() || accounts.is_empty())
-        {
+        let may_leave_out = names.is_none() && !accounts.is_empty();
+        if !may_leave_out && let Some(name) = restored.first() {
             return Err(AccountError::Restored(name.clone()));
         }
         self.check_confirmable(&accounts)?;
 
         let mut confirmation = Confirmation { restored, secret: guests.lasting_secret(), ..Confirmation::default() };
         for account in accounts {
-            let seat = match guests.lasting_seat(account.person()) {
-                Some(seat) => seat.clone(),
-                None => {
-                    confirmation.has_changed = true;
-                    self.confirmed_seat(&account, spare, now)
-                }
-            };
+            let lasting = guests.lasting_seat(account.person()).cloned();
+            confirmation.has_changed |= lasting.is_none();
+            let seat = lasting.unwrap_or_else(|| self.confirmed_seat(&account, spare, now));
             // An unchanged seat gets a receipt too, so that repeating the command shows who still lacks it.
             let receipt = self.publish(self.access(Access::Guest(seat)), now);
             if !confirmation.receipts.contains(&receipt) {
@@ -155,17 +155,6 @@ impl Chat {
         }
     }
 
-    /// Returns the accounts with these names, or all, once each and sorted by name.
-    fn select_accounts(&self, names: Option<&[String]>) -> Result<Vec<Account>, AccountError> {
-        let mut accounts: Vec<Account> = match names {
-            Some(names) => names.iter().map(|name| self.find_account(name)).collect::<Result<_, _>>()?,
-            None => self.guests().all_accounts().cloned().collect(),
-        };
-        accounts.sort_by_cached_key(|account| account.name.key());
-        accounts.dedup();
-        Ok(accounts)
-    }
-
     /// Checks that confirming these accounts would let in nobody else, and that there is room.
     fn check_confirmable(&self, accounts: &[Account]) -> Result<(), AccountError> {
         let guests = self.guests();
@@ -189,14 +178,11 @@ impl Chat {
         if let Some(former) = self.guests().secret_of(account.person()) {
             self.publish_later(&Later::SecretSucceeded(former, secret), now);
         }
-        let link = match self.guests().lasting_link() {
-            Some(link) => link,
-            None => {
-                self.publish(self.access(Access::Link(spare, secret)), now);
-                spare
-            }
-        };
-        let seat = self.seat_under(link, account);
+        let lasting_link = self.guests().lasting_link();
+        if lasting_link.is_none() {
+            self.publish(self.access(Access::Link(spare, secret)), now);
+        }
+        let seat = self.seat_under(lasting_link.unwrap_or(spare), account);
         Seat { version: seat.version.saturating_add(CONFIRMATION_STEP), ..seat }
     }
 

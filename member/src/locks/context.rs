@@ -69,11 +69,10 @@ impl<'a> Context<'a> {
 
     /// Returns true if a time has come. If it has not, this makes sure that the member polls again then.
     pub(super) fn is_due_or_wake(&mut self, at: Instant) -> bool {
-        if at <= self.now.instant {
-            return true;
+        if self.now.instant < at {
+            self.wake_at = Some(self.wake_at.map_or(at, |other| other.min(at)));
         }
-        self.wake_at = Some(self.wake_at.map_or(at, |other| other.min(at)));
-        false
+        at <= self.now.instant
     }
 
     /// Appends a command to the log, and returns the id of its entry. After `None`, try again in a later poll.

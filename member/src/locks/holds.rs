@@ -35,7 +35,7 @@ use crate::response::{LockError, LockEvent};
 const MAX_RETURNING: usize = 2 * MAX_SESSIONS;
 
 /// The holds of all callers of this member.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Holds {
     /// The holds by the number of their request.
     holds: BTreeMap<u64, Hold>,
@@ -80,16 +80,7 @@ struct Release {
 
 impl Holds {
     pub(super) fn new(seed: u64) -> Self {
-        Self {
-            holds: BTreeMap::new(),
-            resuming: BTreeMap::new(),
-            to_unlock: Vec::new(),
-            releases: BTreeMap::new(),
-            id_seed: seed,
-            id_counter: 0,
-            has_dequeued_orphans: false,
-            is_leaving: false,
-        }
+        Self { id_seed: seed, ..Self::default() }
     }
 
     /// Takes a request for a lock. It joins the lock's queue in a later poll.
@@ -129,15 +120,13 @@ impl Holds {
     pub(crate) fn release(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
         let resumed = self.resuming.iter().find(|(_, resumption)| resumption.request == request).map(|(id, _)| *id);
         let hold = self.holds.get(&request);
-        let had_hold = hold.is_some();
-        let session = resumed.or(hold.and_then(Hold::session));
-        self.abandon(request);
-        if let Some(id) = session {
+        if let Some(id) = resumed.or(hold.and_then(Hold::session)) {
             self.unlock(request, id, outbox, now);
-        } else if had_hold {
+        } else if hold.is_some() {
             // It is in no queue, so there is nothing to confirm.
             outbox.push_back(Output::Lock(request, LockEvent::Released(true)));
         }
+        self.abandon(request);
     }
 
     /// Releases a lock by its handle, without resuming it first.
@@ -161,12 +150,11 @@ impl Holds {
     pub(crate) fn leave(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.is_leaving = true;
         self.holds.retain(|request, hold| {
-            if hold.is_granted() {
-                return true;
+            if !hold.is_granted() {
+                self.to_unlock.extend(hold.session());
+                outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
             }
-            self.to_unlock.extend(hold.session());
-            outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
-            false
+            hold.is_granted()
         });
         self.to_unlock.retain(|id| group.append_command(&Command::Unlock(*id).encode(), now).is_err());
     }
@@ -192,13 +180,7 @@ impl Holds {
     }
 
     /// Takes the leader's answer to a renewal that was `sent` at this time: the session, unless it has ended.
-    pub(super) fn handle_renewed(
-        &mut self,
-        id: SessionId,
-        session: Option<Session>,
-        sent: Instant,
-        cx: &mut Context<'_>,
-    ) {
+    pub(super) fn handle_renewed(&mut self, id: SessionId, session: Option<Session>, sent: Instant, cx: &mut Context) {
         let Some((&request, hold)) = self.find(id) else { return self.finish_resumption(id, session, sent, cx) };
         let Some(ticket) = &mut hold.ticket else { return };
         let event = match session {
@@ -212,7 +194,7 @@ impl Holds {
     }
 
     /// Moves every request on as far as it can go.
-    pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context) {
         if !self.has_dequeued_orphans {
             self.has_dequeued_orphans = self.dequeue_orphans(cx);
         }
@@ -242,12 +224,11 @@ impl Holds {
     /// Returns the handle and the terms of a hold that has been granted.
     pub(crate) fn granted(&self, request: u64) -> Option<(SessionId, &Terms)> {
         let hold = self.holds.get(&request)?;
-        let ticket = hold.ticket.filter(Ticket::is_granted)?;
-        Some((ticket.id, &hold.terms))
+        if hold.is_granted() { Some((hold.session()?, &hold.terms)) } else { None }
     }
 
     /// Ends the holds that have failed, advances the tickets of the others, and gets a ticket for each that has none.
-    fn poll_holds(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
+    fn poll_holds(&mut self, renewals: &mut Renewals, cx: &mut Context) {
         self.holds.retain(|request, hold| {
             if let Some(failure) = hold.failure(cx) {
                 info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
@@ -276,7 +257,7 @@ impl Holds {
     }
 
     /// Grants or refuses the resumption of a session, given the leader's answer to a renewal that was `sent` then.
-    fn finish_resumption(&mut self, id: SessionId, session: Option<Session>, sent: Instant, cx: &mut Context<'_>) {
+    fn finish_resumption(&mut self, id: SessionId, session: Option<Session>, sent: Instant, cx: &mut Context) {
         let Some(&Resumption { request, asked_at, .. }) = self.resuming.get(&id) else { return };
         // The answer to a renewal from before the request may miss a revocation that was confirmed in between.
         if sent < asked_at {
@@ -288,15 +269,14 @@ impl Holds {
             && session.terms.member == cx.group.name().as_str()
             && let Some(token) = session.token()
         {
-            let terms = session.terms;
-            let until = sent + terms.ttl;
+            let until = sent + session.terms.ttl;
             // An answer that has taken a whole TTL gives the caller no time, so it waits for that of a later renewal.
             if until <= cx.now.instant {
                 return;
             }
             // The caller goes on with the token that it was given. After a takeover, the session may have another one.
-            let has_other_token = cx.is_renumbered(token) || handle::predates(id, token);
-            if !has_other_token {
+            if !cx.is_renumbered(token) && !handle::predates(id, token) {
+                let terms = session.terms;
                 info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
                 self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
@@ -309,7 +289,7 @@ impl Holds {
 
     /// Dequeues the waiters that an earlier run of this member left behind. They have no caller, so each would block
     /// its lock for a TTL when its turn came. Returns true once all those commands are appended.
-    fn dequeue_orphans(&self, cx: &mut Context<'_>) -> bool {
+    fn dequeue_orphans(&self, cx: &mut Context) -> bool {
         // This is done only once, so the keyspace must be up to date. `Dequeue` does not exist below level 3.
         let is_current = cx.applied >= Some(cx.group.confirmed()) && cx.group.level() >= Level::THREE;
         if !is_current || cx.group.readiness(cx.now.instant).is_err() {
@@ -347,7 +327,7 @@ impl Holds {
 
 impl Hold {
     /// Appends the `Lock` command, if that is possible yet.
-    fn enqueue(&mut self, seed: u64, counter: u64, cx: &mut Context<'_>) {
+    fn enqueue(&mut self, seed: u64, counter: u64, cx: &mut Context) {
         // A fencing token takes its history from the *watcher*, the last leader that has logged that it runs the
         // timers. Until a leader of the present history has done so, a grant would get a token of an earlier one.
         if let Some(watcher) = cx.keyspace.watcher()
@@ -360,7 +340,7 @@ impl Hold {
     }
 
     /// Gives up a waiter's ticket, and has its session ended in the next poll.
-    fn discard_ticket(&mut self, to_unlock: &mut Vec<SessionId>, cx: &mut Context<'_>) {
+    fn discard_ticket(&mut self, to_unlock: &mut Vec<SessionId>, cx: &mut Context) {
         if let Some(ticket) = self.ticket.take() {
             to_unlock.push(ticket.id);
             cx.note_work();
@@ -368,7 +348,7 @@ impl Hold {
     }
 
     /// Returns why the caller should wait no longer, if there is a reason.
-    fn failure(&self, cx: &mut Context<'_>) -> Option<LockError> {
+    fn failure(&self, cx: &mut Context) -> Option<LockError> {
         if self.is_granted() {
             return None;
         }

@@ -226,9 +226,7 @@ impl Locks {
         let mut tasks = Outbox::new();
         let has_worked = replica.poll(group, &mut tasks, now);
         self.run_tasks(tasks, replica, group, outbox, now);
-        if self.is_replaying && self.is_current(group, now.instant) {
-            self.is_replaying = false;
-        }
+        self.is_replaying = self.is_replaying && !self.is_current(group, now.instant);
         // While the replica has work, the member polls again. So the requests see all entries that can be applied.
         has_worked || self.serve(work, group, outbox, now)
     }
@@ -257,16 +255,12 @@ impl Locks {
         cx.has_worked()
     }
 
-    /// Returns true until the member has caught up with its group, and its keyspace with the log. It should not take the
-    /// lead before, because it could renew nothing meanwhile and locks would be lost.
+    /// Returns true until the member has caught up with its group, and its keyspace with the log. It should not take
+    /// the lead before, because it could renew nothing meanwhile and locks would be lost.
     pub(crate) fn is_loading(&mut self, group: &Group, now: Instant) -> bool {
         // The keyspace trails each new entry for a moment, so that alone does not count as falling behind.
-        if !group.has_quorum() || group.is_behind(now) {
-            self.has_caught_up = false;
-        }
-        if !self.has_caught_up {
-            self.has_caught_up = self.is_current(group, now);
-        }
+        self.has_caught_up &= group.has_quorum() && !group.is_behind(now);
+        self.has_caught_up = self.has_caught_up || self.is_current(group, now);
         !self.has_caught_up
     }
 
@@ -301,14 +295,11 @@ impl Locks {
                 keyspace.enter_level_3();
             }
             // An entry that this run of the member has written cannot be old.
-            if *is_replaying && id.session == group.history().pool().session() {
-                *is_replaying = false;
-            }
+            *is_replaying = *is_replaying && id.session != group.history().pool().session();
             let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
             let outcome = keyspace.apply(index, id.session, &command);
-            if let Some(transition) = transition
-                && outcome == keyspace::Outcome::Done(true)
-            {
+            let has_taken_effect = outcome == keyspace::Outcome::Done(true);
+            if has_taken_effect && let Some(transition) = transition {
                 transition.log(&command, keyspace);
             }
             reads.handle_applied(&command);

@@ -46,7 +46,6 @@ impl LockOptions {
     /// The lock's name is not usable, or a time is out of range.
     pub fn terms(self, name: &str, member: &str) -> Result<Terms, Refusal> {
         let terms = Terms { name: name.into(), member: member.into(), ttl: self.ttl, delay: self.stop_after };
-        terms.check_for_lock()?;
-        Ok(terms)
+        terms.check_for_lock().map(|()| terms)
     }
 }

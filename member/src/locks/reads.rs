@@ -5,7 +5,8 @@
 //! anywhere when the read began.
 //!
 //! A read may also *block*, as in Consul's API. Ben then gives the log index of the result that he has, and is answered
-//! when the result may have changed or his wait is over. A plain read gives the index 0, which is older than any result.
+//! when the result may have changed or his wait is over. A plain read gives the index 0, which is older than any
+//! result.
 
 use std::time::{Duration, Instant};
 
@@ -41,7 +42,7 @@ struct Read {
 
 impl Read {
     /// Returns the answer, or `None` while the read has to wait.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Option<Result<Response, LockError>> {
+    fn advance(&mut self, cx: &mut Context) -> Option<Result<Response, LockError>> {
         if !cx.has_passed(&mut self.barrier) {
             return if cx.is_due_or_wake(self.deadline) { Some(Err(cx.obstacle())) } else { None };
         }
@@ -55,7 +56,7 @@ impl Read {
     }
 
     /// Returns true if the caller may lack the current result.
-    fn is_outdated(&self, cx: &Context<'_>) -> bool {
+    fn is_outdated(&self, cx: &Context) -> bool {
         // Once the barrier has passed, an index beyond the log can only come from before a restore or a takeover. New
         // writes get lower indexes than that, so the caller would miss them all.
         cx.keyspace.may_have_changed(&self.query, self.known) || cx.applied < Some(self.known)
@@ -73,20 +74,16 @@ impl Reads {
 
     /// Marks the reads whose results a command may have changed.
     pub(super) fn handle_applied(&mut self, command: &Command) {
-        for read in &mut self.0 {
-            read.may_have_changed |= read.query.may_change_with(command);
-        }
+        self.0.iter_mut().for_each(|read| read.may_have_changed |= read.query.may_change_with(command));
     }
 
     /// Marks all reads, because a snapshot has replaced the keyspace and the commands in between are unknown.
     pub(super) fn handle_snapshot(&mut self) {
-        for read in &mut self.0 {
-            read.may_have_changed = true;
-        }
+        self.0.iter_mut().for_each(|read| read.may_have_changed = true);
     }
 
     /// Answers the reads that are ready or have run out of time.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, cx: &mut Context) {
         self.0.retain_mut(|read| {
             let Some(answer) = read.advance(cx) else { return true };
             cx.answer(read.request, answer);

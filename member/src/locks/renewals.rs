@@ -118,7 +118,7 @@ impl Renewals {
         &mut self,
         renewal: Renewal,
         session: Option<&Session>,
-        cx: &mut Context<'_>,
+        cx: &mut Context,
     ) -> Option<Instant> {
         if !self.numbers.contains(&renewal.number) {
             return None;
@@ -135,7 +135,7 @@ impl Renewals {
     }
 
     /// Sends or repeats the renewals of clients, and fails the requests that have run out of time.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, cx: &mut Context) {
         for mut client in std::mem::take(&mut self.requests) {
             if cx.is_due_or_wake(client.deadline) {
                 cx.answer(client.request, Err(cx.obstacle()));
@@ -147,23 +147,22 @@ impl Renewals {
     }
 
     /// Sends a renewal and records it in `last`, unless the attempt that is recorded there may still be answered.
-    pub(super) fn renew(&mut self, id: SessionId, kind: SessionKind, last: &mut Option<Attempt>, cx: &mut Context<'_>) {
+    pub(super) fn renew(&mut self, id: SessionId, kind: SessionKind, last: &mut Option<Attempt>, cx: &mut Context) {
         let Some(leader) = cx.group.leader().map(|leader| leader.id) else { return };
         let watcher = cx.keyspace.watcher();
-        let now = cx.now.instant;
+        let is_of_client = kind == SessionKind::Client;
         // If another leader has taken over the timers, the last attempt may have gone to its predecessor. The failover
         // has used up part of the TTL, so there is no pause then.
         if last.is_none_or(|last| last.watcher != watcher || cx.is_due_or_wake(last.sent_at + RETRY)) {
-            let is_of_client = kind == SessionKind::Client;
-            let renewal = Renewal { id, is_of_client, number: self.numbers.end, sent: now - self.started };
+            let renewal = Renewal { id, is_of_client, number: self.numbers.end, sent: cx.now.instant - self.started };
             self.numbers.end += 1;
-            *last = Some(Attempt { sent_at: now, watcher });
+            *last = Some(Attempt { sent_at: cx.now.instant, watcher });
             self.send(leader, Message::Renew(renewal), cx);
         }
     }
 
     /// Sends a message to any member, even this one.
-    pub(super) fn send(&mut self, to: PeerId, message: Message, cx: &mut Context<'_>) {
+    pub(super) fn send(&mut self, to: PeerId, message: Message, cx: &mut Context) {
         if to == cx.group.me().id {
             self.receive(to, message);
             cx.note_work();

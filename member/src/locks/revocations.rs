@@ -1,6 +1,7 @@
 //! Takes a named lock away from its holder, for `folkmoot unlock`.
 //!
-//! Suppose that a command on host a hangs while it holds the lock `mail`, and that Ana runs `folkmoot unlock mail` at b:
+//! Suppose that a command on host a hangs while it holds the lock `mail`, and that Ana runs `folkmoot unlock mail` at
+//! b:
 //!
 //! 1. b waits for a [`Barrier`], so that its copy of the replicated keyspace is up to date, and looks up the holder.
 //! 2. It appends `Revoke` to the log. That entry names the holder's *session*, its registration for this one hold,
@@ -52,7 +53,7 @@ impl Revocations {
     }
 
     /// Answers the requests that have succeeded or failed.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, cx: &mut Context) {
         self.0.retain_mut(|revocation| {
             let Some(answer) = revocation.advance(cx).transpose() else { return true };
             cx.answer(revocation.request, answer);
@@ -67,7 +68,7 @@ impl Revocations {
 
 impl Revocation {
     /// Takes the next step. Returns `Ok(None)` while the request has to wait.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Result<Option<Response>, LockError> {
+    fn advance(&mut self, cx: &mut Context) -> Result<Option<Response>, LockError> {
         if cx.is_due_or_wake(self.asked_at + REQUEST_TIMEOUT) {
             // An entry that is appended may still be confirmed, so the caller cannot be told that nothing has changed.
             return Err(if self.is_sent { LockError::Unknown } else { cx.obstacle() });

@@ -88,12 +88,7 @@ impl Ticket {
     }
 
     /// Follows the session in the keyspace, and renews it. Returns what the caller must be told.
-    pub(super) fn advance(
-        &mut self,
-        ttl: Duration,
-        renewals: &mut Renewals,
-        cx: &mut Context<'_>,
-    ) -> Option<LockEvent> {
+    pub(super) fn advance(&mut self, ttl: Duration, renewals: &mut Renewals, cx: &mut Context) -> Option<LockEvent> {
         let before = self.phase;
         let event = self.advance_phase(ttl, cx);
         // A poll takes one step, and the next one may be possible already.
@@ -121,7 +116,7 @@ impl Ticket {
     }
 
     /// Returns true if a waiter needs another session, because its own has ended or dates from before a takeover.
-    pub(super) fn is_void(&self, cx: &mut Context<'_>) -> bool {
+    pub(super) fn is_void(&self, cx: &mut Context) -> bool {
         // Giving up a ticket releases its session, which is not safe while the work may be running.
         if self.is_granted() {
             return false;
@@ -135,7 +130,7 @@ impl Ticket {
     }
 
     /// Moves to the next phase if the keyspace or the time calls for it.
-    fn advance_phase(&mut self, ttl: Duration, cx: &mut Context<'_>) -> Option<LockEvent> {
+    fn advance_phase(&mut self, ttl: Duration, cx: &mut Context) -> Option<LockEvent> {
         // A copy of the keyspace that has diverged from the leader's history proves nothing.
         let session = if cx.applied.is_some() { cx.keyspace.session(self.id) } else { None };
         let token = session.and_then(Session::token);

@@ -1,8 +1,8 @@
 //! Runs the timers that end sessions, while this member leads.
 //!
-//! A *session* is what holds a lock or a key. It ends unless it is renewed within its time to live (TTL). The replicated
-//! keyspace reads no clock, so only the leader measures that time, and it logs only the timers that run out. Suppose
-//! that host a leads, and that b holds a lock:
+//! A *session* is what holds a lock or a key. It ends unless it is renewed within its time to live (TTL). The
+//! replicated keyspace reads no clock, so only the leader measures that time, and it logs only the timers that run out.
+//! Suppose that host a leads, and that b holds a lock:
 //!
 //! 1. a logs `Watch` with its *fence*, the ballot under which it leads. That makes it the *watcher*: from this entry
 //!    on, the keyspace ignores the timeouts of earlier leaders.
@@ -91,9 +91,10 @@ struct PendingRenewal {
 
 impl Timers {
     /// Takes a renewal from any member, which is answered once its barrier has passed.
-    pub(super) fn handle_renewal(&mut self, from: PeerId, renewal: Renewal, cx: &mut Context<'_>) {
+    pub(super) fn handle_renewal(&mut self, from: PeerId, renewal: Renewal, cx: &mut Context) {
         if cx.group.believes_to_lead() && self.renewals.len() < MAX_RENEWALS {
-            // A repetition must not replace the first, or a barrier that is slower than the repetitions would never pass.
+            // A repetition must not replace the first, or a barrier that is slower than the repetitions would never
+            // pass.
             self.renewals.entry((from, renewal.id)).or_insert_with(|| PendingRenewal {
                 renewal,
                 barrier: Barrier::Requested(cx.group.request_barrier(cx.now)),
@@ -114,25 +115,22 @@ impl Timers {
             term.phase = Phase::Watching;
             // Another watcher may have renewed sessions, so the deadlines here could be too early. If there was none in
             // between, they still hold.
-            let has_other_watched = self.kept_under != previous;
-            self.kept_under = Some(term.fence);
-            if has_other_watched {
+            if self.kept_under != previous {
                 let deadline = |left: Duration| Some(Deadline { at: now.checked_add(left)?, has_fired: false });
                 self.deadlines =
                     remainders.into_iter().filter_map(|(timer, left)| Some((timer, deadline(left)?))).collect();
                 // Otherwise `restart_after_outage` would discard what was handed over.
                 self.served_at = Some(now);
             }
+            self.kept_under = Some(term.fence);
             // An earlier `Timeout` has either taken effect or is ignored, so a timer that remains must fire again.
-            for deadline in self.deadlines.values_mut() {
-                deadline.has_fired = false;
-            }
+            self.deadlines.values_mut().for_each(|deadline| deadline.has_fired = false);
             self.sessions_index = None;
         }
     }
 
     /// Starts, runs or stops the timers as the lead comes and goes, and answers the renewals.
-    pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context) {
         let fence = own_fence(cx);
         if self.served_at.is_some() && !cx.group.has_quorum() {
             self.served_at = None;
@@ -154,7 +152,7 @@ impl Timers {
     }
 
     /// Logs what is due under this fence. Returns the term after that, or `None` until its `Watch` is appended.
-    fn advance(&mut self, fence: Fence, cx: &mut Context<'_>) -> Option<Term> {
+    fn advance(&mut self, fence: Fence, cx: &mut Context) -> Option<Term> {
         // What was logged under another fence does not count for this one.
         let phase = self.term.filter(|term| term.fence == fence).map(|term| term.phase);
         let next = match phase {
@@ -175,7 +173,7 @@ impl Timers {
 
     /// Gives every session its whole time again if nobody could renew it for a while, as a new leader would. Otherwise
     /// an outage would end sessions whose clients are alive. A later deadline is safe, because holders go by their own.
-    fn restart_after_outage(&mut self, cx: &Context<'_>) {
+    fn restart_after_outage(&mut self, cx: &Context) {
         if !cx.group.has_quorum() {
             return;
         }
@@ -189,21 +187,21 @@ impl Timers {
     }
 
     /// Starts each timer of the keyspace that has no deadline yet, and drops the deadlines of those that are gone.
-    fn follow_sessions(&mut self, cx: &Context<'_>) {
+    fn follow_sessions(&mut self, cx: &Context) {
         let index = Some(cx.keyspace.index_of(&Query::Sessions));
-        if self.sessions_index == index {
-            return;
+        if self.sessions_index != index {
+            self.sessions_index = index;
+            let known = std::mem::take(&mut self.deadlines);
+            let deadline =
+                |timer, length| known.get(&timer).copied().unwrap_or(Deadline::after(length, cx.now.instant));
+            self.deadlines = cx.keyspace.timers().map(|(timer, length)| (timer, deadline(timer, length))).collect();
+            // This makes `fire` look at all deadlines, and work out the earliest.
+            self.earliest = Some(cx.now.instant);
         }
-        self.sessions_index = index;
-        let known = std::mem::take(&mut self.deadlines);
-        let deadline = |timer, length| known.get(&timer).copied().unwrap_or(Deadline::after(length, cx.now.instant));
-        self.deadlines = cx.keyspace.timers().map(|(timer, length)| (timer, deadline(timer, length))).collect();
-        // This makes `fire` look at all deadlines, and work out the earliest.
-        self.earliest = Some(cx.now.instant);
     }
 
     /// Appends a `Timeout` for each timer that has run out. One that cannot be appended stays due for the next poll.
-    fn fire(&mut self, fence: Fence, cx: &mut Context<'_>) {
+    fn fire(&mut self, fence: Fence, cx: &mut Context) {
         if !self.earliest.is_some_and(|at| cx.is_due_or_wake(at)) {
             return;
         }
@@ -217,7 +215,7 @@ impl Timers {
     }
 
     /// Appends the time that is left on each timer, if this member is giving up the lead. Returns the entry's id.
-    fn hand_over(&self, fence: Fence, cx: &mut Context<'_>) -> Option<MessageId> {
+    fn hand_over(&self, fence: Fence, cx: &mut Context) -> Option<MessageId> {
         if !cx.group.is_handing_over() || self.deadlines.is_empty() {
             return None;
         }
@@ -227,7 +225,7 @@ impl Timers {
     }
 
     /// Answers the renewals whose barriers have passed, and starts their timers again.
-    fn answer(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
+    fn answer(&mut self, renewals: &mut Renewals, cx: &mut Context) {
         self.renewals.retain(|(from, id), PendingRenewal { renewal, barrier, .. }| {
             // Without the barrier, a deposed leader could renew a session whose timer its successor is running down.
             if !cx.has_passed(barrier) {
@@ -260,10 +258,9 @@ pub(super) fn with_drift(length: Duration) -> Duration {
 }
 
 /// Returns the fence under which this member may run the timers. If its ballot is too low, it asks for a higher one.
-fn own_fence(cx: &mut Context<'_>) -> Option<Fence> {
+fn own_fence(cx: &mut Context) -> Option<Fence> {
     // A provisional ballot only serves to decide a takeover, and fencing tokens must not be derived from it.
-    let leads = cx.group.believes_to_lead() && cx.applied.is_some() && !cx.group.history().log().is_provisional();
-    if !leads {
+    if !cx.group.believes_to_lead() || cx.applied.is_none() || cx.group.history().log().is_provisional() {
         return None;
     }
     // Ballots carry the time. After a restore on a host whose clock is behind, the watcher in the backup can outrank

@@ -84,21 +84,22 @@ impl Writes {
                 return;
             }
         };
-        let write = self.open.remove(at);
-        outbox.push_back(Output::Answered(write.request, answer));
+        outbox.push_back(Output::Answered(self.open.remove(at).request, answer));
     }
 
     /// Appends the writes whose turn has come, and fails those that have run out of time.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn poll(&mut self, cx: &mut Context) {
         self.starved.retain(|_, starved| !cx.is_due_or_wake(starved.at + MAX_YIELD));
         let Some(oldest) = self.open.first().map(|write| write.began) else { return };
         // This member has its turn if its oldest write began before every starved one. Their ages leave out the way
-        // through the log, so each member takes the other's write for younger than it is, and two never wait for each other.
+        // through the log, so each member takes the other's write for younger than it is, and two never wait for each
+        // other.
         let has_turn = self.starved.values().all(|starved| oldest + starved.waited <= starved.at);
         let may_send = has_turn && self.is_batch_due(cx);
         self.open.retain_mut(|Write { request, operation, began, sent }| {
             if cx.is_due_or_wake(*began + REQUEST_TIMEOUT) {
-                // An entry that is on its way may still take effect, so the caller cannot be told that nothing has changed.
+                // An entry that is on its way may still take effect, so the caller cannot be told that nothing has
+                // changed.
                 let error = if sent.is_some() { LockError::Unknown } else { cx.obstacle() };
                 cx.answer(*request, Err(error));
                 return false;
@@ -123,19 +124,16 @@ impl Writes {
     fn track_starvation(&mut self, author: history::Session, waited: Duration, outcome: &Outcome, now: Instant) {
         // A younger write of the same author says nothing about the one that is starved.
         let threshold = self.starved.get(&author).map_or(MIN_STARVED, |starved| starved.waited);
-        if waited < threshold {
-            return;
-        }
-        if *outcome == Outcome::Stale {
+        if threshold <= waited && *outcome == Outcome::Stale {
             self.starved.insert(author, Starved { waited, at: now });
-        } else {
+        } else if threshold <= waited {
             self.starved.remove(&author);
         }
     }
 
     /// Returns true if there are unsent writes that should not wait for more. If they should, the member is woken at
     /// the end of that wait.
-    fn is_batch_due(&mut self, cx: &mut Context<'_>) -> bool {
+    fn is_batch_due(&mut self, cx: &mut Context) -> bool {
         let mut unsent = self.open.iter().filter(|write| write.sent.is_none());
         let Some(oldest) = unsent.next() else { return false };
         let count = 1 + unsent.count();

@@ -197,11 +197,8 @@ impl<P: Peer> Voters<P> {
     /// the voters know their configuration to be decided, or they could wait for the previous voters for ever.
     pub(crate) fn confirm_to_leaving(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
         let Some(leader) = peers.leader() else { return };
-        if leader == peers.me() || !peers.members().is_leaving(leader) {
-            return;
-        }
         let config = ConfigId { history: replica.prefix().regime(), index: replica.prefix().config_index() };
-        if self.confirmed != config {
+        if leader != peers.me() && peers.members().is_leaving(leader) && self.confirmed != config {
             self.confirmed = config;
             peers.report(leader, replica, effects);
         }
