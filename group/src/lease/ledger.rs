@@ -1,20 +1,31 @@
-//! What the lease needs to know of the log. Its model checker answers the same questions from an abstract one.
+//! The questions that the leader's lease asks of the Paxos log.
+//!
+//! The lease (`leasing.rs`) is the leader's permission to work. Its safety rests on the log: for example, host b renews
+//! a's lease only if it has not promised a greater ballot to c. The lease asks through this trait so that the model
+//! checker in `model.rs` can run the production code on a tiny abstract log, whose states it can explore completely.
 
 use history::{Ballot, Log, Regime};
 use overlay::PeerId;
 
-/// One member's view of the log. The methods are those of [`Log`].
+/// One member's view of the log. Most methods just call those of the same name on [`Log`].
 pub(crate) trait Ledger {
     fn me(&self) -> PeerId;
+    /// Returns the ballot under which this member leads, once a quorum has promised it.
     fn established(&self) -> Option<Ballot<PeerId>>;
+    /// Returns the greatest ballot that this member has promised, if it can be sure of that.
     fn promised(&self) -> Option<Ballot<PeerId>>;
+    /// Returns the number of decided (committed) entries.
     fn decided(&self) -> u64;
+    /// Returns the number of accepted entries, decided or not.
     fn accepted_len(&self) -> u64;
+    /// Returns the id of the history that the decided entries belong to. A forced takeover begins another history.
     fn regime(&self) -> Option<Regime<PeerId>>;
+    /// Returns true if those who `agree` are a majority of each set of voters that may be in force. No other leader can
+    /// then be established without one of them.
     fn has_majorities(&self, agree: impl Fn(PeerId) -> bool) -> bool;
-    /// Returns the history of the accepted log, if that was accepted under this ballot.
+    /// Returns the id of the accepted log's history, if that log was accepted under this ballot.
     fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<Regime<PeerId>>;
-    /// Returns true if the first voters are still in force.
+    /// Returns true if the voters are still those that the log's first entry names.
     fn has_first_voters(&self) -> bool;
 }
 
@@ -28,8 +39,9 @@ impl Ledger for Log<PeerId> {
     }
 
     fn promised(&self) -> Option<Ballot<PeerId>> {
-        // A halted log may have forgotten a greater promise, so it renews no lease.
-        self.promised().filter(|_| self.breach().is_none())
+        // A log halts when it finds one of its own invariants broken. It may then have forgotten a greater promise, and
+        // would renew the lease of a leader that has been replaced.
+        if self.breach().is_some() { None } else { self.promised() }
     }
 
     fn decided(&self) -> u64 {
@@ -49,7 +61,7 @@ impl Ledger for Log<PeerId> {
     }
 
     fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<Regime<PeerId>> {
-        self.accepted_regime().filter(|_| self.accepted() == Some(ballot))
+        if self.accepted() == Some(ballot) { self.accepted_regime() } else { None }
     }
 
     fn has_first_voters(&self) -> bool {

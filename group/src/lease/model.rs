@@ -1,8 +1,24 @@
-//! The lease, checked exhaustively: the production [`Leasing`] of two rivals and a third voter, on an abstract log.
+//! A model checker for the leader's lease, which shows that two jobs never run at once.
 //!
-//! The log has only the guarantees of Paxos, which `history/tests/model` checks: a leader is established by a majority's
-//! promises, inherits all that was chosen, and chooses while a majority keeps its promise. Clocks drift, messages take
-//! any time, and each job runs for as long as its guard allows, even after its member has crashed.
+//! A leader may run its job only while it holds a *lease*, which a majority renews by granting its numbered heartbeats,
+//! the *rounds*. It first writes the lease's length into the log as a *note*, so that a successor knows how long to
+//! wait. A *release* is a note which says that no wait is needed, and a *clean* one adds that the job has really
+//! stopped. A *guard* is what the application holds while its job runs. The job's *fencing token* is the leader's
+//! ballot.
+//!
+//! Mistakes here show only in rare orders of events. For example, host b grants a's round, then elects itself with c's
+//! help, and only then does its grant reach a. So this model tries every order of the [`Step`]s within a small
+//! [`Budget`], on the production [`Leasing`]. Members 0 and 1 are *rivals* for the lead, and member 2 only votes.
+//!
+//! The log is abstract, to keep the number of states small. It has only the guarantees of Paxos, which
+//! `history/tests/model` checks for the real one: a leader is established by a majority's promises, inherits all
+//! entries that were *chosen* (committed), and can choose more while a majority keeps its promise.
+//!
+//! Time is as unkind as the lease allows. Clocks drift, messages take any time, and each job runs for as long
+//! as its guard permits, even after its member has crashed. The last test breaks an assumption on purpose, to show that
+//! the checker can find an overlap at all.
+//!
+//! The model covers only groups with fixed voters, and two elections. It has no snapshots and no change of voters.
 
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
@@ -16,20 +32,28 @@ use super::ledger::Ledger;
 use super::{Action, Leasing, Outstanding, Record, Renewal, Wish};
 use crate::service::Level;
 
+/// The length of a lease at level 1, the first version of a group's rules.
 const LENGTH: Duration = Duration::from_secs(5);
+
+/// How long a job may go on after its lease has ended.
 const STOPPING: Duration = Duration::from_secs(2);
 
-/// The members' timeout, which the lease follows only at level 2.
+/// The members' timeout. From level 2 on a lease is this long, so an upgrade lengthens it in the middle of a term.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
+// These properties must hold in every state.
 const EXCLUSIVE_JOB: &str = "no two jobs run at once";
 const GROWING_TOKENS: &str = "fencing tokens grow";
+
+// Each of these must hold in some state. Otherwise a lease that nobody ever gets would pass the check.
 const MOVED: &str = "a second job runs";
 const LONG: &str = "an upgrade in mid-term makes the lease longer";
 const RELEASED: &str = "a release spares the successor the wait for the lease";
 const AT_ONCE: &str = "a clean release spares a guard the margin too";
 
+/// The settings of one check.
 struct Leases {
+    /// What all clocks show at the beginning.
     start: Instant,
     /// The parts in a thousand by which the first rival's clock is slow, and the second's is fast.
     drift: u32,
@@ -38,7 +62,7 @@ struct Leases {
     budget: Budget,
 }
 
-/// What may still happen.
+/// How many more steps of each kind may happen. It keeps the number of states finite.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Budget {
     elections: u8,
@@ -49,52 +73,74 @@ struct Budget {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct State {
+    /// The true time since the start, which no member knows.
     now: Duration,
     budget: Budget,
     members: [Member; 3],
+    /// The entries that a majority has accepted, and that every later leader inherits. All entries are notes.
     chosen: Vec<Outstanding>,
-    /// Each job so far: its member, its token, and the true time of its end.
-    jobs: Vec<(usize, Ballot<PeerId>, Duration)>,
+    /// All jobs so far, in the order of their starts.
+    jobs: Vec<Job>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Job {
+    member: usize,
+    token: Ballot<PeerId>,
+    /// The true time at which it stops, unless its lease is renewed or its guard is dropped before.
+    ends: Duration,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Member {
     leasing: Leasing,
     view: View,
+    /// True once it has been asked to hand over, until it is elected again.
     releases: bool,
     /// The ballot of the guard that its application has.
     guard: Option<Ballot<PeerId>>,
-    /// Its last renewal, until a voter has got it, and the answer that is on its way back.
+    /// Its last renewal, until a voter has got it.
     asking: Option<Renewal>,
-    answer: Option<(usize, Renewal)>,
+    /// The grant that is on its way back to it.
+    answer: Option<Answer>,
 }
 
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Answer {
+    voter: usize,
+    renewal: Renewal,
+}
+
+/// One member's copy of the abstract log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct View {
     me: usize,
     promised: Option<Ballot<PeerId>>,
+    /// The ballot under which it leads, if it believes that it does.
     established: Option<Ballot<PeerId>>,
     log: Vec<Outstanding>,
+    /// How many entries of `log` it knows to be chosen.
     decided: usize,
 }
 
+/// What can happen next. A bare number is that of the rival to which it happens.
 #[derive(Clone, Debug, PartialEq)]
 enum Step {
     /// A rival is established with the promise of another member. It may inherit the undecided entries of a rival.
-    Elect {
-        leader: usize,
-        with: usize,
-        inherits: Option<usize>,
-    },
+    Elect { leader: usize, with: usize, inherits: Option<usize> },
+    /// A majority accepts the leader's whole log.
     Choose(usize),
+    /// The leader begins a round. If its previous renewal has reached nobody, that one is lost.
     Renew(usize),
-    Grant {
-        leader: usize,
-        voter: usize,
-    },
+    /// The leader's renewal reaches a voter, which grants it.
+    Grant { leader: usize, voter: usize },
+    /// The grant reaches the leader.
     Hear(usize),
+    /// A job whose lease has ended stops, before its stopping time forces it to.
     DropGuard(usize),
+    /// The leader is asked to hand over.
     Release(usize),
+    /// The leader restarts. It keeps its log and its promise, and its job runs on without it.
     Crash(usize),
     /// A leader learns that the level has risen.
     Upgrade(usize),
@@ -106,10 +152,12 @@ fn id(member: usize) -> PeerId {
     PeerId::new(Uuid::from_u128(member as u128 + 1))
 }
 
+/// Returns the id of the only history, since the model has no forced takeovers.
 fn regime() -> Regime<PeerId> {
     Regime { number: 0, by: Reverse(id(0)) }
 }
 
+/// Returns the state with which a process of a member starts. Each `run` notes its leases under an id of its own.
 fn leasing(member: usize, run: u8) -> Leasing {
     let mut leasing = Leasing::new(id(member), LENGTH, TIMEOUT);
     leasing.fix_voters(id(member + 3 * usize::from(run)), STOPPING);
@@ -162,29 +210,33 @@ impl Ledger for View {
 
 impl Leases {
     fn new(budget: Budget) -> Self {
+        // The rivals' clocks are 1.8 % apart, just within the 2 % that the lease allows for.
         Self { start: testkit::start(), drift: 9, ignores_promises: false, budget }
     }
 
+    /// Returns the speed of a member's clock, in thousandths of the true one.
     fn rate(&self, member: usize) -> u32 {
         if member == 0 { 1_000 - self.drift } else { 1_000 + self.drift }
     }
 
+    /// Returns what a member's clock shows at a true time.
     fn clock(&self, member: usize, now: Duration) -> Instant {
         self.start + now * self.rate(member) / 1_000
     }
 
-    /// Returns the true time at which a member's clock has reached an instant.
+    /// Returns the true time at which a member's clock reaches an instant. It rounds up, so that a deadline is due
+    /// then.
     fn when(&self, member: usize, instant: Instant) -> Duration {
         ((instant - self.start) * 1_000 + Duration::from_nanos(u64::from(self.rate(member)) - 1)) / self.rate(member)
     }
 
-    /// Does what the engine and the driver do after each input.
+    /// Does what a real member does after each input: it reviews its lease, and starts or extends its job if it may.
     fn settle(&self, state: &mut State, at: usize) {
-        let (now, Member { leasing, view, releases, guard, .. }) = (self.clock(at, state.now), &mut state.members[at]);
+        let now = self.clock(at, state.now);
+        let Member { leasing, view, releases, guard, .. } = &mut state.members[at];
+        let wish = Wish { releases: *releases, has_quorum: true };
         leasing.handle_lapse(now);
-        while let Some(action) =
-            leasing.review(view.record(), Wish { releases: *releases, has_quorum: true }, || true, view, now)
-        {
+        while let Some(action) = leasing.review(view.record(), wish, || true, view, now) {
             match action {
                 Action::Note(note) => {
                     view.log.push(note);
@@ -194,22 +246,55 @@ impl Leases {
             }
         }
         let Some(lease) = leasing.lease_for_guards(view, now) else { return };
-        let end = self.when(at, lease.until + STOPPING);
-        match state
-            .jobs
-            .last_mut()
-            .filter(|(_, token, ends)| *token == lease.ballot && *guard == Some(*token) && state.now < *ends)
-        {
-            Some((.., ends)) => *ends = end,
-            None => state.jobs.push((at, lease.ballot, end)),
+        let ends = self.when(at, lease.until + STOPPING);
+        // A job that has stopped cannot be extended. If its lease came back, it counts as a second job with the same
+        // token, which the checker reports.
+        match state.jobs.last_mut() {
+            Some(job) if job.token == lease.ballot && *guard == Some(job.token) && state.now < job.ends => {
+                job.ends = ends
+            }
+            _ => state.jobs.push(Job { member: at, token: lease.ballot, ends }),
         }
         *guard = Some(lease.ballot);
         leasing.handle_guards(lease.ballot, true);
     }
 
+    /// Returns the next true time at which a rival's lease changes or a job ends. Time only ever jumps to such a
+    /// moment.
     fn next_deadline(&self, state: &State) -> Option<Duration> {
         let timers = (0..2).filter_map(|at| Some(self.when(at, state.members[at].leasing.next_change()?)));
-        timers.chain(state.jobs.iter().map(|job| job.2)).filter(|at| state.now < *at).min()
+        timers.chain(state.jobs.iter().map(|job| job.ends)).filter(|at| state.now < *at).min()
+    }
+
+    /// Carries out [`Step::Elect`], or returns `None` if it is impossible.
+    fn elect(&self, state: &mut State, leader: usize, with: usize, inherits: Option<usize>) -> Option<()> {
+        state.budget.elections = state.budget.elections.checked_sub(1)?;
+        // Each election has a greater ballot than the one before.
+        let round = (self.budget.elections - state.budget.elections).into();
+        let ballot = Some(Ballot { regime: regime(), round, peer: id(leader) });
+        let log = inherits.map_or(&state.chosen, |from| &state.members[from].view.log).clone();
+        // Paxos never establishes a leader that lacks a chosen entry.
+        if !log.starts_with(&state.chosen) {
+            return None;
+        }
+        let voter = &mut state.members[with].view;
+        voter.promised = ballot;
+        voter.established = None;
+
+        // An old leader that did not take part goes on believing that it leads, which is the case that needs a lease.
+        let winner = &mut state.members[leader];
+        winner.view = View { promised: ballot, established: ballot, log, ..winner.view };
+        winner.releases = false;
+        Some(())
+    }
+}
+
+impl Budget {
+    /// Pays for an upset. Returns `None` if none is left, or if the member does not lead, since only leaders are upset.
+    fn spend_upset(&mut self, member: &Member) -> Option<()> {
+        member.view.established?;
+        self.upsets = self.upsets.checked_sub(1)?;
+        Some(())
     }
 }
 
@@ -231,6 +316,7 @@ impl Model for Leases {
         }]
     }
 
+    /// Lists every step. `next_state` rejects those that are impossible in a state.
     fn actions(&self, _: &State, steps: &mut Vec<Step>) {
         steps.push(Step::Wait);
         for leader in 0..2 {
@@ -250,24 +336,16 @@ impl Model for Leases {
         let State { now, budget, members, chosen, jobs } = &mut state;
         match step {
             Step::Wait => *now = self.next_deadline(before)?,
-            Step::Elect { leader, with, inherits } => {
-                budget.elections = budget.elections.checked_sub(1)?;
-                let ballot = Some(Ballot {
-                    regime: regime(),
-                    round: (self.budget.elections - budget.elections).into(),
-                    peer: id(leader),
-                });
-                let log = inherits.map_or(&*chosen, |from| &members[from].view.log).clone();
-                log.starts_with(chosen).then_some(())?;
-                (members[with].view.promised, members[with].view.established) = (ballot, None);
-                let Member { view, releases, .. } = &mut members[leader];
-                (view.promised, view.established, view.log, *releases) = (ballot, ballot, log, false);
-            }
+            Step::Elect { leader, with, inherits } => self.elect(&mut state, leader, with, inherits)?,
             Step::Choose(leader) => {
                 let ballot = members[leader].view.established?;
-                (members.iter().filter(|member| member.view.promised == Some(ballot)).count() >= 2).then_some(())?;
+                let followers = members.iter().filter(|member| member.view.promised == Some(ballot)).count();
+                if followers < 2 {
+                    return None;
+                }
                 let view = &mut members[leader].view;
-                (view.decided, *chosen) = (view.log.len(), view.log.clone());
+                view.decided = view.log.len();
+                *chosen = view.log.clone();
             }
             Step::Renew(leader) => {
                 budget.rounds = budget.rounds.checked_sub(1)?;
@@ -277,33 +355,43 @@ impl Model for Leases {
             Step::Grant { leader, voter } => {
                 let renewal = members[leader].asking.take()?;
                 let Member { leasing, view, .. } = &mut members[voter];
-                (leasing.handle_renewal(id(leader), renewal, view) || self.ignores_promises).then_some(())?;
-                members[leader].answer = Some((voter, renewal));
+                let is_granted = leasing.handle_renewal(id(leader), renewal, view);
+                if !is_granted && !self.ignores_promises {
+                    return None;
+                }
+                members[leader].answer = Some(Answer { voter, renewal });
             }
             Step::Hear(leader) => {
                 let Member { leasing, view, answer, .. } = &mut members[leader];
-                let (voter, renewal) = answer.take()?;
+                let Answer { voter, renewal } = answer.take()?;
                 leasing.handle_grant(id(voter), (renewal.ballot, renewal.round), view, self.clock(leader, *now));
             }
             Step::DropGuard(at) => {
                 let Member { leasing, view, guard, .. } = &mut members[at];
-                let ballot = guard.take().filter(|_| leasing.lease_for_guards(view, self.clock(at, *now)).is_none())?;
-                jobs.iter_mut().filter(|job| job.1 == ballot).for_each(|job| job.2 = job.2.min(*now));
+                let ballot = guard.take()?;
+                if leasing.lease_for_guards(view, self.clock(at, *now)).is_some() {
+                    return None;
+                }
+                for job in jobs.iter_mut().filter(|job| job.token == ballot) {
+                    job.ends = job.ends.min(*now);
+                }
                 leasing.handle_guards(ballot, false);
             }
             Step::Release(at) => {
-                budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
+                budget.spend_upset(&members[at])?;
                 members[at].releases = true;
             }
             Step::Upgrade(at) => {
-                budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
+                budget.spend_upset(&members[at])?;
                 members[at].leasing.handle_level(Level::TWO);
             }
             Step::Crash(at) => {
-                budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
+                budget.spend_upset(&members[at])?;
                 let member = &mut members[at];
-                (member.leasing, member.view.established) = (leasing(at, budget.upsets + 1), None);
-                (member.guard, member.answer) = (None, None);
+                member.leasing = leasing(at, budget.upsets + 1);
+                member.view.established = None;
+                member.guard = None;
+                member.answer = None;
             }
         }
         (0..2).for_each(|at| self.settle(&mut state, at));
@@ -313,21 +401,23 @@ impl Model for Leases {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::<Self>::always(EXCLUSIVE_JOB, |_, state| {
-                state.jobs.iter().filter(|job| state.now < job.2).count() <= 1
+                state.jobs.iter().filter(|job| state.now < job.ends).count() <= 1
             }),
             Property::<Self>::always(GROWING_TOKENS, |_, state| {
-                state.jobs.is_sorted_by(|earlier, later| earlier.1 < later.1)
+                state.jobs.is_sorted_by(|earlier, later| earlier.token < later.token)
             }),
             Property::<Self>::sometimes(MOVED, |_, state| state.jobs.len() > 1),
-            Property::<Self>::sometimes(LONG, |_, state| state.jobs.iter().any(|job| state.now + TIMEOUT < job.2)),
+            Property::<Self>::sometimes(LONG, |_, state| state.jobs.iter().any(|job| state.now + TIMEOUT < job.ends)),
             Property::<Self>::sometimes(RELEASED, |_, state| state.jobs.len() > 1 && state.now < LENGTH),
             Property::<Self>::sometimes(AT_ONCE, |_, state| state.jobs.len() > 1 && state.now.is_zero()),
         ]
     }
 }
 
+/// Just enough for two leaders to get a lease each, with one upset along the way.
 const SMALL: Budget = Budget { elections: 2, rounds: 2, upsets: 1 };
 
+/// Returns true if some order of steps lets two jobs run at once.
 fn overlaps(model: Leases) -> bool {
     model
         .checker()
@@ -355,6 +445,7 @@ fn jobs_never_overlap_and_tokens_grow() {
 #[test]
 fn a_release_is_clean_only_if_the_guard_was_dropped() {
     let model = Leases::new(SMALL);
+    // Member 0 takes the lease and is asked to hand over. Its guard is then either dropped or left to expire.
     let release = |end| {
         let elect = Step::Elect { leader: 0, with: 2, inherits: None };
         let hold = [elect, Step::Choose(0), Step::Renew(0), Step::Grant { leader: 0, voter: 2 }, Step::Hear(0)];
