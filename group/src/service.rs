@@ -1,7 +1,18 @@
 //! What services need beyond a chat: a fixed number of voters, jobs that run once, and replicated state.
 //!
-//! A chat prefers to go on, so anybody founds a group and voters shrink to one. A service prefers to stop. Its group is
-//! founded once, by a fixed number of members that have all stored the same [`Charter`], and mixes with no other.
+//! A chat prefers to go on. Any member may found a group, and the *voters*, who confirm the entries of the log, shrink
+//! to one as members leave. A service prefers to stop: if hosts a, b and c share a nightly job, and a restarts with an
+//! empty disk while it is cut off, it must not found a second group and run the job too. So a group with *fixed voters*
+//! is founded once, by members that have all stored the same [`Charter`], the list of their ids. It never mixes with
+//! another group, and stops without a majority of its voters.
+//!
+//! This file has the settings of such a member ([`Service`]), and what it asks of its *driver*, the code that does the
+//! I/O ([`Duty`]). The submodules are these:
+//!
+//! - Getting into a group: `charter`, `bootstrap`, `choice`, `obstacle` and `foreigners`.
+//! - Changing it: `level` for the version of its rules, and `resize` for the number of voters.
+//! - Noticing a disk that was replaced by an old copy: `witness` and `lineage`.
+//! - Using it: `once` for jobs that run once, `machine` and `position` for replicated state, `tags` and `readiness`.
 
 pub(crate) mod bootstrap;
 mod charter;
@@ -47,14 +58,16 @@ use crate::error::Ended;
 use crate::name::Name;
 use crate::text;
 
-/// The longest time that the holder of a lease may take to stop its work.
+/// The longest time that a leader may take to stop its work after its lease has ended. A successor that knows nothing
+/// about its predecessor has to wait this long, beyond the longest lease.
 pub const MAX_STOPPING: Duration = Duration::from_secs(60);
 
 /// The settings beside [`Settings`](crate::Settings): see [`Group::with_service`](crate::Group::with_service).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Service {
-    /// A number of voters that the group must have, or have had. Without it, a blank member joins a group of either kind.
+    /// A number of voters that the group must have, or have had. Without it, a member that has no history yet joins a
+    /// group with or without fixed voters.
     pub voters: Option<VoterCount>,
     /// The charter that the disk has kept.
     pub charter: Option<Charter>,
@@ -66,8 +79,9 @@ pub struct Service {
     pub level: Level,
     /// True if the member's state machine is the [keyspace](Machine::Keyspace).
     pub has_keyspace: bool,
-    /// True for a member that comes and goes, such as a laptop. Among fixed voters it reports itself as diskless, so that
-    /// no leader gives it a seat. In other groups it votes like any member.
+    /// True for a member that comes and goes, such as a laptop, and could stop the group if it were a voter. Among
+    /// fixed voters it reports itself as diskless, so that no leader makes it one. In other groups it votes like any
+    /// member.
     pub is_observer: bool,
     /// True if a member without a history never founds a group, and waits for an existing one however long that takes.
     pub joins_only: bool,
@@ -90,7 +104,7 @@ pub enum Duty {
     Store(Charter),
     /// From now on exactly these peers get no links, because they have another history.
     Refuse(BTreeSet<PeerId>),
-    /// From now on peers that do not understand level 2 get no new links.
+    /// From now on peers that do not understand [level](Level) 2 get no new links, because they would misread the log.
     RefuseOlder,
     /// Put this on the disk, to come back in [`Recovered::witness`](crate::Recovered::witness).
     StoreWitness {
@@ -105,7 +119,7 @@ pub enum Duty {
     RequireLevel3,
 }
 
-/// The reasons why the lead did not move.
+/// The reasons why a request to hand over the lead has failed.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum StepDownError {

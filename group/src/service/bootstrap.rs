@@ -1,9 +1,25 @@
-//! The founding of a group with fixed voters, such that one list of addresses founds one history.
+//! Founds a group with fixed voters, such that one list of addresses never founds two groups.
 //!
-//! A member *pledges* itself, on disk, to a set of founders when the list leads to exactly these peers and none of them
-//! is bound to another set. It never pledges again. The charter is *sealed* once all founders have pledged, so two sealed
-//! charters share no member. While one listed address keeps its disk, the list therefore cannot seal a second one.
+//! Suppose that hosts a, b and c run a service, and that a restarts with an empty disk while it is cut off. It cannot
+//! tell that its group exists. If it founded another, two leaders would hold the same lock. So founding needs all
+//! three:
+//!
+//! 1. Each starts *blank*, without a history, and with *seeds*: the addresses of all founders, given with `--leader`.
+//!    Members tell each other their [`Stance`], which says what they are bound to.
+//! 2. Once its seeds lead to exactly three peers, none of them bound to another set, a member *pledges* itself to these
+//!    by storing a [`Charter`] with their ids. It tells the others only once that is on disk, and never pledges again.
+//! 3. A member that hears the same pledge from all founders *seals* the charter, and stores that. The group now exists.
+//!
+//! Two sealed charters thus share no founder. A host with an empty disk has a new id, but as long as one listed host
+//! keeps its disk, the list cannot seal a second charter. A majority of the list would not do: two emptied hosts would
+//! found a second group beside the third. The price is that a disk lost during the founding needs an operator's help.
+//!
+//! A blank member that meets a peer with a sealed charter adopts that instead. It is said to be *offered* the charter.
+//!
+//! `diagnosis` explains a founding that is stuck, and `model.rs` checks the protocol exhaustively. The decision is
+//! recorded in `docs/decisions/021-charter-and-pledges.md`.
 
+mod diagnosis;
 #[cfg(test)]
 mod model;
 
@@ -14,7 +30,6 @@ use serde::{Deserialize, Serialize};
 
 use super::charter::{Charter, VoterCount};
 use super::choice::{self, Offer};
-use super::obstacle::Obstacle;
 use super::resize::Counts;
 
 /// What a member is bound to, as it tells the others.
@@ -26,22 +41,25 @@ pub(crate) enum Stance {
     Open,
     /// It has no history, and insists on this number of voters.
     Blank(VoterCount),
-    /// It has stored this charter.
+    /// It has stored this charter, which is a pledge until it is sealed.
     Bound(Charter),
 }
 
+/// One member's way to a sealed charter.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Bootstrap {
     me: PeerId,
+    /// What this member is bound to. A charter appears here only once it is on disk.
     stance: Stance,
     /// The charter on its way to the disk.
     storing: Option<Charter>,
-    /// Each address to join through, with the peer to which it has led. `None` until the driver has resolved them.
-    listed: Option<Vec<(Address, Option<PeerId>)>>,
+    /// `None` until the driver has resolved the addresses.
+    seeds: Option<Vec<Seed>>,
     /// The stances of the reachable peers that have reported one.
     reports: BTreeMap<PeerId, Stance>,
-    /// What they have reported about the number of voters.
+    /// What the reachable peers have reported about their group's number of voters.
     counts: BTreeMap<PeerId, Counts>,
+    /// False if this member has lost a history to damage.
     may_found: bool,
     /// True if the operator has said that the group exists already.
     joins_only: bool,
@@ -50,22 +68,32 @@ pub(crate) struct Bootstrap {
     search: Search,
 }
 
+/// An address to join through.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Seed {
+    address: Address,
+    /// The peer that has answered there, which may be this member itself.
+    peer: Option<PeerId>,
+}
+
 /// How far a blank member is with finding an existing group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Search {
     /// No peer has offered a charter.
     Idle,
-    /// One has, but a listed address may still offer another.
+    /// A peer has offered a charter, but a seed may still offer another.
     Waiting,
-    /// The listed addresses have had their time.
+    /// The seeds have had their time to answer.
     Overdue,
 }
 
 impl Stance {
+    /// Returns the charter, if it is sealed.
     pub(crate) fn sealed(&self) -> Option<&Charter> {
         if let Self::Bound(charter @ Charter { is_sealed: true, .. }) = self { Some(charter) } else { None }
     }
 
+    /// Returns the number of voters that the member insists on, or the number of founders in its charter.
     fn voters(&self) -> Option<usize> {
         match self {
             Self::Unfixed | Self::Open => None,
@@ -74,6 +102,7 @@ impl Stance {
         }
     }
 
+    /// Returns the founders of the charter, whether or not that is sealed.
     fn founders(&self) -> Option<&[PeerId]> {
         if let Self::Bound(charter) = self { Some(&charter.founders) } else { None }
     }
@@ -85,7 +114,7 @@ impl Bootstrap {
             me,
             stance,
             storing: None,
-            listed: None,
+            seeds: None,
             reports: BTreeMap::new(),
             counts: BTreeMap::new(),
             may_found: true,
@@ -109,25 +138,29 @@ impl Bootstrap {
         self.joins_only
     }
 
+    /// Takes the addresses of the seeds, each with the peer to which it has led.
     pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
-        self.listed = Some(listed);
+        self.seeds = Some(listed.into_iter().map(|(address, peer)| Seed { address, peer }).collect());
     }
 
+    /// Records that a seed could not be dialled, so that the choice of a group need not wait for it.
     pub(crate) fn handle_failed(&mut self, address: &Address) {
         if self.is_blank() {
             self.failed.insert(address.clone());
         }
     }
 
-    /// Ends the wait for listed addresses that have neither answered nor failed.
+    /// Ends the wait for seeds that have neither answered nor failed.
     pub(crate) fn stop_waiting(&mut self) {
         self.search = Search::Overdue;
     }
 
+    /// Takes the stance that a peer has reported.
     pub(crate) fn handle_report(&mut self, from: PeerId, stance: Stance) {
         // Reports may overtake each other on a relay, and a charter that is sealed stays so.
         let is_stale = self.reports.get(&from).is_some_and(|known| known.sealed().is_some());
-        if !is_stale && !matches!(&stance, Stance::Bound(charter) if !charter.is_sound()) {
+        let is_malformed = matches!(&stance, Stance::Bound(charter) if !charter.is_sound());
+        if !is_stale && !is_malformed {
             self.reports.insert(from, stance);
         }
     }
@@ -148,22 +181,26 @@ impl Bootstrap {
         }
     }
 
-    /// Notes that the charter from [`poll_store`](Self::poll_store) is on disk.
+    /// Records that the charter from [`poll_store`](Self::poll_store) is on disk. The others must not hear of it
+    /// earlier: if a crash undid a pledge that they had counted, this member could pledge again, and help to seal a
+    /// second charter.
     pub(crate) fn handle_stored(&mut self) {
         if let Some(charter) = self.storing.take() {
             self.stance = Stance::Bound(charter);
         }
     }
 
-    /// Returns the next charter to put on the disk.
+    /// Returns the next charter to put on the disk: an adopted one, a pledge, or the sealed form of a pledge.
     pub(crate) fn poll_store(&mut self) -> Option<Charter> {
+        // One write at a time, or a second pledge could follow the first. A member with a history has nothing to store.
         if self.storing.is_some() || self.stance.sealed().is_some() || self.stance == Stance::Unfixed {
             return None;
         }
         if self.search == Search::Idle && self.is_choosing() {
             self.search = Search::Waiting;
         }
-        self.storing = if self.is_choosing() { self.choice() } else { self.sealing().or_else(|| self.pledge()) };
+        // While an existing group is on offer, this member founds none, even if it cannot choose yet.
+        self.storing = if self.is_choosing() { self.choice() } else { self.sealed_pledge().or_else(|| self.pledge()) };
         self.storing.clone()
     }
 
@@ -184,11 +221,13 @@ impl Bootstrap {
         self.counts.keys().any(|peer| self.accepts(*peer) && self.vouches(*peer, voters))
     }
 
+    /// Returns true if a peer has said that its group has, or has had, this number of voters.
     fn vouches(&self, peer: PeerId, voters: usize) -> bool {
         self.counts_of(peer).is_some_and(|counts| counts.accepted.contains(voters))
     }
 
-    /// Returns true if this member deals only with peers that have its sealed charter.
+    /// Returns true if this member deals only with peers that have its sealed charter. That is so if it insists on
+    /// fixed voters, has a charter, or has ever been offered one.
     pub(crate) fn is_strict(&self) -> bool {
         self.stance.voters().is_some() || self.search != Search::Idle
     }
@@ -198,7 +237,8 @@ impl Bootstrap {
         !self.offers().is_empty()
     }
 
-    /// Returns true if this member cannot found a group, and all that offered it one have gone.
+    /// Returns true if this member has no number of voters with which to found a group, and all peers that offered it
+    /// a charter have gone.
     pub(crate) fn is_deserted(&self) -> bool {
         self.stance == Stance::Open && self.is_strict() && self.storing.is_none() && !self.is_choosing()
     }
@@ -216,95 +256,22 @@ impl Bootstrap {
         self.storing.is_none() && self.is_choosing() && choice::choose(&self.offers()).is_none()
     }
 
-    /// Returns the listed addresses that lead to a peer.
+    /// Returns the addresses of the seeds that lead to a peer.
     pub(crate) fn addresses_of(&self, peer: PeerId) -> impl Iterator<Item = &Address> {
-        self.listed.iter().flatten().filter(move |(_, found)| *found == Some(peer)).map(|(address, _)| address)
+        self.seeds.iter().flatten().filter(move |seed| seed.peer == Some(peer)).map(|seed| &seed.address)
     }
 
     /// Returns true if this member may exchange more than stances with a peer.
     pub(crate) fn accepts(&self, peer: PeerId) -> bool {
-        !self.is_strict() || self.stance.sealed().is_some() && self.reports.get(&peer) == Some(&self.stance)
+        // Any other peer may belong to another history, which must never mix with this one.
+        !self.is_strict() || (self.stance.sealed().is_some() && self.reports.get(&peer) == Some(&self.stance))
     }
 
-    /// Returns true if one of the two has fixed voters, and both have histories that differ.
+    /// Returns true if this member and a peer both have a history, and these can never be merged: their charters
+    /// differ, or only one of them has fixed voters.
     pub(crate) fn is_foreign(&self, theirs: &Stance) -> bool {
         let has_history = |stance: &Stance| *stance == Stance::Unfixed || stance.sealed().is_some();
         has_history(&self.stance) && has_history(theirs) && self.stance != *theirs
-    }
-
-    /// Returns the addresses of the other members, if each of them leads to one of these peers.
-    pub(crate) fn leads_only_to(&self, peers: impl Fn(PeerId) -> bool) -> Option<Vec<Address>> {
-        let others = self.listed.as_ref()?.iter().filter(|(_, peer)| *peer != Some(self.me));
-        let addresses: Option<Vec<_>> = others.map(|(at, peer)| peer.is_some_and(&peers).then(|| at.clone())).collect();
-        addresses.filter(|addresses| !addresses.is_empty())
-    }
-
-    /// Returns why a member that insists on fixed voters has no sealed charter, and true if waiting will not help.
-    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
-        let (voters, listed) =
-            (self.stance.voters().filter(|_| self.stance.sealed().is_none())?, self.listed.as_ref()?);
-        if self.is_choosing() {
-            return None;
-        }
-        if !self.may_found && self.pledging().is_some() {
-            return Some((Obstacle::LostHistory, true));
-        }
-        let others = || listed.iter().filter(|(_, peer)| *peer != Some(self.me));
-        let reported = || others().filter_map(|(at, peer)| Some((at, (*peer)?, self.reports.get(peer.as_ref()?)?)));
-        for (address, peer, theirs) in reported() {
-            match theirs.voters() {
-                None => return Some((Obstacle::Unfixed(address.clone()), *theirs == Stance::Unfixed)),
-                Some(_) if self.stance.founders().is_none() && self.vouches(peer, voters) => return None,
-                Some(other) if other != voters => {
-                    let current = self.counts_of(peer).map_or(other, |counts| counts.current.get());
-                    return Some((Obstacle::Voters(address.clone(), current), true));
-                }
-                Some(_) => {}
-            }
-        }
-        if self.joins_only && self.is_blank() {
-            return None;
-        }
-        // Only this member's disk stands between it and a sealed charter.
-        if self.sealing().is_some() {
-            return None;
-        }
-        let known: BTreeSet<_> = listed.iter().filter_map(|(_, peer)| *peer).collect();
-        let is_whole = listed.iter().all(|(_, peer)| peer.is_some());
-        let differs = |founders: &[PeerId], peer| !founders.contains(&peer) || is_whole && !known.iter().eq(founders);
-        let strangers = reported().filter(|(_, peer, theirs)| {
-            let (mine, theirs) = (self.stance.founders(), theirs.founders());
-            mine.or(theirs)
-                .is_some_and(|founders| differs(founders, *peer) || theirs.is_some_and(|set| set != founders))
-        });
-        let strangers: Vec<_> = strangers.map(|(address, ..)| address.clone()).collect();
-        let count = known.len() + listed.iter().filter(|(_, peer)| peer.is_none()).count();
-        if count != voters && !(listed.is_empty() && voters == 1) && self.stance.founders().is_none() {
-            // A name may gain addresses as more machines come up.
-            let is_final = count > voters || listed.iter().all(|(address, _)| address.is_of_one_machine());
-            return Some((Obstacle::Count { listed: count, voters }, is_final));
-        }
-        if !strangers.is_empty() {
-            return Some((Obstacle::Interrupted(strangers), false));
-        }
-        let is_silent = |peer: &Option<PeerId>| peer.is_none_or(|peer| !self.reports.contains_key(&peer));
-        let absent: Vec<_> = others().filter(|(_, peer)| is_silent(peer)).map(|(at, _)| at.clone()).collect();
-        (!absent.is_empty()).then_some((Obstacle::Absent(absent), false))
-    }
-
-    /// Returns the addresses at which a member that only joins waits for its group, unless a group with fixed voters
-    /// has answered.
-    pub(crate) fn awaited_addresses(&self) -> Option<Vec<Address>> {
-        let has_answered = self.reports.values().any(|theirs| theirs.sealed().is_some());
-        if !self.joins_only || has_answered {
-            return None;
-        }
-        let listed = self.listed.as_ref()?;
-        // A name that leads only to this member may lead to the group later.
-        let is_alone = listed.iter().all(|(_, peer)| *peer == Some(self.me));
-        let awaited = listed.iter().filter(|(_, peer)| is_alone || *peer != Some(self.me));
-        let addresses: Vec<_> = awaited.map(|(address, _)| address.clone()).collect();
-        (!addresses.is_empty()).then_some(addresses)
     }
 
     fn is_blank(&self) -> bool {
@@ -316,34 +283,42 @@ impl Bootstrap {
         if !self.is_blank() {
             return Vec::new();
         }
-        let offers = self.reports.iter().filter_map(|(&from, theirs)| {
-            let charter = theirs.sealed()?;
+        let mut offers = Vec::new();
+        for (&from, theirs) in &self.reports {
+            let Some(charter) = theirs.sealed() else { continue };
+            // A charter shows only the number of founders. If the group was resized since, the peer says so separately.
             let founders = charter.founders.len();
-            let voters = self.counts_of(from).map_or(founders, |counts| counts.current.get());
-            let fits = self.stance.voters().is_none_or(|wanted| wanted == founders || self.vouches(from, wanted));
-            fits.then(|| Offer { from, charter, voters, is_listed: self.addresses_of(from).next().is_some() })
-        });
-        offers.collect()
+            if self.stance.voters().is_none_or(|wanted| wanted == founders || self.vouches(from, wanted)) {
+                let voters = self.counts_of(from).map_or(founders, |counts| counts.current.get());
+                offers.push(Offer { from, charter, voters, is_listed: self.addresses_of(from).next().is_some() });
+            }
+        }
+        offers
     }
 
-    /// Returns the charter to adopt, once each listed address has answered or failed. If none of them offers one, they
-    /// get their whole time, because the member that does may be starting just now.
+    /// Returns the charter to adopt, once it is time to choose.
+    ///
+    /// The choice is final, and the first offer may come from the wrong group, such as a host that a restore from a
+    /// backup has left behind. So this member waits until each seed has answered or failed. If no seed offers a
+    /// charter, they get their whole time, because the one that does may be starting just now.
     fn choice(&self) -> Option<Charter> {
         let offers = self.offers();
-        let is_settled = |(address, peer): &(Address, Option<PeerId>)| match peer {
-            Some(peer) => *peer == self.me || self.reports.contains_key(peer),
-            None => self.failed.contains(address),
+        let is_settled = |seed: &Seed| match seed.peer {
+            Some(peer) => peer == self.me || self.reports.contains_key(&peer),
+            None => self.failed.contains(&seed.address),
         };
-        let has_heard_all = offers.iter().any(|offer| offer.is_listed) && self.listed.iter().flatten().all(is_settled);
-        choice::choose(&offers).filter(|_| has_heard_all || self.search == Search::Overdue).cloned()
+        let has_heard_all = offers.iter().any(|offer| offer.is_listed) && self.seeds.iter().flatten().all(is_settled);
+        if has_heard_all || self.search == Search::Overdue { choice::choose(&offers).cloned() } else { None }
     }
 
-    /// Returns the sealed form of this member's pledge, once all founders have made it or a peer has sealed it.
-    fn sealing(&self) -> Option<Charter> {
+    /// Returns the sealed form of this member's pledge, once all founders are known to have made it.
+    fn sealed_pledge(&self) -> Option<Charter> {
         let founders = self.stance.founders()?;
         let sealed = Charter { founders: founders.to_vec(), is_sealed: true };
         let is_unanimous = founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance));
-        (is_unanimous || self.reports.values().any(|theirs| theirs.sealed() == Some(&sealed))).then_some(sealed)
+        // A founder that has sealed the charter reports that instead of its pledge. Its seal proves all the pledges.
+        let is_sealed_elsewhere = self.reports.values().any(|theirs| theirs.sealed() == Some(&sealed));
+        if is_unanimous || is_sealed_elsewhere { Some(sealed) } else { None }
     }
 
     /// Returns the pledge that this member should make now, if any.
@@ -351,21 +326,27 @@ impl Bootstrap {
         if !self.may_found || self.joins_only {
             return None;
         }
-        Some(Charter { founders: self.pledging()?, is_sealed: false })
+        Some(Charter { founders: self.founders_to_pledge()?, is_sealed: false })
     }
 
-    /// Returns the founders to which a blank member may pledge itself: those of its list, or of another founder's.
-    fn pledging(&self) -> Option<Vec<PeerId>> {
+    /// Returns the founders to which this member could pledge itself: the peers at its own seeds, or else those of a
+    /// peer's pledge.
+    fn founders_to_pledge(&self) -> Option<Vec<PeerId>> {
+        // Only a blank member pledges, so nobody pledges twice. The whole protocol rests on that.
         let Stance::Blank(voters) = self.stance else { return None };
-        let listed: Option<BTreeSet<_>> = self.listed.as_ref()?.iter().map(|(_, peer)| *peer).collect();
-        let listed = listed.map(|peers| if peers.is_empty() { vec![self.me] } else { Vec::from_iter(peers) });
-        let is_free = |founders: &Vec<PeerId>| {
+        // This is `None` until every seed has answered. A member without any seeds is its own only founder.
+        let found: Option<BTreeSet<_>> = self.seeds.as_ref()?.iter().map(|seed| seed.peer).collect();
+        let own_set = found.map(|peers| if peers.is_empty() { vec![self.me] } else { Vec::from_iter(peers) });
+        let pledged_sets = self.reports.values().filter_map(Stance::founders).map(<[_]>::to_vec);
+
+        // A pledge cannot be taken back, so it is made only if each founder is in reach, and either has made the same
+        // one or is still blank and wants the same number of voters.
+        let can_be_sealed = |founders: &Vec<PeerId>| {
             let agrees = |theirs: &Stance| *theirs == self.stance || theirs.founders() == Some(founders);
             founders.len() == voters.get()
                 && founders.contains(&self.me)
                 && founders.iter().all(|peer| *peer == self.me || self.reports.get(peer).is_some_and(agrees))
         };
-        let pledged = self.reports.values().filter_map(Stance::founders).map(<[_]>::to_vec);
-        listed.into_iter().chain(pledged).find(is_free)
+        own_set.into_iter().chain(pledged_sets).find(can_be_sealed)
     }
 }

@@ -1,4 +1,13 @@
-//! The founding act of a group with fixed voters.
+//! The identity of a group with fixed voters.
+//!
+//! Two such groups must never mix, even if they share a secret and their addresses. So each is identified by its
+//! *charter*, the ids of its founders, and members deal only with peers that show the same one. A founder first stores
+//! the charter as a promise. It is *sealed* once all founders have done so (`bootstrap.rs` has that protocol).
+//!
+//! Suppose that Ana restores a backup of hosts a, b and c on three spare machines, as a drill. If the copy kept the
+//! charter, it would pass for the original, and could replace the history in production. So a restore derives a new
+//! charter from the backup. That charter also shows where it comes from ([`Relation`]), so that a new member can prefer
+//! a restored group to the remains of its original, and an operator can be told which group is which.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,7 +20,8 @@ use uuid::Uuid;
 
 use crate::timestamp::Timestamp;
 
-/// The byte that marks the founders of a restored group. It is where a UUID has its version, so no member's id has it.
+/// The byte that marks the founders of a restored group. It stands where a UUID has its version, and no member's id has
+/// that version.
 const RESTORED: u8 = 0xf0;
 
 /// A fixed number of voters: 1, 3, 5 or 7.
@@ -39,7 +49,7 @@ impl TryFrom<usize> for VoterCount {
     type Error = VoterCountError;
 
     fn try_from(count: usize) -> Result<Self, VoterCountError> {
-        (count % 2 == 1 && count <= MAX_VOTERS).then_some(Self(count)).ok_or(VoterCountError)
+        if count % 2 == 1 && count <= MAX_VOTERS { Ok(Self(count)) } else { Err(VoterCountError) }
     }
 }
 
@@ -94,12 +104,14 @@ impl Charter {
     #[doc(hidden)]
     #[must_use]
     pub fn restored(&self, taken_at: Timestamp, hash: RunningHash) -> Self {
+        // Nothing random goes in, so hosts that each restore the same backup form one group. Other backups give others.
         let digest = sha256(&[&self.founder_bytes(), &taken_at.as_millis().to_be_bytes(), hash.bytes()]);
         let mut id = [0; 16];
         id[..3].copy_from_slice(&self.root());
         id[3..6].copy_from_slice(&self.fingerprint());
         id[6] = RESTORED;
         id[7..15].copy_from_slice(&digest[..8]);
+        // The last byte counts the founders from 0, which keeps their ids distinct and in order.
         let ids = (u128::from_be_bytes(id)..).map(|id| PeerId::new(Uuid::from_u128(id)));
         Self { founders: ids.take(self.founders.len()).collect(), is_sealed: true }
     }
@@ -124,22 +136,28 @@ impl Charter {
         }
     }
 
+    /// Returns true if a peer's charter is well formed. Its ids must be in order, because charters are compared as
+    /// lists.
     pub(crate) fn is_sound(&self) -> bool {
         VoterCount::try_from(self.founders.len()).is_ok() && self.founders.is_sorted_by(|a, b| a < b)
     }
 
+    /// Returns true if this group is known to come from the other one. The ids have room only for the first and the
+    /// last ancestor, so those in between are not recognised.
     fn descends_from(&self, other: &Self) -> bool {
         self.ancestors().is_some_and(|known| [known.root, known.parent].contains(&other.fingerprint()))
     }
 
+    /// Returns the fingerprint of the group with which this line of restores began, which may be this one.
     fn root(&self) -> Fingerprint {
         self.ancestors().map_or_else(|| self.fingerprint(), |known| known.root)
     }
 
+    /// Reads the ancestors from the first founder's id, if a restore has made that up.
     fn ancestors(&self) -> Option<Ancestors> {
         let id = self.founders.first()?.uuid().into_bytes();
         let ancestors = Ancestors { root: [id[0], id[1], id[2]], parent: [id[3], id[4], id[5]] };
-        (id[6] == RESTORED && id[15] == 0).then_some(ancestors)
+        if id[6] == RESTORED && id[15] == 0 { Some(ancestors) } else { None }
     }
 
     fn fingerprint(&self) -> Fingerprint {
@@ -177,7 +195,8 @@ impl fmt::Display for Relation {
     }
 }
 
-/// A short digest of a charter.
+/// A digest of a charter, short enough for two to fit into a founder's id. Whether two members share a group is decided
+/// by their whole charters.
 type Fingerprint = [u8; 3];
 
 /// The groups that a restored one comes from.

@@ -1,31 +1,37 @@
-//! Which group a blank member joins. The choice is final, and after a restore two groups may answer.
+//! Chooses the group that a new member joins, when more than one answers.
+//!
+//! A group with fixed voters is identified by its *charter*, and a member without a history joins by adopting one, for
+//! good. Suppose that hosts a and b are lost, and that Ana restores their backup on new hosts, which founds a group
+//! with a new charter. Host c of the original group is still running, and dials whoever takes over a's address. A new
+//! member there hears from both groups, and must not be captured by c, which will never have a quorum again.
 
 use overlay::PeerId;
 
 use super::charter::{Charter, Relation};
 
-/// A sealed charter that a peer has shown.
+/// The charter of an existing group, as one of its members has shown it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Offer<'a> {
     pub(super) from: PeerId,
     pub(super) charter: &'a Charter,
     /// The number of voters that its group has now.
     pub(super) voters: usize,
-    /// True if an address to join through leads to that peer.
+    /// True if one of the addresses that the operator gave with `--leader` leads to that peer.
     pub(super) is_listed: bool,
 }
 
 /// Returns the charter to adopt, or `None` if only the operator can tell.
-///
-/// Listed peers count before those that have merely dialled in. Among them, a restored group goes before the remains of
-/// its original. An original that may have a quorum could just as well be production beside a drill.
 pub(super) fn choose<'a>(offers: &[Offer<'a>]) -> Option<&'a Charter> {
+    // The listed addresses say what the operator wants. Peers that have merely dialled in count only in their absence.
     let has_listed = offers.iter().any(|offer| offer.is_listed);
     let candidates = || offers.iter().filter(|offer| offer.is_listed == has_listed);
-    let is_remnant =
-        |of: &Offer<'_>| offers.iter().filter(|offer| offer.charter == of.charter).count() <= of.voters / 2;
-    let prevails = |charter: &Charter, rival: &Offer<'_>| {
-        rival.charter == charter || charter.relation_of(rival.charter) == Relation::Original && is_remnant(rival)
-    };
-    candidates().map(|offer| offer.charter).find(|charter| candidates().all(|rival| prevails(charter, rival)))
+    let mut charters = candidates().map(|offer| offer.charter);
+    charters.find(|charter| candidates().all(|rival| rival.charter == *charter || supersedes(charter, rival, offers)))
+}
+
+/// Returns true if a group was restored from a backup of the rival's, and too little of that is in reach for a quorum.
+/// An original that may have a quorum could just as well be in production, and the restore only a drill.
+fn supersedes(charter: &Charter, rival: &Offer<'_>, offers: &[Offer<'_>]) -> bool {
+    let in_reach = offers.iter().filter(|offer| offer.charter == rival.charter).count();
+    charter.relation_of(rival.charter) == Relation::Original && in_reach <= rival.voters / 2
 }

@@ -1,4 +1,9 @@
-//! The members of other groups that this one has met lately. They are refused, and remembered so that they can be named.
+//! Remembers the members of other groups that this member has met lately, so that it can name them to its operator.
+//!
+//! A group with fixed voters is identified by its *charter*, and refuses each *foreigner*, a peer that shows another.
+//! Suppose that Ana has restored a backup on new hosts, which founds a new group, and that the old hosts b and c come
+//! back. They are kept out, but Ana has to learn that they exist. Above all, two of three are a quorum, so they may be
+//! running the same job as the restored group. This module only keeps the list, and `group/gate.rs` does the refusing.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,7 +14,8 @@ use overlay::{Address, PeerId, PeerInfo};
 use super::charter::{Charter, Relation};
 use crate::text;
 
-/// How long a foreigner counts as in reach. One that still runs is met again within seconds of the end of its refusal.
+/// How long a foreigner counts as in reach. Its links are refused for 30 s, and one that still runs is met again within
+/// seconds after that.
 const MEMORY: Duration = Duration::from_secs(45);
 
 /// The most foreigners that are remembered. Further ones are refused without being named.
@@ -37,6 +43,7 @@ pub struct ForeignGroup {
     pub may_have_quorum: bool,
 }
 
+/// The last meeting with each foreigner.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Foreigners(BTreeMap<PeerId, Meeting>);
 
@@ -46,6 +53,7 @@ struct Meeting {
     charter: Charter,
     /// The number of voters in its group.
     voters: usize,
+    /// True unless it has said that it has no vote.
     may_vote: bool,
     expires_at: Instant,
 }
@@ -54,6 +62,7 @@ impl Foreigners {
     /// Notes that a peer has shown another charter. Returns true if that is news.
     pub(crate) fn meet(&mut self, peer: &PeerInfo, charter: &Charter, voters: usize, now: Instant) -> bool {
         self.0.retain(|_, meeting| now < meeting.expires_at);
+        // The old entry goes first, so that a known foreigner is refreshed even when the list is full.
         let earlier = self.0.remove(&peer.id);
         if self.0.len() < MAX_FOREIGNERS {
             let may_vote = earlier.as_ref().is_none_or(|meeting| meeting.may_vote);
@@ -69,6 +78,7 @@ impl Foreigners {
         earlier.is_none()
     }
 
+    /// Records whether a foreigner is one of the voters of its group.
     pub(crate) fn handle_role(&mut self, peer: PeerId, votes: bool) {
         self.0.entry(peer).and_modify(|meeting| meeting.may_vote = votes);
     }
@@ -86,6 +96,7 @@ impl Foreigners {
         self.0.iter().map(|(peer, meeting)| (*peer, &meeting.foreigner.address))
     }
 
+    /// Returns the groups of the foreigners that were met lately. `own` is this member's charter.
     pub(crate) fn groups(&self, own: &Charter, now: Instant) -> Vec<ForeignGroup> {
         let mut meetings: Vec<_> = self.0.values().filter(|meeting| now < meeting.expires_at).collect();
         meetings.sort_by_key(|meeting| (meeting.charter.founders(), &meeting.foreigner));
@@ -94,6 +105,8 @@ impl Foreigners {
             ForeignGroup {
                 relation: own.relation_of(&group[0].charter),
                 members: group.iter().map(|meeting| meeting.foreigner.clone()).collect(),
+                // They may disagree about their group's number of voters. A majority by any one's number deserves a
+                // warning.
                 may_have_quorum: group.iter().any(|meeting| voting > meeting.voters / 2),
             }
         };

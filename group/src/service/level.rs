@@ -1,8 +1,16 @@
-//! The level of a group with fixed voters: the rules by which its members read the log, like etcd's cluster version.
+//! The *level* of a group with fixed voters: the version of the rules by which its members read the log.
 //!
-//! A note in the log raises the level. A member is *bound* to it from the moment that it asks for that note or stores it,
-//! decided or not, and refuses older peers from then on. Every leader that meets a bound member appends the note if its
-//! log lacks it, so an upgrade that has begun always completes.
+//! Every member computes the group's state from the log, so all must use the same rules. Suppose that a new release
+//! changes when the key of a job that runs once is forgotten. If host a used the new rule and b the old one, they would
+//! disagree about a key, and the job could run twice. So a running group takes up new rules only once an operator
+//! raises its level, much like etcd's cluster version, and older programs are shut out from then on.
+//!
+//! The level is raised by a *note*, a log entry that the leader appends, so all members switch at the same index. A
+//! member is *bound* to the level from the moment that it asks for that note or stores it, and refuses older peers from
+//! then on. It cannot wait until the note is decided, because that may happen without its knowledge. Every leader that
+//! meets a bound member appends the note if its log lacks it, so an upgrade that has begun always completes.
+//!
+//! `docs/decisions/024-levels.md` has the alternatives, and `group/upgrade.rs` takes the steps.
 
 use std::fmt;
 
@@ -18,11 +26,15 @@ use crate::name::Name;
 /// The tag of the note that raises a group to level 2. Its body is empty.
 pub(crate) const NOTE: u16 = 4;
 
-/// The beginning of a snapshot's state at level 2. At level 1 these bytes count the proposals.
+/// The beginning of a snapshot's state at level 2. At level 1 these bytes count the proposals, and never reach this
+/// value.
 pub(crate) const SNAPSHOT_MARK: [u8; 8] = [0xff; 8];
 
-/// The same two for level 3. Version 0.1.2 would read any body of the other note as level 2.
+/// The tag of the note that raises a group to level 3. It needs a tag of its own, because version 0.1.2 would read the
+/// other note as level 2 whatever its body.
 pub(crate) const LEVEL_3_NOTE: u16 = 7;
+
+/// The beginning of a snapshot's state at level 3.
 pub(crate) const LEVEL_3_MARK: [u8; 8] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 3];
 
 /// A group's level. It never goes down.
@@ -46,7 +58,7 @@ impl Level {
 
     /// Returns the level with this number, if this version understands it.
     pub fn new(number: u16) -> Option<Self> {
-        (Self::ONE.0..=Self::LATEST.0).contains(&number).then_some(Self(number))
+        if (Self::ONE.0..=Self::LATEST.0).contains(&number) { Some(Self(number)) } else { None }
     }
 
     /// Returns the level that a program must understand to read a disk after this change.
@@ -57,6 +69,7 @@ impl Level {
         };
         match op {
             Op::Append { entries, .. } => entries.pieces().filter_map(of_piece).max().unwrap_or_default(),
+            // A snapshot may stand in for the entries that had the note, so it carries a mark of its own.
             Op::Snapshot(snapshot) | Op::Restart(snapshot) => match snapshot.state.first_chunk() {
                 Some(&LEVEL_3_MARK) => Self::THREE,
                 Some(&SNAPSHOT_MARK) => Self::TWO,
@@ -98,10 +111,12 @@ impl fmt::Display for Level {
     }
 }
 
-/// What a member tells the others about levels, ahead of its stance. Version 0.1.1 tells nothing.
+/// What a member tells its peers about levels before they admit it. Version 0.1.1 tells nothing, which means level 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Levels {
+    /// The highest level that the sender's program knows.
     pub(crate) understood: Level,
+    /// The level that the sender demands of its peers.
     pub(crate) bound: Level,
 }
 

@@ -1,13 +1,19 @@
-//! The runs that a disk has been through, and the count of commits with which each ended.
+//! Records the runs that a disk has been through, so that an old copy of the disk is noticed however often it restarts.
 //!
-//! An old copy goes on counting from where it was made, so a few restarts take it past the count that a
-//! [witness](super::witness) has seen. They do not change what it knows of the witnessed run: in the copy, that run ended
-//! early or never took place.
+//! A *run* is one process of a member, numbered by an [`Incarnation`]. A voter reports its run and its disk's count of
+//! commits to its peers, the [witnesses](super::witness). They remind it after a restart, and if its disk lacks those
+//! commits, it may have forgotten votes and must not vote until it has recovered.
+//!
+//! Suppose that b has witnessed "run 7, 500 commits" of host a, and that a is rolled back to a copy with 490. The copy
+//! goes on counting, so a few restarts take it past 500, and its present count proves nothing. But restarts do not
+//! change what it knows of run 7: on the copy, that run ended early or never took place. So each start records the
+//! count with which the previous run ended.
 
 use overlay::Incarnation;
 use serde::{Deserialize, Serialize};
 
-/// The most runs that are told apart, at 24 bytes each. Beyond that the oldest are merged, which causes no false doubt.
+/// The most runs that are told apart, at 24 bytes each. Beyond that the oldest are merged. A merged run gets the count
+/// of a later one, which is no lower, so a sound disk is never suspected because of that.
 const MAX_RUNS: usize = 1_024;
 
 /// What a disk knows about the runs of its member. The order of the fields is stored.
@@ -16,6 +22,7 @@ const MAX_RUNS: usize = 1_024;
 pub struct Lineage {
     /// The runs that have ended, the oldest first.
     ended: Vec<Span>,
+    /// The last run whose beginning was recorded here.
     current: Option<Incarnation>,
     /// The latest run that peers have proved to have taken place on another copy of this disk.
     elsewhere: Option<Incarnation>,
@@ -33,8 +40,11 @@ struct Span {
 impl Lineage {
     /// Records that `run` begins on a disk which the run `last` has left with this many commits.
     pub fn begin(&mut self, run: Incarnation, last: Incarnation, commits: u64) {
-        // Releases up to 0.1.3 record nothing here, so any number since the recorded run may have been one of theirs.
-        let first = self.current.replace(run).unwrap_or(Incarnation(0));
+        // Normally `current` is `last`, and the span has just that run. But releases up to 0.1.3 record nothing here,
+        // so any number between the two may have been a run of theirs, and must not look like a run that this disk has
+        // lost.
+        let first = self.current.unwrap_or(Incarnation(0));
+        self.current = Some(run);
         self.ended.push(Span { first, last, commits });
         if self.ended.len() > MAX_RUNS {
             let oldest = self.ended.remove(0);
@@ -42,7 +52,8 @@ impl Lineage {
         }
     }
 
-    /// Records a run on another copy of this disk. Peers that have met it ignore all earlier ones.
+    /// Records a run on another copy of this disk. Peers that have met that run ignore all with lower numbers, so the
+    /// next run here needs a higher one, even if this machine's clock is behind.
     pub fn note_elsewhere(&mut self, run: Incarnation) {
         self.elsewhere = self.elsewhere.max(Some(run));
     }

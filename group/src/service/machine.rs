@@ -1,11 +1,17 @@
-//! The state machine of a group, as the log names it.
+//! Names the kind of state machine that a group runs on its log.
 //!
-//! Once all voters run the same kind, the leader appends a note. The first such note holds for good. The keyspace is empty at
-//! its index, so it does not matter which earlier entries have been deleted.
+//! A *state machine* is state that every member builds by applying the same entries. It is either a program's own, or
+//! the built-in *keyspace*, the key-value store behind `--locks`. A group has only one, so its members must agree on
+//! which. Once all voters run the same kind, the leader appends a *note*, a log entry that names it. The first such
+//! note holds for good.
+//!
+//! The note also says where the keyspace begins. Suppose that Ana turns on `--locks` in a group that is a year old, and
+//! whose hosts have deleted different amounts of old history. They cannot all replay the log from its start. But the
+//! keyspace is empty at the note's index by definition, so the earlier entries do not matter.
 
 use serde::{Deserialize, Serialize};
 
-/// The tag of that note, from level 2 on. Its body is a [`Machine`].
+/// The tag of the note that names the state machine, from [level](super::Level) 2 on. Its body is a [`Machine`].
 pub(crate) const NOTE: u16 = 6;
 
 /// The beginning of a command for the keyspace in the history: variant 7 of [`Body`](crate::body::Body).

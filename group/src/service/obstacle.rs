@@ -1,4 +1,11 @@
 //! What keeps a member out of a group with fixed voters, in words for its operator.
+//!
+//! Such a group would rather wait than exist twice. It is founded only once all its founders have stored the same
+//! *charter*, the list of their ids, and it never mixes with a group that has another history. So if Ana starts hosts a
+//! and b but forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not help, the
+//! text also says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
+//!
+//! Constants such as `VOTERS` stand for the names of settings, which differ between the program and the library.
 
 use overlay::Address;
 use overlay::wording::{DATA_DIR, JOIN_ONLY, LEADER, SET_VOTERS, VOTERS};
@@ -73,6 +80,7 @@ pub enum Obstacle {
 
 fn list(addresses: &[Address]) -> String {
     let mut texts: Vec<_> = addresses.iter().map(Address::as_str).collect();
+    // A host name is listed once for each machine behind it.
     texts.dedup();
     texts.join(", ")
 }

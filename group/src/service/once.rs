@@ -1,4 +1,18 @@
-//! Jobs that run at most once: the first claim of a key in the log names its runner.
+//! Jobs that run at most once, however many hosts try to run them.
+//!
+//! Suppose that cron starts `folkmoot run --once backup-2026-12-29` on hosts a, b and c at the same time. Each appends
+//! a *claim* of that *key* to the log. All members see the claims in the same order, so all agree that the first one
+//! wins. Its member runs the command, and then appends the end of the *run*. These entries are the [`Step`]s.
+//!
+//! The keys that a group remembers are its *record*. That must fit into a snapshot, so old keys are forgotten, and a
+//! forgotten key can run again. Every member must forget a key at the same entry. The rules therefore use only times
+//! that are written in the log, and can change only with the group's [`Level`], the version of its rules:
+//!
+//! - At level 1, keys age by the clocks of the claimants (`level1`).
+//! - From level 2 on, they age by the clocks of the voters, so that one wrong clock does no harm (`level2`).
+//! - At level 3, a frequent job cannot push out the keys of a rare one (`reserve`).
+//!
+//! The record holds only the hash of a key. `name` has its text, and `labels` keeps that for display.
 
 mod labels;
 mod level1;
@@ -24,7 +38,8 @@ use super::level::Level;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
 
-/// The beginning of a [`Step`] in the history: variant 5 of [`Body`](crate::body::Body), in groups with fixed voters only.
+/// The beginning of a [`Step`] in the history: variant 5 of [`Body`](crate::body::Body), in groups with fixed voters
+/// only.
 const IN_HISTORY: [u8; 4] = [0, 0, 0, 5];
 
 /// The longest key, in bytes.
@@ -33,11 +48,12 @@ const MAX_KEY_BYTES: usize = 256;
 /// The most keys on record. They must fit a snapshot beside the proposals.
 const MAX_KEYS: usize = 1_000;
 
-/// The age at which a key is forgotten.
+/// The age at which a key is forgotten, even if there is room for it.
 #[doc(hidden)]
 pub const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// The age below which a key does not make room for another: a late claim of it may still come.
+/// The age below which a key is not forgotten to make room for another. A slower host's claim of it may still come, and
+/// would win a second time.
 const MIN_AGE: Duration = Duration::from_secs(60 * 60);
 
 /// The longest wait of a claim. A caller that waited longer could find a key forgotten, and run it again.
@@ -58,7 +74,10 @@ impl FromStr for RunKey {
     type Err = RunKeyError;
 
     fn from_str(text: &str) -> Result<Self, RunKeyError> {
-        let hash = (1..=MAX_KEY_BYTES).contains(&text.len()).then(|| sha256(&[text.as_bytes()])).ok_or(RunKeyError)?;
+        if text.is_empty() || text.len() > MAX_KEY_BYTES {
+            return Err(RunKeyError);
+        }
+        let hash = sha256(&[text.as_bytes()]);
         Ok(Self(*hash.first_chunk().expect("a hash has 32 bytes")))
     }
 }
@@ -90,13 +109,14 @@ impl RecordedRun {
         self.name.as_ref().map_or_else(|| format!("#{}", self.key), |name| name.as_str().into())
     }
 
-    /// Returns the entry that has the key's text, if any does.
+    /// Returns the id of the entry that has the key's text, if any does. A member sends that right after its claim.
     #[doc(hidden)]
     pub fn label_id(&self) -> MessageId {
         MessageId { number: self.run.claim.number.saturating_add(1), ..self.run.claim }
     }
 
-    /// Takes the key's text from the body of that entry.
+    /// Takes the key's text from the body of the entry with the [`label_id`](Self::label_id). That entry may be
+    /// something else, so the text counts only if its hash is the key.
     #[doc(hidden)]
     pub fn read_label(&mut self, body: &[u8]) {
         self.name = Label::read(body).map(|label| label.name).filter(|name| name.key() == self.key);
@@ -129,7 +149,8 @@ pub enum RunState {
     Lost,
 }
 
-/// What the voters' clocks said just before a claim. Unless several are wrong, the true time lies between the two.
+/// What the voters' clocks said just before a claim, as an early and a late time. Unless several clocks are wrong, the
+/// true time lies between the two.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ClaimTime {
     early: Timestamp,
@@ -142,44 +163,27 @@ impl ClaimTime {
     /// Takes the median of the voters' answers, or the middle two. Returns `None` if there are none.
     pub fn new(mut answers: Vec<Timestamp>, asked_at: u64) -> Option<Self> {
         answers.sort_unstable();
-        let early = answers[answers.len().checked_sub(1)? / 2];
-        Some(Self { early, late: answers[answers.len() / 2], asked_at })
+        // Of three answers, the median is right even if one is wrong. Of two, either may be wrong, so both are kept.
+        let last = answers.len().checked_sub(1)?;
+        Some(Self { early: answers[last / 2], late: answers[answers.len() / 2], asked_at })
     }
 }
 
-/// An entry of the log about a key. Level 1 has only the first two.
+/// An entry of the log about a key. The order of the variants and their fields is part of the protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
-    Claim {
-        key: RunKey,
-        runner: Name,
-        at: Timestamp,
-    },
+    /// A claim at level 1. `at` is the time by the claimant's clock.
+    Claim { key: RunKey, runner: Name, at: Timestamp },
     /// The end of a claim's run. Without a state the run never began, and the key is free again.
-    End {
-        key: RunKey,
-        claim: MessageId,
-        state: Option<RunState>,
-    },
-    TimedClaim {
-        key: RunKey,
-        runner: Name,
-        at: Timestamp,
-        time: ClaimTime,
-    },
-    /// The caller of a timed claim knows that it has won. Until then its member may still withdraw it for lack of time.
-    Begin {
-        key: RunKey,
-        claim: MessageId,
-    },
-    /// A timed claim at level 3, whose key may stay in the [`reserve`].
-    FamilyClaim {
-        key: RunKey,
-        runner: Name,
-        at: Timestamp,
-        time: ClaimTime,
-        family: Family,
-    },
+    End { key: RunKey, claim: MessageId, state: Option<RunState> },
+    /// A claim from level 2 on, which also has the voters' `time`.
+    TimedClaim { key: RunKey, runner: Name, at: Timestamp, time: ClaimTime },
+    /// The caller of a claim knows that it has won. The claim alone does not show that, because one that has timed out
+    /// can be confirmed ahead of its withdrawal.
+    Begin { key: RunKey, claim: MessageId },
+    /// A timed claim at level 3. Its `family` identifies the recurring job, so that its key may stay in the
+    /// [`reserve`].
+    FamilyClaim { key: RunKey, runner: Name, at: Timestamp, time: ClaimTime, family: Family },
 }
 
 impl Step {
@@ -205,13 +209,16 @@ impl Step {
     }
 }
 
-/// Returns the time from which no key can have been forgotten, given the times of the claims on record.
+/// Returns the time from which no key can have been forgotten, given the times of the claims on record. A key from
+/// before then that looks free may in fact have run.
 pub(crate) fn horizon(mut claimed: Vec<Timestamp>, now: Timestamp) -> Timestamp {
-    // Withdrawals can leave a record that has overflowed a little short of its limit.
+    // A record that has pushed out keys may not look full, because withdrawn claims have left it since.
     const SURELY_KEPT: usize = MAX_KEYS * 9 / 10;
     let ago = |age: Duration| Timestamp::from_millis(now.as_millis().saturating_sub(age.as_millis() as u64));
     claimed.sort_unstable();
-    claimed.into_iter().nth_back(SURELY_KEPT).unwrap_or_default().clamp(ago(MAX_AGE), ago(MIN_AGE))
+    let oldest_kept = claimed.into_iter().nth_back(SURELY_KEPT).unwrap_or_default();
+    // However full the record is, a key stays for `MIN_AGE`. However empty it is, none stays beyond `MAX_AGE`.
+    oldest_kept.clamp(ago(MAX_AGE), ago(MIN_AGE))
 }
 
 #[cfg(test)]

@@ -1,4 +1,17 @@
-//! The place in the log that replicated state has reached, and how it goes on from there.
+//! Tracks how far a replicated state machine has applied the log, and feeds it the entries that follow.
+//!
+//! Every member builds the same state by applying the same confirmed entries, each exactly once. Suppose that host a
+//! has saved its state at index 100, and restarts. [`Position::next`] tells it how to go on: with entries from the
+//! log's memory, with older ones from the disk, or not at all. It passes each such [`Excerpt`] to
+//! [`Progress::advance`].
+//!
+//! An index alone is not enough for this, for two reasons:
+//!
+//! - After a *takeover*, in which an operator lets a minority go on without the other voters, two histories can have
+//!   different entries at index 100. So a [`Position`] also has the *regime*, which is the id of its history, and a
+//!   running hash of all entries so far. A log's *lineage* says which regime it had at each index.
+//! - The log may hold a message twice, or ahead of an earlier one by the same author. So [`Progress`] also has the
+//!   deduplication table, which says which entries to skip.
 
 use std::io::{self, Read, Write};
 
@@ -14,7 +27,7 @@ use super::machine::COMMAND;
 use crate::body::own_entry;
 use crate::event;
 
-/// The entries that a state has applied: all up to an index of one history. The default is the start of any.
+/// The entries that a state has applied: all up to an index of one history. The default is the start of any history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Position {
     index: u64,
@@ -22,7 +35,7 @@ pub struct Position {
     regime: Option<Regime<PeerId>>,
 }
 
-/// A [`Position`] with the exactly-once table up to there. The log may hold an entry twice, and only that table tells.
+/// A [`Position`] with the deduplication table up to there. The log may hold an entry twice, and only that table tells.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
     position: Position,
@@ -37,13 +50,15 @@ pub enum Next {
     Entries(Excerpt),
     /// Entries that only the disk may have. Give them to [`Excerpt::fill`].
     Stored(Excerpt),
-    /// Nothing: the position belongs to a history that gave way, and the state must be built again.
+    /// Nothing follows, because the position belongs to a history that has lost to another. The state must be built
+    /// again.
     Diverged,
 }
 
 /// Confirmed entries in a row.
 #[derive(Clone, Debug)]
 pub struct Excerpt {
+    /// The index before its first entry.
     after: u64,
     /// The last index that it may have.
     limit: u64,
@@ -57,10 +72,11 @@ impl Excerpt {
     /// Takes the disk's entries after the position. Returns `None` if there are none, which is a gap.
     pub fn fill(self, mut entries: Entries<PeerId>) -> Option<Self> {
         entries.truncate(self.limit - self.after);
-        (!entries.is_empty()).then_some(Self { entries, hashes: None, ..self })
+        if entries.is_empty() { None } else { Some(Self { entries, hashes: None, ..self }) }
     }
 
-    /// Returns true if a state at this position belongs to the same history, so that it can fill a gap here.
+    /// Returns true if another member's state at this position can replace entries that are missing here. It must
+    /// belong to the same history, for after a takeover some members may still follow the old one.
     pub fn admits(&self, position: Position) -> bool {
         position.regime == self.lineage.at(position.index)
     }
@@ -100,19 +116,30 @@ impl Position {
             entries,
             lineage: log.lineage().clone(),
         };
-        (self.index < log.decided()).then(|| match log.decided_after(self.index) {
-            Some(entries) => Next::Entries(excerpt(log.decided(), entries)),
-            None => Next::Stored(excerpt(log.first_in_memory() - 1, Entries::default())),
-        })
+        if log.decided() <= self.index {
+            return None;
+        }
+        match log.decided_after(self.index) {
+            Some(entries) => Some(Next::Entries(excerpt(log.decided(), entries))),
+            // The disk is asked only for the entries that have left the memory.
+            None => Some(Next::Stored(excerpt(log.first_in_memory() - 1, Entries::default()))),
+        }
     }
 
     /// Returns true if a log is known not to lead through this position.
     pub fn has_diverged(&self, log: &Log<PeerId>) -> bool {
-        let (Some(mine), Some(theirs)) = (self.regime, log.lineage().at(self.index)) else { return false };
-        // A log that is behind may still confirm the takeover that this position has seen, unless it has dropped it.
-        let has_accepted = || log.accepted_regime().is_some_and(|accepted| mine.number <= accepted.number);
-        let may_follow = log.decided() < self.index && theirs.number < mine.number && has_accepted();
-        mine != theirs && !may_follow || log.hash_at(self.index).is_some_and(|hash| hash != self.hash)
+        let Some(mine) = self.regime else { return false };
+        let Some(theirs) = log.lineage().at(self.index) else { return false };
+        // A state may be ahead of its log, and have seen a takeover that the log has yet to confirm. That is so only
+        // while the log has accepted the takeover. If it has dropped it, this member would go on serving an abandoned
+        // state.
+        let may_follow = log.decided() < self.index
+            && theirs.number < mine.number
+            && log.accepted_regime().is_some_and(|accepted| mine.number <= accepted.number);
+        if mine != theirs && !may_follow {
+            return true;
+        }
+        log.hash_at(self.index).is_some_and(|hash| hash != self.hash)
     }
 }
 
@@ -129,6 +156,7 @@ impl Progress {
     ///
     /// The reader fails or ends early.
     pub fn read(position: Position, from: &mut dyn Read) -> io::Result<Self> {
+        // The application's own state follows in the same stream, so each part is read by its exact size in bytes.
         let (floor, count) = take::<(u64, u64), 16>(from)?;
         let rows = (0..count).map(|_| {
             let (session, next, last, lamport) = take::<([u8; 16], _, _, _), 40>(from)?;
@@ -137,7 +165,8 @@ impl Progress {
         Ok(Self { position, applied: Applied::from_rows(floor, rows.collect::<io::Result<Vec<_>>>()?) })
     }
 
-    /// Writes all but the position. A snapshot of the state needs it, to go on as every other member does.
+    /// Writes the deduplication table. A snapshot of the state needs it, or a member that starts from that snapshot
+    /// would apply a repeated entry which all others skip.
     ///
     /// # Errors
     ///
@@ -154,7 +183,8 @@ impl Progress {
         self.position
     }
 
-    /// Moves past an excerpt, and passes the application's entries in it to `apply`, each once and in its author's order.
+    /// Moves past an excerpt, and passes the application's entries in it to `apply`, each once and in its author's
+    /// order.
     ///
     /// # Panics
     ///
@@ -163,7 +193,8 @@ impl Progress {
         self.advance_with(excerpt, |index, say| own_entry(index, say).iter().for_each(&mut apply));
     }
 
-    /// Like [`advance`](Self::advance), but passes the index, id and bytes of each command for the keyspace.
+    /// Like [`advance`](Self::advance), but passes the index, id and bytes of each command for the keyspace, the
+    /// built-in key-value store.
     ///
     /// # Panics
     ///
@@ -179,13 +210,15 @@ impl Progress {
     fn advance_with(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(Index, &Say)) {
         let Self { position, applied } = self;
         assert_eq!(excerpt.after, position.index, "replicated state must apply every entry once");
-        let void = applied.fold_all(&excerpt.entries, excerpt.after);
-        let known = excerpt.hashes.filter(|(before, _)| *before == position.hash).map(|(_, after)| after);
+        // These are the indexes of the messages that are repeats, or have come too early.
+        let skipped = applied.fold_all(&excerpt.entries, excerpt.after);
+        // Hashing is costly, so the log's result is used if it has started from the same hash.
+        let final_hash = excerpt.hashes.filter(|(before, _)| *before == position.hash).map(|(_, after)| after);
         for (index, entry) in (position.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
             position.index = index.number();
-            position.hash = known.unwrap_or_else(|| position.hash.then(&entry));
+            position.hash = final_hash.unwrap_or_else(|| position.hash.then(&entry));
             if let Entry::Line(say) = &*entry
-                && !void.contains(&index.number())
+                && !skipped.contains(&index.number())
             {
                 apply(index, say);
             }
@@ -198,6 +231,7 @@ fn put(value: &impl Serialize, to: &mut dyn Write) -> io::Result<()> {
     to.write_all(&overlay::encode(value).map_err(io::Error::other)?)
 }
 
+/// Reads a value whose encoding has exactly `BYTES` bytes.
 fn take<T: DeserializeOwned, const BYTES: usize>(from: &mut dyn Read) -> io::Result<T> {
     let mut bytes = [0; BYTES];
     from.read_exact(&mut bytes)?;

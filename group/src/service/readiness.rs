@@ -1,4 +1,11 @@
-//! Whether a rollout may go on to the next host.
+//! The reasons why a rollout may not go on to the next host yet.
+//!
+//! Suppose that Ana restarts the voters a, b and c one after another. Two of them are a *quorum*, enough to confirm
+//! entries. If she stops b as soon as a's process is up, while a is still catching up or cannot vote, the group stops.
+//! So her script waits until a is *ready*, and these are the answers that it gets until then.
+//!
+//! A new host that replaces a lost voter is ready only once it has that voter's *seat*, its place among the fixed
+//! number of voters. Otherwise the next replacement would cost the quorum.
 
 use overlay::wording::LOCKS;
 use thiserror::Error;
@@ -17,7 +24,7 @@ pub enum Unready {
     /// Its disk has failed or hangs.
     #[error("this member's disk does not work")]
     Disk,
-    /// It lacks confirmed entries, or has not heard how many there are since it was out of touch.
+    /// It lacks confirmed entries, or has been out of touch and has not yet heard how many there are.
     #[error("this member is catching up")]
     Behind,
     /// Its state machine waits for another member's snapshot.
@@ -32,7 +39,7 @@ pub enum Unready {
     /// Its state machine has panicked, or could not load a snapshot.
     #[error("this member's state machine has stopped, so it must be restarted")]
     Stopped,
-    /// Its disk may have lost votes, and no leader has made up for that yet.
+    /// Its disk may have lost votes, so it does not vote until it has stored a leader's log.
     #[error("this member's disk may have lost writes, so it waits for the other voters")]
     InDoubt,
     /// It has confirmed other entries than its leader.

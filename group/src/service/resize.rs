@@ -1,7 +1,16 @@
 //! Changes to the number of fixed voters, as the log records them.
 //!
-//! Any member logs a [`Request`]. Whoever leads then proposes the new voters, and once they are in force, a [`NOTE`]. The
-//! new voters confirm that note, which proves that they can go on without the old ones.
+//! A group that outgrows its voters must keep its history, so the change goes through the log. Suppose that Ana runs
+//! `folkmoot voters 5` in a group of three, which has two *spares*, members that could become voters:
+//!
+//! 1. Her member appends a [`Request`]. Every member applies it to its [`Resizes`], so it outlasts a change of leader.
+//! 2. Whoever leads proposes the five voters, in one step (`docs/decisions/027-resizing-in-one-step.md`).
+//! 3. Once they are in force, the leader appends a [`NOTE`], a log entry that completes the request. The new voters
+//!    confirm it, which proves that they can go on without the old ones. After a change to fewer voters, Ana may thus
+//!    switch the others off as soon as her command returns.
+//!
+//! Hosts may still have `--voters 3` in their settings, so the group accepts every number that it has had or was asked
+//! to have. Members tell each other these numbers in [`Counts`]. `group/resize.rs` takes the leader's steps.
 
 use bytes::Bytes;
 use history::MessageId;
@@ -19,9 +28,11 @@ const IN_HISTORY: [u8; 4] = [0, 0, 0, 6];
 /// The tag of the note that completes a change. Its body is the id of the request.
 pub(crate) const NOTE: u16 = 5;
 
+/// An entry of the log that asks for another number of voters.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
-    /// The latest request that its author knew of. Of two that follow the same one, only the first counts.
+    /// The latest request that its author knew of. If Ana and Ben ask at the same time, both name the same one, and
+    /// only the first in the log counts. So nobody overrides a change that they have not seen.
     pub(crate) after: Option<MessageId>,
     pub(crate) count: VoterCount,
 }
@@ -43,20 +54,27 @@ impl Request {
 /// The result of all requests and notes so far.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Resizes {
+    /// The id of the last request that counted, and the number that it asks for.
     pub(crate) latest: Option<(MessageId, VoterCount)>,
+    /// True once the note for that request is confirmed.
     pub(crate) is_complete: bool,
+    /// The numbers of all requests that have counted.
     pub(crate) requested: CountSet,
 }
 
 impl Resizes {
+    /// Applies a confirmed request, unless another one has come between.
     pub(crate) fn request(&mut self, id: MessageId, Request { after, count }: Request) {
         if after == self.latest_id() {
             *self = Self { latest: Some((id, count)), is_complete: false, requested: self.requested.with(count.get()) };
         }
     }
 
+    /// Applies the note for the request `id`. A late note for an earlier request does not complete the present one.
     pub(crate) fn complete(&mut self, id: MessageId) {
-        self.is_complete |= self.latest_id() == Some(id);
+        if self.latest_id() == Some(id) {
+            self.is_complete = true;
+        }
     }
 
     pub(crate) fn latest_id(&self) -> Option<MessageId> {
@@ -70,7 +88,7 @@ pub(crate) struct CountSet(u8);
 
 impl CountSet {
     pub(crate) fn with(self, count: usize) -> Self {
-        Self(self.0 | 1 << count)
+        Self(self.0 | (1 << count))
     }
 
     pub(crate) fn contains(self, count: usize) -> bool {
@@ -82,13 +100,15 @@ impl CountSet {
     }
 }
 
-/// What a member tells the others about the number of voters, ahead of its stance.
+/// What a member tells its peers about the number of voters. A newcomer has no log yet, and learns from this whether
+/// its `--voters` fits the group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) struct Counts {
     pub(crate) current: VoterCount,
     /// The numbers that a member may name: that of the founders, and each requested since.
     pub(crate) accepted: CountSet,
-    /// True if the sender has another address than its own to join through, and so would never found a group alone.
+    /// True if the sender has another address than its own to join through. A sole founder without one would found a
+    /// second group after losing its disk, so the group may not grow until it has one.
     pub(crate) has_seed: bool,
 }
 

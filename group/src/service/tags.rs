@@ -1,4 +1,11 @@
-//! What a member says about itself, such as the address of the service that it runs.
+//! Tags, the pairs of a key and a value by which a member describes itself to the others.
+//!
+//! Suppose that hosts a, b and c each run a web server, and that clients should use the one on the leader. If each
+//! member has a tag such as `http=10.0.0.5:80`, a client can ask any member for the leader's tags, and knows where to
+//! connect.
+//!
+//! Every member keeps the tags of all its peers and shows them in terminals. So their number and size are limited, they
+//! have no control characters, and a peer's tags are checked by the same rules as this member's own.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -81,6 +88,7 @@ impl Tags {
         match self.0.get(&key) {
             Some(known) if *known != value => Err(TagError::Repeated(key)),
             None if self.0.len() == MAX_TAGS => Err(TagError::TooMany),
+            // Giving the same tag twice is no error.
             _ => {
                 self.0.insert(key, value);
                 Ok(())
@@ -103,7 +111,7 @@ impl Tags {
         self.0.is_empty()
     }
 
-    /// Returns true if a peer's tags are within the limits.
+    /// Returns true if a peer's tags are within the limits. Decoding them does not check that.
     pub(crate) fn are_sound(&self) -> bool {
         self.0.len() <= MAX_TAGS && self.iter().all(|(key, value)| Tag::new(key, value).is_ok())
     }

@@ -1,10 +1,18 @@
-//! Members witness each other's commit counts, so that one whose disk was reverted to an old copy can be told.
+//! Lets members witness each other's disks, so that a voter can learn that its own was replaced by an old copy.
 //!
-//! A disk's count of synced commits never falls. So a disk on which an earlier run ended below the count that it has
-//! reported has lost commits, and is [in doubt](history::Log::handle_doubt).
+//! Paxos is safe only while voters remember their promises and votes. Suppose that host a's virtual machine is rolled
+//! back to yesterday's image. Its disk looks sound, but has forgotten a day of votes, and a cannot tell that by itself.
 //!
-//! A witness keeps the count of an earlier run until its subject has accounted for it, or has recovered. The evidence thus
-//! outlasts a lost message, and a crash before the doubt is stored.
+//! So each voter counts the commits that its disk has synced, and reports the count together with its *run*, the number
+//! of its present process. Its peers, the *witnesses*, store the report. Say that b has heard "run 7, 500 commits".
+//! When a is back in another run, b reminds it of that in a [`Testimony`]. A disk's count never falls, so if run 7
+//! ended with only 400 commits on a's disk, that disk has lost some. Host a is then [in
+//! doubt](history::Log::handle_doubt), and does not vote until it has *recovered* by storing a leader's log.
+//!
+//! A witness keeps the count of an earlier run until its subject has shown that it has those commits, or has recovered.
+//! The evidence thus outlasts a lost message, and a crash before the doubt is stored.
+//!
+//! This file has the stored record, the message and the verdict. `group/witness.rs` runs the exchange.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +25,7 @@ pub struct WitnessRecord {
     pub(crate) is_in_doubt: bool,
     /// The run in which the last doubt ended.
     pub(crate) recovered_in: Option<Incarnation>,
+    /// The count that this member witnesses for each voter.
     pub(crate) seen: BTreeMap<PeerId, CommitCount>,
 }
 
@@ -42,19 +51,25 @@ pub(crate) struct CommitCount {
 /// A member's account of its own disk and the receiver's. The order of the fields is part of the protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Testimony {
+    /// The sender's present run and count.
     pub(crate) own: CommitCount,
-    /// In an answer, the count with which the run that the receiver has witnessed ended on the sender's disk. Otherwise 0.
-    /// Version 0.1.3 always sends the count with which its run began.
+    /// In an answer to a witness, the count with which the witnessed run ended on the sender's disk, and otherwise 0.
+    /// Version 0.1.3 always sends the count with which its present run began.
     pub(crate) kept: u64,
+    /// The run in which the sender's last doubt ended.
     pub(crate) recovered_in: Option<Incarnation>,
+    /// The count that the sender witnesses for the receiver.
     pub(crate) yours: Option<CommitCount>,
 }
 
 impl Testimony {
-    /// Returns true if the sender neither accounts for the count that it reported `earlier`, nor has recovered since.
+    /// Returns true if the sender has not shown that it still has the commits which it reported `earlier`, and has not
+    /// recovered since.
     pub(crate) fn is_behind(&self, earlier: CommitCount) -> bool {
-        // A reverted machine's clock may be behind, so a recovery in this run covers every other run.
+        // A recovery makes up for the losses of all runs before it. Runs are numbered by the clock, which may be behind
+        // on a machine that was rolled back, so a recovery in the present run covers even runs with greater numbers.
         let has_recovered = self.recovered_in.is_some_and(|run| run == self.own.run || earlier.run < run);
+        // A disk can only have been exchanged between two runs.
         earlier.run != self.own.run && self.kept < earlier.synced && !has_recovered
     }
 }

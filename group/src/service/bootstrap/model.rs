@@ -1,8 +1,17 @@
-//! The founding of three voters, checked exhaustively: at most one history is founded, whatever a member has heard
-//! and however stale that is.
+//! A model checker for the founding of a group with three fixed voters, which shows that at most one group is founded.
 //!
-//! A step gives the production [`Bootstrap`] any view that the past allows: for each listed address any id that has ever
-//! been there, and any stance that such an id has ever had. That covers lost, late and repeated messages, and restarts.
+//! Hosts a, b and c start *blank*, and each lists the addresses of all three. Each *pledges* itself on disk to a
+//! *charter*, the ids of the three founders, and *seals* that once it has heard the same pledge from the other two. A
+//! member's *stance* is how far it has come: blank, pledged or sealed. The danger is that a's disk is wiped, so that it
+//! comes back blank under a new id, and seals a second charter with the help of outdated messages.
+//!
+//! The state is only what each disk holds and has ever held. The model has no network. Instead, a step gives the
+//! production [`Bootstrap`] any view that the past allows: for each address any id that has ever been there, and any
+//! stance that such an id has ever had. That covers lost, late and repeated messages and restarts, with far fewer
+//! states.
+//!
+//! The protocol assumes that one host keeps its disk, and that no disk forgets a pledge. The last test breaks each
+//! assumption in turn, to show that it is needed and that the checker can find a second group at all.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +19,17 @@ use overlay::{Address, PeerId};
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 use uuid::Uuid;
 
-use super::{Bootstrap, Obstacle, Stance};
+use super::{Bootstrap, Stance};
+use crate::service::Obstacle;
 
+/// This must hold in every state.
 const SINGLE_FOUNDATION: &str = "at most one history is founded";
+
+// Each of these must hold in some state. Otherwise a protocol that never founds anything would pass the check.
 const FOUNDED: &str = "all three have the sealed charter";
 const REJOINED: &str = "a wiped member adopts the charter without being a founder";
 
+/// The faults that one check allows.
 struct Founding {
     /// How often the disk of each address may be wiped.
     wipes: [usize; 3],
@@ -23,20 +37,22 @@ struct Founding {
     forgets: bool,
 }
 
-/// The members that an address has had, the present one last.
+/// The members that an address has had, the present one last. Each wipe of its disk adds one.
 type Machine = Vec<Member>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Member {
     id: PeerId,
     disk: Stance,
-    /// Each stance that it has had.
+    /// Each stance that it has had. The report of any of them may still be on its way.
     told: Vec<Stance>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 enum Step {
+    /// The member at this address stores a stance.
     Store(usize, Stance),
+    /// The disk at this address is wiped, and a blank member with a new id starts there.
     Wipe(usize),
 }
 
@@ -44,6 +60,7 @@ fn blank() -> Stance {
     Stance::Blank(3.try_into().unwrap())
 }
 
+/// Returns the blank member that starts at an address after `generation` wipes.
 fn member(address: usize, generation: usize) -> Member {
     Member {
         id: PeerId::new(Uuid::from_u128((10 * generation + address + 1) as u128)),
@@ -52,14 +69,42 @@ fn member(address: usize, generation: usize) -> Member {
     }
 }
 
-/// What a member believes of another address: the id there, and a report that came from there.
-type Belief<'a> = (Option<PeerId>, Option<(PeerId, &'a Stance)>);
+/// What a member believes about another address. The two parts may date from different times, or be missing.
+struct Belief<'a> {
+    /// The id to which the address has led.
+    id: Option<PeerId>,
+    /// A stance that was reported from there, with the id of its sender.
+    report: Option<(PeerId, &'a Stance)>,
+}
 
+/// Returns everything that a member could believe about a machine.
 fn beliefs(machine: &Machine) -> Vec<Belief<'_>> {
-    let reports =
-        || machine.iter().flat_map(|member| member.told.iter().map(|stance| Some((member.id, stance)))).chain([None]);
-    let ids = machine.iter().map(|member| Some(member.id)).chain([None]);
-    ids.flat_map(|id| reports().map(move |report| (id, report))).collect()
+    let mut beliefs = Vec::new();
+    for id in machine.iter().map(|member| Some(member.id)).chain([None]) {
+        for sender in machine {
+            beliefs.extend(sender.told.iter().map(|stance| Belief { id, report: Some((sender.id, stance)) }));
+        }
+        beliefs.push(Belief { id, report: None });
+    }
+    beliefs
+}
+
+/// Returns the stance that the production code stores when it believes this about the two other addresses, if any.
+fn next_stance(me: &Member, left: &Belief<'_>, right: &Belief<'_>, address: &Address) -> Option<Stance> {
+    let mut bootstrap = Bootstrap::new(me.id, me.disk.clone());
+    // Safety must not depend on a timer, so the member adopts a charter without waiting for further answers.
+    bootstrap.stop_waiting();
+    bootstrap.handle_listed([Some(me.id), left.id, right.id].map(|id| (address.clone(), id)).into());
+    for (id, stance) in [left.report, right.report].into_iter().flatten() {
+        bootstrap.handle_report(id, stance.clone());
+    }
+    let charter = bootstrap.poll_store()?;
+    // The write is under way here, which the model's states do not show, so two rules about that time are asserted.
+    let warns = matches!(bootstrap.obstacle(), Some((Obstacle::Interrupted(_), _)));
+    assert!(!(charter.is_sealed && warns), "a complete founding is called interrupted");
+    assert_eq!(bootstrap.stance(), &me.disk, "a stance is told before it is on disk");
+    bootstrap.handle_stored();
+    Some(bootstrap.stance().clone())
 }
 
 impl Model for Founding {
@@ -71,27 +116,24 @@ impl Model for Founding {
     }
 
     fn actions(&self, machines: &Self::State, steps: &mut Vec<Step>) {
+        // Only the ids matter, so one text serves for all addresses.
         let address: Address = "host:1".parse().unwrap();
         for (at, machine) in machines.iter().enumerate() {
             let me = machine.last().unwrap();
-            steps.extend((machine.len() <= self.wipes[at]).then_some(Step::Wipe(at)));
-            steps.extend((self.forgets && me.disk.sealed().is_none()).then(|| Step::Store(at, blank())));
-            let [left, right] = [1, 2].map(|offset| beliefs(&machines[(at + offset) % 3]));
-            for (left, right) in left.iter().flat_map(|left| right.iter().map(move |right| (left, right))) {
-                let mut bootstrap = Bootstrap::new(me.id, me.disk.clone());
-                bootstrap.stop_waiting();
-                bootstrap.handle_listed([Some(me.id), left.0, right.0].map(|id| (address.clone(), id)).into());
-                [left.1, right.1]
-                    .into_iter()
-                    .flatten()
-                    .for_each(|(id, stance)| bootstrap.handle_report(id, stance.clone()));
-                if let Some(charter) = bootstrap.poll_store() {
-                    let warns = matches!(bootstrap.obstacle(), Some((Obstacle::Interrupted(_), _)));
-                    assert!(!(charter.is_sealed && warns), "a complete founding is called interrupted");
-                    assert_eq!(bootstrap.stance(), &me.disk, "a stance is told before it is on disk");
-                    bootstrap.handle_stored();
-                    let step = Step::Store(at, bootstrap.stance().clone());
-                    steps.extend((!steps.contains(&step)).then_some(step));
+            if machine.len() <= self.wipes[at] {
+                steps.push(Step::Wipe(at));
+            }
+            if self.forgets && me.disk.sealed().is_none() {
+                steps.push(Step::Store(at, blank()));
+            }
+            let rights = beliefs(&machines[(at + 2) % 3]);
+            for left in beliefs(&machines[(at + 1) % 3]) {
+                for stance in rights.iter().filter_map(|right| next_stance(me, &left, right, &address)) {
+                    // Many beliefs lead to the same step.
+                    let step = Step::Store(at, stance);
+                    if !steps.contains(&step) {
+                        steps.push(step);
+                    }
                 }
             }
         }
@@ -103,7 +145,9 @@ impl Model for Founding {
             Step::Wipe(at) => machines[at].push(member(at, machines[at].len())),
             Step::Store(at, stance) => {
                 let me = machines[at].last_mut()?;
-                me.told.extend((!me.told.contains(&stance)).then(|| stance.clone()));
+                if !me.told.contains(&stance) {
+                    me.told.push(stance.clone());
+                }
                 me.disk = stance;
             }
         }
@@ -113,6 +157,7 @@ impl Model for Founding {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::<Self>::always(SINGLE_FOUNDATION, |_, machines| {
+                // Members that were wiped since count too, because their group has existed.
                 let sealed = machines.iter().flatten().filter_map(|member| member.disk.sealed());
                 sealed.map(|charter| charter.founders()).collect::<BTreeSet<_>>().len() <= 1
             }),
@@ -129,6 +174,7 @@ impl Model for Founding {
     }
 }
 
+/// Returns true if some order of steps seals two different charters.
 fn founds_twice(model: Founding) -> bool {
     model
         .checker()

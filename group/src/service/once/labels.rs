@@ -1,7 +1,13 @@
-//! The texts of the keys on record, and who reports on their runs.
+//! Keeps the texts of once-keys, and tracks which process is to report the end of each run.
 //!
-//! A label decides nothing, so older members may ignore it. It follows each claim, and is sent again by a member that
-//! has restarted during the run.
+//! When host a *claims* the job `backup-2026-12-29`, so that no other host runs it, the claim in the log has only the
+//! hash of that text. So a follows it with a *label*, an entry with the text itself, which lets Ana see a name in the
+//! list of runs.
+//!
+//! A run counts as lost once the process that claimed it is gone. But the command outlasts a restart of its member. The
+//! new process, which has another *session* id, then sends the label again, and thereby *adopts* the run.
+//!
+//! A label never decides who wins a claim. So older members may ignore it, and a snapshot may leave it out.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +18,18 @@ use serde::{Deserialize, Serialize};
 use super::{Run, RunKey, RunName, RunState};
 use crate::extension::{self, TAG_LABEL};
 
-/// An entry of the log.
+/// An entry of the log that gives the text of a claim's key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Label {
     pub(crate) claim: MessageId,
     pub(crate) name: RunName,
 }
 
+/// The result of all labels so far.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Labels {
     names: BTreeMap<RunKey, RunName>,
-    /// The runs that have outlived the process that claimed them: the claim, and the process that took over.
+    /// The runs that have outlived the process that claimed them, each with its claim and the session that adopted it.
     adopted: BTreeMap<RunKey, (MessageId, Session)>,
 }
 
@@ -42,14 +49,16 @@ impl Label {
 }
 
 impl Labels {
-    /// Takes a label, and drops those of the keys that are no longer on `record`.
+    /// Applies a label from the session `author`. `record` looks up the run of a key that the group still remembers.
     pub(crate) fn apply<'a>(&mut self, author: Session, label: Label, record: impl Fn(RunKey) -> Option<&'a Run>) {
         let key = label.name.key();
         if author != label.claim.session {
             self.adopted.insert(key, (label.claim, author));
         }
         self.adopted.retain(|key, _| record(*key).is_some_and(|run| run.state == RunState::Running));
-        if self.names.insert(key, label.name).is_none() {
+        // The texts of forgotten keys are dropped whenever the map grows, which is enough to bound it.
+        let is_new = self.names.insert(key, label.name).is_none();
+        if is_new {
             self.names.retain(|key, _| record(*key).is_some());
         }
     }
@@ -60,12 +69,19 @@ impl Labels {
 
     /// Returns the process that is to report the end of a claim's run.
     pub(crate) fn reporter(&self, key: RunKey, claim: MessageId) -> Session {
-        self.adopted.get(&key).filter(|(of, _)| *of == claim).map_or(claim.session, |(_, session)| *session)
+        match self.adopted.get(&key) {
+            // An adoption may be left from an earlier claim of the same key, which says nothing about this one.
+            Some(&(adopted_claim, adopter)) if adopted_claim == claim => adopter,
+            _ => claim.session,
+        }
     }
 
-    /// Returns as many labels as fit in the `room` that a snapshot has left, the shortest first.
+    /// Returns as much as fits into the `room` that a snapshot has left. Adoptions go first, because without its
+    /// adoption a running job looks lost. Then come the shortest texts, so that as many keys as possible keep theirs.
     pub(crate) fn fitting(&self, room: usize) -> Self {
+        // A text is stored with its key of 16 bytes and its length of 8.
         const NAME_OVERHEAD: usize = 24;
+        // This is an upper bound for a key, a claim's id and a session.
         const ADOPTION_BYTES: usize = 72;
         let mut kept = Self::default();
         kept.adopted.extend(self.adopted.iter().take(room / ADOPTION_BYTES));

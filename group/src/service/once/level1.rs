@@ -1,7 +1,14 @@
-//! The keys on record at level 1, whose rules and bytes are those of version 0.1.1.
+//! Decides who wins the claim of a once-key at level 1, the first version of a group's rules.
 //!
-//! Its clock advances by at most a day for each claim and never goes back, so it leaves real time after a quiet month or
-//! under one wrong clock. Level 2 replaces it.
+//! If hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
+//! job. The key stays on *record* for 30 days, or until it has to make room. All members must forget it at the same
+//! entry, so they cannot use their own clocks. They use the *group's time*, which follows the times written in the
+//! claims.
+//!
+//! That time advances by at most a day for each claim, so that one claimant whose clock is a year ahead does not expire
+//! all keys at once. It never goes back. It therefore drifts from the real time after a quiet month, or under a clock
+//! that stays wrong. Level 2 corrects that. These rules and their bytes must stay those of version 0.1.1, or the
+//! members of a mixed group would disagree about who has a key.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::{MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Step};
 use crate::timestamp::Timestamp;
 
-/// The most that one claim advances the time.
+/// The most that one claim advances the group's time.
 const MAX_STEP: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The keys on record, which follow from the log alone.
@@ -20,34 +27,49 @@ const MAX_STEP: Duration = Duration::from_secs(24 * 60 * 60);
 pub(crate) struct Runs {
     /// Each run with the group's time at its claim, in milliseconds since the first claim.
     runs: BTreeMap<RunKey, (u64, Run)>,
-    /// The group's time, and the wall clock that it was last read from.
+    /// The group's time, and the wall-clock time that it stands for. It is `None` before the first claim.
     clock: Option<(u64, Timestamp)>,
 }
 
 impl Runs {
+    /// Applies the confirmed entry with this id.
     pub(crate) fn apply(&mut self, id: MessageId, step: Step) {
         match step {
             Step::Claim { key, runner, at } => {
-                let now = self.advance(at);
-                let age = |since: u64| Duration::from_millis(now - since);
-                self.runs.retain(|_, (since, _)| age(*since) < MAX_AGE);
-                if self.runs.contains_key(&key) {
-                    return;
-                }
-                if self.runs.len() >= MAX_KEYS {
-                    let oldest = self.runs.iter().map(|(key, (since, _))| (*since, *key)).min();
-                    let Some((_, oldest)) = oldest.filter(|(since, _)| MIN_AGE <= age(*since)) else { return };
-                    self.runs.remove(&oldest);
-                }
-                self.runs.insert(key, (now, Run { claim: id, runner, since: at, state: RunState::Running }));
+                self.claim(key, Run { claim: id, runner, since: at, state: RunState::Running })
             }
-            Step::End { key, claim, state } => match (self.runs.get_mut(&key), state) {
-                (Some((_, run)), Some(state)) if run.claim == claim => run.state = state,
-                (Some((_, run)), None) if run.claim == claim => _ = self.runs.remove(&key),
-                _ => {}
-            },
+            Step::End { key, claim, state } => {
+                // Only the winner may end the run. A loser that withdraws its claim must not free the winner's key.
+                let Some((_, run)) = self.runs.get_mut(&key).filter(|(_, run)| run.claim == claim) else { return };
+                match state {
+                    Some(state) => run.state = state,
+                    None => _ = self.runs.remove(&key),
+                }
+            }
+            // These steps raise the level, and so go to the record of level 2.
             Step::TimedClaim { .. } | Step::Begin { .. } | Step::FamilyClaim { .. } => {}
         }
+    }
+
+    /// Puts a run on record, unless its key is taken or there is no room.
+    fn claim(&mut self, key: RunKey, run: Run) {
+        let (now, wall) = self.clock_at(run.since);
+        self.clock = Some((now, wall));
+        let age = |since: u64| Duration::from_millis(now - since);
+        self.runs.retain(|_, (since, _)| age(*since) < MAX_AGE);
+        if self.runs.contains_key(&key) {
+            return;
+        }
+        if self.runs.len() >= MAX_KEYS {
+            let Some((since, oldest)) = self.runs.iter().map(|(key, (since, _))| (*since, *key)).min() else { return };
+            // A late claim of a young key may still come, and would run its job again. So the new key is refused
+            // instead.
+            if age(since) < MIN_AGE {
+                return;
+            }
+            self.runs.remove(&oldest);
+        }
+        self.runs.insert(key, (now, run));
     }
 
     /// Returns the keys in the order of their claims.
@@ -72,13 +94,7 @@ impl Runs {
         young.count() as f64 / MAX_KEYS as f64
     }
 
-    /// Returns the group's time after a claim made at `wall`. It never goes back.
-    fn advance(&mut self, wall: Timestamp) -> u64 {
-        let clock = self.clock_at(wall);
-        self.clock = Some(clock);
-        clock.0
-    }
-
+    /// Returns the value of `clock` after a claim made at `wall`.
     fn clock_at(&self, wall: Timestamp) -> (u64, Timestamp) {
         let (time, last) = self.clock.unwrap_or((0, wall));
         let step = wall.as_millis().saturating_sub(last.as_millis()).min(MAX_STEP.as_millis() as u64);

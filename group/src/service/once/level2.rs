@@ -1,8 +1,19 @@
-//! The keys on record from level 2 on, which age by the voters' clocks.
+//! Decides who wins the claim of a once-key from level 2 of a group's rules on, where keys age by the voters' clocks.
 //!
-//! Each claim brings an early and a late time. Keys are born at the late one and expire by the early one, so a single
-//! wrong clock can only make a key live longer. Nothing else is remembered about time, so nothing stays wrong once the
-//! clocks are right: a key that was born in the future is born again.
+//! If hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
+//! job. The key stays on *record* for 30 days, or until 1,000 later keys push it out. Forgetting it too soon would let
+//! the job run twice, so no single clock is trusted with its age.
+//!
+//! A claimant first asks the voters for the time, and writes an *early* and a *late* one into its claim: both the
+//! median, or the middle two answers. A key is *born* at the late time, and expires by the early time of later claims.
+//! Suppose that only a and b answer, and that b's clock is a year ahead. The new key is then born next year, and the
+//! others age by a's clock. So one wrong clock can only make a key live longer.
+//!
+//! Nothing else is remembered about time, so nothing stays wrong once the clocks are right. The next claim finds that
+//! key born in the future, and it is *reborn* at that claim's late time. The same happens to keys from level 1.
+//!
+//! At level 3, a key that is pushed out may stay in the [`reserve`]. All members must compute the same record from the
+//! log, so none of these rules can change without a new level (`docs/decisions/024-levels.md`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,31 +25,36 @@ use super::reserve::{self, Kinship};
 use super::{ClaimTime, MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Runs, Step};
 use crate::timestamp::Timestamp;
 
-/// The room for keys in a snapshot, beside the proposals. It holds [`MAX_KEYS`] with the longest names, and over twice as
-/// many with usual ones. The rest is for new keys while those of unknown age cannot make room.
+/// The room for keys in a snapshot, beside the proposals. It holds [`MAX_KEYS`] keys with the longest names of runners,
+/// and over twice as many with usual ones. That surplus takes new keys while reborn ones look too young to be pushed
+/// out.
 const MAX_BYTES: usize = 210 * 1024;
 
 /// The most bytes of an encoded key without its runner's name.
 const KEY_BYTES: usize = 80;
 
-/// The birth of a key that the next timed claim dates.
+/// The birth of a key whose age is unknown. It lies in the future, so the next claim with a time gives the key a real
+/// one.
 const UNBORN: Timestamp = Timestamp::from_millis(u64::MAX);
 
 /// The keys on record, which follow from the log alone.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Keys(BTreeMap<RunKey, Key>);
 
+/// What the record knows about one key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Key {
     run: Run,
-    /// The index of its claim. A key from level 1 has a smaller number that keeps the order.
+    /// The index of its claim in the log. A key from level 1 has a smaller number that keeps the order.
     index: u64,
     born: Timestamp,
-    /// True if it may be much older than it seems.
+    /// True if `born` is not the time of its claim, so that it may be much older than it seems.
     is_reborn: bool,
-    /// `None` if its claim was confirmed at level 1, whose log does not say.
+    /// Whether the winner is known to have learnt of its win. It is `None` for a claim that was confirmed at level 1,
+    /// whose log does not say.
     has_begun: Option<bool>,
-    /// Present if it was claimed by name at level 3. A snapshot keeps it apart.
+    /// Present if it was claimed by name at level 3. A snapshot stores it separately, since the bytes of level 2 are
+    /// fixed.
     #[serde(skip)]
     kinship: Option<Kinship>,
 }
@@ -52,7 +68,8 @@ impl Key {
         Duration::from_millis(now.as_millis().saturating_sub(self.born.as_millis()))
     }
 
-    /// Returns true if it counts towards the limit for one hour.
+    /// Returns true if it counts towards the limit of [`MAX_KEYS`] new keys in an hour. A reborn key does not, or
+    /// correcting the clocks could block all claims for an hour.
     fn is_young(&self, now: Timestamp) -> bool {
         !self.is_reborn && !self.is_reserved() && self.age(now) < MIN_AGE
     }
@@ -67,16 +84,17 @@ impl Key {
 }
 
 impl Keys {
-    /// Takes over the keys of level 1. Their ages there may be far too great, so they count for nothing.
+    /// Takes over the keys of level 1. Their ages there may be far too great, so they all begin to age anew.
     pub(crate) fn inherit(runs: Runs) -> Self {
         Self(runs.into_oldest_first().zip(0..).map(|((key, run), index)| (key, Key::undated(run, index))).collect())
     }
 
-    /// Applies the entry at an index.
+    /// Applies the confirmed entry with this index and id.
     pub(crate) fn apply(&mut self, index: u64, id: MessageId, step: Step) {
         let run = |runner, since| Run { claim: id, runner, since, state: RunState::Running };
         match step {
-            // It was on its way when the level rose. Its member learns that first, and so reports the beginning.
+            // This claim was on its way when the level rose. Its member learns of the level first, and so will send a
+            // `Begin`. Until then it may still withdraw, so the run must not count as begun.
             Step::Claim { key, runner, at } => {
                 self.insert(key, Key { has_begun: Some(false), ..Key::undated(run(runner, at), index) });
             }
@@ -89,11 +107,16 @@ impl Keys {
                     held.has_begun = Some(true);
                 }
             }
-            Step::End { key, claim, state } => match (self.held_by(key, claim), state) {
-                (Some(held), Some(state)) => (held.run.state, held.has_begun) = (state, Some(true)),
-                (Some(_), None) => _ = self.0.remove(&key),
-                (None, _) => {}
-            },
+            Step::End { key, claim, state } => {
+                let Some(held) = self.held_by(key, claim) else { return };
+                if let Some(state) = state {
+                    held.run.state = state;
+                    held.has_begun = Some(true);
+                } else {
+                    // The claim is withdrawn before its command began, so the key is free again.
+                    self.0.remove(&key);
+                }
+            }
         }
     }
 
@@ -106,6 +129,7 @@ impl Keys {
         self.0.values().map(|key| key.kinship).collect()
     }
 
+    /// Restores what [`kinships`](Self::kinships) returned. Both go by the order of the keys.
     pub(crate) fn with_kinships(mut self, kinships: Vec<Option<Kinship>>) -> Self {
         self.0.values_mut().zip(kinships).for_each(|(key, kinship)| key.kinship = kinship);
         self
@@ -115,44 +139,56 @@ impl Keys {
         self.0.get(&key).map(|key| &key.run)
     }
 
+    /// Returns whether the run of a key is known to have begun, or `None` if it was claimed at level 1.
     pub(crate) fn has_begun(&self, key: RunKey) -> Option<bool> {
         self.0.get(&key).map_or(Some(false), |key| key.has_begun)
     }
 
-    /// Returns the part of the record that the hour before `now` has filled. Later keys do not count, so that a slow clock
-    /// raises no false alarm.
+    /// Returns the part of the hourly limit that the hour before `now` has used. Keys that were born later do not
+    /// count, so that a slow clock raises no false alarm.
     pub(crate) fn usage(&self, now: Timestamp) -> f64 {
         self.0.values().filter(|key| key.born <= now && key.is_young(now)).count() as f64 / MAX_KEYS as f64
     }
 
+    /// Puts a run on record, unless its key is taken or there is no room.
     fn claim(&mut self, key: RunKey, run: Run, index: u64, time: ClaimTime, kinship: Option<Kinship>) {
         self.pass_time(time);
-        if !self.0.contains_key(&key) && self.make_room(time) {
+        if self.0.contains_key(&key) {
+            return;
+        }
+        self.make_room(time.early);
+        // If the last hour alone has filled the record, the claim is refused rather than a young key forgotten.
+        let young = self.0.values().filter(|key| key.is_young(time.late)).count();
+        if young < MAX_KEYS {
             self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: Some(false), kinship });
         }
     }
 
-    /// Dates the keys that seem to come from the future, and forgets the expired ones. A claim can land long after its
-    /// clocks were asked, so it says nothing about the keys that were claimed meanwhile.
-    fn pass_time(&mut self, ClaimTime { early, late, asked_at }: ClaimTime) {
-        for key in self.0.values_mut().filter(|key| late < key.born && key.index <= asked_at) {
-            (key.born, key.is_reborn) = (late, true);
+    /// Dates the keys that seem to come from the future, and forgets the expired ones.
+    fn pass_time(&mut self, time: ClaimTime) {
+        for key in self.0.values_mut() {
+            // A claim can reach the log months after its clocks were asked. The keys that were claimed meanwhile really
+            // are later than its time, and dating them back would make them expire too soon.
+            if time.late < key.born && key.index <= time.asked_at {
+                key.born = time.late;
+                key.is_reborn = true;
+            }
         }
-        self.0.retain(|_, key| key.age(early) < MAX_AGE);
+        self.0.retain(|_, key| key.age(time.early) < MAX_AGE);
     }
 
-    /// Forgets the oldest keys beyond the limit, as far as they are old enough. Returns false if the last hour alone has
-    /// filled the record.
-    fn make_room(&mut self, ClaimTime { early, late, .. }: ClaimTime) -> bool {
+    /// Pushes out the oldest keys until another fits within [`MAX_KEYS`]. It stops at one that may be under an hour
+    /// old, because a late claim of that key could still come, and would run its job again.
+    fn make_room(&mut self, early: Timestamp) {
         while self.unreserved().count() >= MAX_KEYS {
-            let oldest = self.unreserved().min_by_key(|(_, key)| key.index);
-            let Some((&oldest, _)) = oldest.filter(|(_, key)| MIN_AGE <= key.age(early)) else { break };
-            self.retire(oldest);
+            match self.unreserved().min_by_key(|(_, key)| key.index) {
+                Some((&oldest, key)) if MIN_AGE <= key.age(early) => self.retire(oldest),
+                _ => break,
+            }
         }
-        self.0.values().filter(|key| key.is_young(late)).count() < MAX_KEYS
     }
 
-    /// Moves a key to the reserve, or forgets it if it has no family.
+    /// Moves a key to the reserve, and forgets those that must then leave it. A key without a family is just forgotten.
     fn retire(&mut self, name: RunKey) {
         let Some(Key { kinship: Some(kinship), .. }) = self.0.get_mut(&name) else {
             self.0.remove(&name);
@@ -171,12 +207,15 @@ impl Keys {
         self.0.iter().filter(|(_, key)| !key.is_reserved())
     }
 
+    /// Adds a key unless it is taken, or the record would no longer fit into a snapshot.
     fn insert(&mut self, name: RunKey, key: Key) {
-        if self.unreserved().map(|(_, key)| key.bytes()).sum::<usize>() + key.bytes() <= MAX_BYTES {
+        let used: usize = self.unreserved().map(|(_, key)| key.bytes()).sum();
+        if used + key.bytes() <= MAX_BYTES {
             self.0.entry(name).or_insert(key);
         }
     }
 
+    /// Returns a key only if this claim has won it. A loser that withdraws its claim must not free the winner's key.
     fn held_by(&mut self, key: RunKey, claim: MessageId) -> Option<&mut Key> {
         self.0.get_mut(&key).filter(|key| key.run.claim == claim)
     }

@@ -1,4 +1,9 @@
-//! The text of a once-key.
+//! The text of a once-key, which names one run of a job that must not run twice.
+//!
+//! A nightly job uses the names `backup-2026-12-29`, `backup-2026-12-30` and so on. The group decides who runs each by
+//! its [`RunKey`], a hash of fixed size. Without their digits the names are all `backup---`, and the hash of that is
+//! their [`Family`]. It lets the group recognise a recurring job without being told, and keep that job's newest keys
+//! when a more frequent one would push them out (see `reserve.rs`).
 
 use std::str::FromStr;
 
@@ -12,7 +17,7 @@ use super::{RunKey, RunKeyError};
 #[serde(try_from = "String")]
 pub struct RunName(String);
 
-/// The hash of a name without its digits, which the runs of one cron line share.
+/// The hash of a name without its digits, which the runs of one recurring job share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct Family([u8; 8]);
 
@@ -41,6 +46,7 @@ impl TryFrom<String> for RunName {
     type Error = RunKeyError;
 
     fn try_from(text: String) -> Result<Self, RunKeyError> {
+        // Decoding goes through here too, so every name has a valid key, even one that a peer has sent.
         text.parse::<RunKey>().map(|_| Self(text))
     }
 }

@@ -1,0 +1,120 @@
+//! Works out why a member has not got into a group with fixed voters, so that its operator can be told.
+//!
+//! Suppose that hosts a, b and c are to found a group of three voters. Each has *seeds*, the addresses given with
+//! `--leader`, and must *pledge* itself on disk to the same three founders. The *charter*, the list of their ids, is
+//! *sealed* once all have done so, and only then does the group exist ([`super`] has the protocol).
+//!
+//! Until then, a would wait in silence. If c is merely not up yet, waiting is right. If c was started with `--voters
+//! 5`, waiting will never help, and a should give up. This module tells such cases apart. It changes no state.
+
+use std::collections::BTreeSet;
+
+use overlay::{Address, PeerId};
+
+use super::{Bootstrap, Seed, Stance};
+use crate::service::obstacle::Obstacle;
+
+impl Bootstrap {
+    /// Returns why a member that insists on fixed voters has no sealed charter, and true if waiting will not help.
+    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+        let voters = self.stance.voters()?;
+        let seeds = self.seeds.as_ref()?;
+        // A member that has a group, or has been offered one, needs no founding.
+        if self.stance.sealed().is_some() || self.is_choosing() {
+            return None;
+        }
+        if !self.may_found && self.founders_to_pledge().is_some() {
+            return Some((Obstacle::LostHistory, true));
+        }
+        let has_pledged = self.stance.founders().is_some();
+
+        for Seed { address, peer } in self.other_seeds() {
+            let Some(peer) = *peer else { continue };
+            let Some(theirs) = self.reports.get(&peer) else { continue };
+            let Some(their_voters) = theirs.voters() else {
+                // A peer without any history may still adopt a charter. One with an ordinary group's history never
+                // will.
+                return Some((Obstacle::Unfixed(address.clone()), *theirs == Stance::Unfixed));
+            };
+            // A stance gives the number of founders, but the group may have been resized to this member's number since.
+            if !has_pledged && self.vouches(peer, voters) {
+                return None;
+            }
+            if their_voters != voters {
+                let current = self.counts_of(peer).map_or(their_voters, |counts| counts.current.get());
+                return Some((Obstacle::Voters(address.clone(), current), true));
+            }
+        }
+        // The remaining obstacles concern a founding, in which this member takes no part.
+        if self.joins_only && self.is_blank() {
+            return None;
+        }
+        // Only a write to this member's disk is missing. A slow disk must not pass for an interrupted founding, for
+        // which the advice is to empty the data directories.
+        if self.sealed_pledge().is_some() {
+            return None;
+        }
+
+        // Several seeds may lead to one peer. Each seed that has not answered is taken for a further one.
+        let found: BTreeSet<_> = seeds.iter().filter_map(|seed| seed.peer).collect();
+        let count = found.len() + seeds.iter().filter(|seed| seed.peer.is_none()).count();
+        let founds_alone = seeds.is_empty() && voters == 1;
+        if count != voters && !founds_alone && !has_pledged {
+            // A host name may gain addresses as more machines come up.
+            let is_final = count > voters || seeds.iter().all(|seed| seed.address.is_of_one_machine());
+            return Some((Obstacle::Count { listed: count, voters }, is_final));
+        }
+        let conflicting = self.addresses_where(|seed| self.conflicts_with_pledge(seed, &found));
+        if !conflicting.is_empty() {
+            return Some((Obstacle::Interrupted(conflicting), false));
+        }
+        let absent = self.addresses_where(|seed| seed.peer.is_none_or(|peer| !self.reports.contains_key(&peer)));
+        if absent.is_empty() { None } else { Some((Obstacle::Absent(absent), false)) }
+    }
+
+    /// Returns the addresses at which a member that may only join waits for its group, unless a group with fixed voters
+    /// has answered.
+    pub(crate) fn awaited_addresses(&self) -> Option<Vec<Address>> {
+        let has_answered = self.reports.values().any(|theirs| theirs.sealed().is_some());
+        if !self.joins_only || has_answered {
+            return None;
+        }
+        let mut awaited = self.addresses_where(|_| true);
+        if awaited.is_empty() {
+            // A host name that leads only to this member may lead to the group later.
+            awaited.extend(self.seeds.iter().flatten().map(|seed| seed.address.clone()));
+        }
+        if awaited.is_empty() { None } else { Some(awaited) }
+    }
+
+    /// Returns the addresses of the seeds other than this member, if there are any and each leads to one of these
+    /// `peers`.
+    pub(crate) fn leads_only_to(&self, peers: impl Fn(PeerId) -> bool) -> Option<Vec<Address>> {
+        if !self.other_seeds().all(|seed| seed.peer.is_some_and(&peers)) {
+            return None;
+        }
+        let addresses = self.addresses_where(|_| true);
+        if addresses.is_empty() { None } else { Some(addresses) }
+    }
+
+    /// Returns true if the peer at a seed does not fit a pledge that it or this member has made. That happens when a
+    /// founder loses its disk during the founding, and comes back with another id. `found` are the peers at all seeds.
+    fn conflicts_with_pledge(&self, seed: &Seed, found: &BTreeSet<PeerId>) -> bool {
+        let Some(peer) = seed.peer else { return false };
+        let Some(theirs) = self.reports.get(&peer) else { return false };
+        let Some(founders) = self.stance.founders().or(theirs.founders()) else { return false };
+        let has_found_all = self.seeds.iter().flatten().all(|seed| seed.peer.is_some());
+        let seeds_lead_to_others = has_found_all && !found.iter().eq(founders);
+        let has_other_pledge = theirs.founders().is_some_and(|pledged| pledged != founders);
+        !founders.contains(&peer) || seeds_lead_to_others || has_other_pledge
+    }
+
+    /// Returns the addresses of the matching seeds, without those that lead to this member itself.
+    fn addresses_where(&self, matches: impl Fn(&Seed) -> bool) -> Vec<Address> {
+        self.other_seeds().filter(|seed| matches(seed)).map(|seed| seed.address.clone()).collect()
+    }
+
+    fn other_seeds(&self) -> impl Iterator<Item = &Seed> {
+        self.seeds.iter().flatten().filter(|seed| seed.peer != Some(self.me))
+    }
+}
