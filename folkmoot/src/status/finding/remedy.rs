@@ -82,46 +82,56 @@ mod network {
         "open or forward the TCP port of that address, and check --bind and --advertise of the member there";
     pub(super) const LOSSY_LINK: &str =
         "check the Wi-Fi, VPN or load on both hosts, and raise --timeout if members drop out";
-    pub(super) const TIMEOUT_TOO_SHORT: &str = "raise --timeout to four round trips; otherwise the leader may fail to renew its lease in time, and /leader \
-         may answer no on every member";
+    pub(super) const TIMEOUT_TOO_SHORT: &str = "\
+        raise --timeout to four round trips; otherwise the leader may fail to renew its lease in time, and /leader \
+        may answer no on every member";
     pub(super) const SLOW_LINK: &str = "check the bandwidth and load of both hosts, or write less";
     pub(super) const MIXED_TIMEOUTS: &str = "restart the members one at a time with the same --timeout";
 }
 
 /// The remedies for voters and their quorum.
 mod voters {
-    pub(super) const NO_QUORUM: &str = "bring the missing voters back; if they are gone for good, run `folkmoot takeover` with their names, which \
-         loses the writes that only they had";
+    pub(super) const NO_QUORUM: &str = "\
+        bring the missing voters back; if they are gone for good, run `folkmoot takeover` with their names, which \
+        loses the writes that only they had";
     pub(super) const QUORUM_AT_RISK: &str =
         "run at least three members on separate hosts, and bring back any that are missing";
-    pub(super) const OUTDATED_VOTERS: &str = "set that member's --voters to the group's number, and list all voters and spares in its --leader; this can \
-         wait for its next restart";
-    pub(super) const RESIZE_STALLED: &str = "start the spares that are lacking, or cancel the change by running `folkmoot voters N` with the present \
-         number of voters";
-    pub(super) const VOTER_IN_DOUBT: &str = "bring back the missing voters; going on without them by `folkmoot takeover` would lose the writes that only \
-         they have";
+    pub(super) const OUTDATED_VOTERS: &str = "\
+        set that member's --voters to the group's number, and list all voters and spares in its --leader; this can \
+        wait for its next restart";
+    pub(super) const RESIZE_STALLED: &str = "\
+        start the spares that are lacking, or cancel the change by running `folkmoot voters N` with the present \
+        number of voters";
+    pub(super) const VOTER_IN_DOUBT: &str = "\
+        bring back the missing voters; going on without them by `folkmoot takeover` would lose the writes that only \
+        they have";
     pub(super) const AWAITING_VOTERS: &str =
         "none is needed; if a laptop is gone for good, run `folkmoot remove NAME --lost`";
-    pub(super) const SEATED_OBSERVER: &str = "make sure that a spare is running, which is a member with a data directory and without --observer, and then \
-         restart the observer, which hands its seat over when it stops cleanly";
+    pub(super) const SEATED_OBSERVER: &str = "\
+        make sure that a spare is running, which is a member with a data directory and without --observer, and then \
+        restart the observer, which hands its seat over when it stops cleanly";
 }
 
 /// The remedies for jobs, locks and once-keys.
 mod work {
     pub(super) const WORK_STALLED: &str =
         "repair or restart a member that has the job or other work; `folkmoot status` shows the state of each member";
-    pub(super) const WORK_UNPROVED: &str = "check the job and its --job-check on the leader; if the leader's version is too old to report on the job, \
-         upgrade it";
-    pub(super) const BARRED: &str = "repair that host, or raise --check-interval if its check is only slow; the member runs no job until then, \
-         and becomes available again by itself";
-    pub(super) const RESTING: &str = "repair the job on that member, then run `folkmoot step-down NAME` with its name to move the job there; \
-         without that command, the member takes the job back from a healthy member only a few times";
+    pub(super) const WORK_UNPROVED: &str = "\
+        check the job and its --job-check on the leader; if the leader's version is too old to report on the job, \
+        upgrade it";
+    pub(super) const BARRED: &str = "\
+        repair that host, or raise --check-interval if its check is only slow; the member runs no job until then, \
+        and becomes available again by itself";
+    pub(super) const RESTING: &str = "\
+        repair the job on that member, then run `folkmoot step-down NAME` with its name to move the job there; \
+        without that command, the member takes the job back from a healthy member only a few times";
     pub(super) const MIXED_COMMANDS: &str =
         "give all members the same command, or run each job in a --group of its own";
     pub(super) const SOLE_WORKER: &str = "start the member of another host with the same `run --on-leader` command";
     pub(super) const LACKS_LOCKS: &str = "start or restart those members with --locks, one at a time";
-    pub(super) const CLOCK_SKEW: &str = "set the clocks right, for example with NTP; if a key of `run --once` contains the date, a wrong clock runs \
-         the command twice, and uses up the key of a later run";
+    pub(super) const CLOCK_SKEW: &str = "\
+        set the clocks right, for example with NTP; if a key of `run --once` contains the date, a wrong clock runs \
+        the command twice, and uses up the key of a later run";
     pub(super) const FAILED_RUNS: &str =
         "`folkmoot runs` lists the runs that went wrong; check what each has done before you run it again";
 }
@@ -132,10 +142,12 @@ mod disks {
         "check the free space and the load of that disk, or move the member's --data-dir to a local SSD";
     pub(super) const DAMAGED_SNAPSHOT: &str =
         "check the member's disk, and do not restart the member until `folkmoot doctor` no longer reports this";
-    pub(super) const DAMAGED_STORE: &str = "check the member's disk, but do not restart the member yourself: it exits by itself once the other voters \
-         have a quorum without it, and fetches a new copy of the data when it is started again";
-    pub(super) const LOST_FACTS: &str = "check the member's disk, set up the guests, accounts, hooks, rooms and topics again, retract again any \
-         message that has reappeared, and then delete that folder";
+    pub(super) const DAMAGED_STORE: &str = "\
+        check the member's disk, but do not restart the member yourself: it exits by itself once the other voters \
+        have a quorum without it, and fetches a new copy of the data when it is started again";
+    pub(super) const LOST_FACTS: &str = "\
+        check the member's disk, set up the guests, accounts, hooks, rooms and topics again, retract again any \
+        message that has reappeared, and then delete that folder";
     pub(super) const AUDIT_PENDING: &str = "run `folkmoot doctor` again in a minute";
     pub(super) const QUARANTINED: &str = "check the member's disk, and delete that folder once the group is healthy";
 }
@@ -144,41 +156,51 @@ mod disks {
 mod histories {
     pub(super) const CATCHING_UP: &str =
         "if this lasts, read that member's warnings, give it a faster link, or write less to the group for a while";
-    pub(super) const HISTORY_DIVERGED: &str = "either side may hold acknowledged writes that the other lacks, so run `folkmoot backup` on each side and \
-         choose the side to keep; then stop all members of the other side, and start them with empty data directories \
-         and a remaining member in --leader";
-    pub(super) const WITHHELD_WRITES: &str = "the group does not have those writes, so check the keys and jobs that the member's clients used around the \
-         takeover; restarting that member clears this advice";
-    pub(super) const STRANDED_MESSAGES: &str = "before you retire that host, move its data directory to the new host, or save it with `folkmoot backup PATH \
-         --files DIR`";
-    pub(super) const SECOND_GROUP: &str = "decide which group should go on, stop the members of the other, and start them with empty data directories \
-         and a member of the remaining group in --leader; if both groups should go on, give each its own secret";
-    pub(super) const HISTORY_GAP: &str = "back up a member that has the older messages before you retire it; to fetch them, start the member that \
-         lacks them with an empty data directory while all others run; if it does not need them, give it --keep";
+    pub(super) const HISTORY_DIVERGED: &str = "\
+        either side may hold acknowledged writes that the other lacks, so run `folkmoot backup` on each side and \
+        choose the side to keep; then stop all members of the other side, and start them with empty data directories \
+        and a remaining member in --leader";
+    pub(super) const WITHHELD_WRITES: &str = "\
+        the group does not have those writes, so check the keys and jobs that the member's clients used around the \
+        takeover; restarting that member clears this advice";
+    pub(super) const STRANDED_MESSAGES: &str = "\
+        before you retire that host, move its data directory to the new host, or save it with `folkmoot backup PATH \
+        --files DIR`";
+    pub(super) const SECOND_GROUP: &str = "\
+        decide which group should go on, stop the members of the other, and start them with empty data directories \
+        and a member of the remaining group in --leader; if both groups should go on, give each its own secret";
+    pub(super) const HISTORY_GAP: &str = "\
+        back up a member that has the older messages before you retire it; to fetch them, start the member that \
+        lacks them with an empty data directory while all others run; if it does not need them, give it --keep";
 }
 
 /// The remedies for shared files.
 mod files {
-    pub(super) const MISSING_FILES: &str = "wait until that member has fetched the files before you retire another host; if this lasts, check its \
-         --file-quota and free disk space";
+    pub(super) const MISSING_FILES: &str = "\
+        wait until that member has fetched the files before you retire another host; if this lasts, check its \
+        --file-quota and free disk space";
     pub(super) const FILES_AT_RISK: &str =
         "retire no host until that member has copied the files, and raise its --file-quota if this lasts";
     pub(super) const REFUSED_FILES: &str =
         "raise that member's --file-quota before you retire a host that holds those files";
     pub(super) const FILES_ELSEWHERE: &str =
         "none is needed; the files can be fetched whenever a laptop that holds them is online";
-    pub(super) const DAMAGED_FILE: &str = "check the member's disk; then bring back a member that holds the file, send the file again, or delete the \
-         damaged copy with `folkmoot discard ID`";
+    pub(super) const DAMAGED_FILE: &str = "\
+        check the member's disk; then bring back a member that holds the file, send the file again, or delete the \
+        damaged copy with `folkmoot discard ID`";
 }
 
 /// The remedies for accounts and paging.
 mod people {
-    pub(super) const LAPSED_ACCOUNTS: &str = "run `folkmoot person remove NAME` for people who have left; then run `folkmoot person confirm --all` to keep \
-         the others' sign-in links, or `folkmoot person renew NAME` to give somebody a new link";
-    pub(super) const DUPLICATE_ACCOUNTS: &str = "run `folkmoot person renew NAME` for each, which merges both under a new link; if they are different people, \
-         remove one by the id in `folkmoot person list` instead";
-    pub(super) const UNCONFIRMED_ACCOUNTS: &str = "to keep them signed in, run `folkmoot web close` and `folkmoot person confirm --all` before `folkmoot secret \
-         drop`";
+    pub(super) const LAPSED_ACCOUNTS: &str = "\
+        run `folkmoot person remove NAME` for people who have left; then run `folkmoot person confirm --all` to keep \
+        the others' sign-in links, or `folkmoot person renew NAME` to give somebody a new link";
+    pub(super) const DUPLICATE_ACCOUNTS: &str = "\
+        run `folkmoot person renew NAME` for each, which merges both under a new link; if they are different people, \
+        remove one by the id in `folkmoot person list` instead";
+    pub(super) const UNCONFIRMED_ACCOUNTS: &str = "\
+        to keep them signed in, run `folkmoot web close` and `folkmoot person confirm --all` before `folkmoot secret \
+        drop`";
     pub(super) const UNKNOWN_CALLEE: &str =
         "correct the name where it is configured, or run `folkmoot person add NAME`";
     pub(super) const SOLE_PAGER: &str =
@@ -197,10 +219,12 @@ mod upkeep {
     pub(super) const MIXED_VERSIONS: &str = "upgrade the older members, one at a time";
     pub(super) const OLD_LEVEL: &str =
         "run `folkmoot upgrade`, once you no longer need a way back to an earlier version";
-    pub(super) const UNFINISHED_ROTATION: &str = "finish the change of the secret: run `folkmoot secret promote` on every host, take any step that `folkmoot \
-         doctor` then names for accounts, and only then run `folkmoot secret drop` on every host";
-    pub(super) const RESTORED_HOOKS: &str = "for each hook, run `folkmoot hook confirm NAME` to keep it or `folkmoot hook revoke NAME` to end it; then \
-         test every sender, because hook URLs made after the backup no longer work";
+    pub(super) const UNFINISHED_ROTATION: &str = "\
+        finish the change of the secret: run `folkmoot secret promote` on every host, take any step that `folkmoot \
+        doctor` then names for accounts, and only then run `folkmoot secret drop` on every host";
+    pub(super) const RESTORED_HOOKS: &str = "\
+        for each hook, run `folkmoot hook confirm NAME` to keep it or `folkmoot hook revoke NAME` to end it; then \
+        test every sender, because hook URLs made after the backup no longer work";
     pub(super) const NEAR_LIMIT: &str = "make room before it is full";
     pub(super) const CERTIFICATE: &str =
         "put a valid certificate and key at --web-cert and --web-key, which needs no restart";
