@@ -60,22 +60,20 @@ pub struct Chat {
 impl Chat {
     /// Creates the chat of a member from the records of its earlier runs, in the order in which they were stored.
     pub fn new(me: PeerId, mut records: Vec<Record>, now: Instant) -> Self {
-        let (feed, people, mailbox, inbox, uploads, alerts, pages, actions) = Default::default();
-        let facts = Facts::new();
         let mut chat = Self {
             me,
-            facts,
-            feed,
-            people,
+            facts: Facts::new(),
+            feed: Feed::default(),
+            people: People::default(),
             authors: Authors::default(),
-            mailbox,
+            mailbox: Mailbox::default(),
             repeats: Repeats::default(),
-            inbox,
-            uploads,
-            alerts,
+            inbox: Inbox::default(),
+            uploads: Uploads::default(),
+            alerts: Alerts::default(),
             has_mail: false,
-            pages,
-            actions,
+            pages: BTreeMap::new(),
+            actions: Actions::default(),
         };
         let mut interrupted = Vec::new();
         // A backup has only these kinds, whether `restore` or a person has put it in place.
@@ -83,8 +81,9 @@ impl Chat {
         // Version 0.1.1 may have stored a generation of guests before the revocations that it follows from.
         records.sort_by_key(|record| record.kind == Record::ACCESS);
         for Record { kind, key, value } in records {
+            let value = value.unwrap_or_default();
             // What a record implies was done when it was stored.
-            let (value, done) = (value.unwrap_or_default(), &mut Actions::default());
+            let done = &mut Actions::default();
             let restored = match &*kind {
                 Record::MESSAGE | Record::ACCESS => decode(&key).map(|fact| _ = chat.facts.learn(&fact, done, now)),
                 Record::LATER => decode(&key).map(|fact| _ = chat.facts.learn_later(&fact, done, now)),

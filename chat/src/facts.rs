@@ -222,8 +222,8 @@ impl Facts {
         let revocation = self.revocations.create(key);
         let generation = self.revocations.generation().max(self.guests.generation().saturating_add(1));
         let link = Fact::Access(generation, Access::Link(token, self.guests.secret()));
-        let (receipt, both) =
-            (Receipt { released: Some(self.released.bucket_of(&link)), later: None }, [revocation, link]);
+        let receipt = Receipt { released: Some(self.released.bucket_of(&link)), later: None };
+        let both = [revocation, link];
         // They go in one message. With only the first a peer would issue a URL of its own, and with only the second it could
         // not judge this one.
         both.iter().for_each(|fact| _ = self.learn(fact, actions, now));
@@ -338,7 +338,10 @@ impl Facts {
     /// Returns true if a peer has a change, or `None` if it is too old ever to get it.
     pub(crate) fn has_reached(&self, peer: PeerId, Receipt { released, later }: Receipt) -> Option<bool> {
         let released = released.map(|bucket| self.released.has_reached(peer, bucket));
-        let later = later.filter(|_| self.later.has_peer(peer)).map(|bucket| self.later.has_reached(peer, bucket));
+        let later = match later {
+            Some(bucket) if self.later.has_peer(peer) => Some(self.later.has_reached(peer, bucket)),
+            _ => None,
+        };
         released.into_iter().chain(later).reduce(|one, other| one && other)
     }
 

@@ -128,8 +128,12 @@ impl Manifest {
 
     /// Reads the manifest of a file. Returns `None` unless the bytes are exactly that.
     pub fn decode(id: FileId, bytes: &[u8]) -> Option<Self> {
-        let (size, hashes) = bytes.split_first_chunk().filter(|_| blake3::hash(bytes) == id.0)?;
-        let (size, (hashes, rest)) = (u64::from_be_bytes(*size), hashes.as_chunks());
+        let (size, hashes) = bytes.split_first_chunk()?;
+        if blake3::hash(bytes) != id.0 {
+            return None;
+        }
+        let size = u64::from_be_bytes(*size);
+        let (hashes, rest) = hashes.as_chunks();
         let fits =
             size <= MAX_FILE_BYTES && rest.is_empty() && size.div_ceil(CHUNK_BYTES as u64) == hashes.len() as u64;
         fits.then(|| Self { size, hashes: hashes.to_vec() })

@@ -12,7 +12,8 @@ use crate::{AlertRequest, Annotation, Chat, FileId, Token};
 
 /// Reads the input as everything that a peer or a client can send.
 pub fn chat(input: &[u8], now: Instant) {
-    let (me, peer) = (PeerId::new(Default::default()), group::user_id(PeerId::new(Default::default()), 1));
+    let me = PeerId::new(Default::default());
+    let peer = group::user_id(me, 1);
     let mut chat = Chat::new(me, Vec::new(), now);
     chat.handle_contact(peer, now);
     chat.handle_later_contact(peer, now);

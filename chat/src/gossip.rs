@@ -44,8 +44,14 @@ struct Peer {
 
 impl<T: Clone + Ord + Serialize> Gossip<T> {
     pub(crate) fn new(tag: u16, buckets: usize) -> Self {
-        let (latest, peers, due) = Default::default();
-        Self { tag, buckets: vec![BTreeSet::new(); buckets], digest: vec![0; buckets], latest, peers, due }
+        Self {
+            tag,
+            buckets: vec![BTreeSet::new(); buckets],
+            digest: vec![0; buckets],
+            latest: VecDeque::new(),
+            peers: BTreeMap::new(),
+            due: None,
+        }
     }
 
     /// Adds a fact. Returns true if it is news.
@@ -84,7 +90,8 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
         now: Instant,
     ) {
         let known = self.peers.entry(peer).or_default();
-        (known.digest, known.awaited) = (Vec::new(), None);
+        known.digest = Vec::new();
+        known.awaited = None;
         self.schedule(now);
         let greeting: Vec<_> = urgent.chain(self.latest.iter().cloned()).collect();
         self.send_facts(vec![peer], &greeting, actions);
@@ -122,7 +129,8 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
         if digest.len() != count {
             return;
         }
-        let (peer, mut wanted) = (self.peers.entry(from).or_default(), Vec::new());
+        let peer = self.peers.entry(from).or_default();
+        let mut wanted = Vec::new();
         for number in (peer.next..peer.next + count).map(|number| number % count) {
             if wanted.len() < FACTS_AT_ONCE && digest[number] != self.digest[number] {
                 wanted.extend(self.buckets[number].iter().cloned());

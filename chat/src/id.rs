@@ -78,7 +78,8 @@ impl Person {
 
     /// Returns this person's id as a user of a member. `serial` tells their visits there apart, by 12 of its bits.
     pub fn user_id(self, home: PeerId, serial: u16) -> PeerId {
-        let ([a, b, c, d, e, f], [g, h]) = (self.0, serial.to_be_bytes());
+        let [a, b, c, d, e, f] = self.0;
+        let [g, h] = serial.to_be_bytes();
         group::user_id(home, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }
 }

@@ -236,7 +236,8 @@ impl Mailbox {
     /// Returns the messages to send now: the oldest of each author to each recipient who is here, so that they arrive in
     /// order.
     pub(crate) fn poll(&mut self, people: &People, mut next_id: impl FnMut() -> MessageId) -> Vec<Private> {
-        let (mut busy, mut due) = (Vec::new(), Vec::new());
+        let mut busy = Vec::new();
+        let mut due = Vec::new();
         for letter in &mut self.letters {
             // A message is addressed by name, which two people may share for a moment when groups meet.
             let is_free = |to: &&Known| !busy.contains(&(letter.author(), to.id)) && !people.has_namesake(to);
@@ -303,8 +304,11 @@ impl Mailbox {
         if self.outcomes.len() > MAX_OUTCOMES {
             // An author with many outcomes pushes out their own, not those of the others.
             let mut own = (0..self.outcomes.len()).filter(|at| self.outcomes[*at].author == kept.author);
-            let oldest = own.next().filter(|_| own.count() > MAX_OUTCOMES / 4);
-            self.outcomes.remove(oldest.unwrap_or(0));
+            let pushed_out = match own.next() {
+                Some(oldest_own) if own.count() > MAX_OUTCOMES / 4 => oldest_own,
+                _ => 0,
+            };
+            self.outcomes.remove(pushed_out);
         }
         kept
     }

@@ -47,7 +47,8 @@ pub fn without_colours(text: &str) -> String {
 }
 
 fn add_inline<'a>(text: &'a str, spans: &mut Vec<Span<'a>>) {
-    let (mut done, mut open) = (0, None);
+    let mut done = 0;
+    let mut open = None;
     for (at, mark) in text.match_indices(['`', '\n']) {
         match open.take().filter(|open| open + 1 < at) {
             Some(start) if mark == "`" => {

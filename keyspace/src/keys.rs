@@ -137,9 +137,11 @@ impl Keys {
 
     /// Releases or deletes the keys of a session that ends at this index, and returns them.
     pub(crate) fn evict(&mut self, id: SessionId, deletes: bool, index: u64) -> Vec<String> {
-        let (change, mut keys) = (Change { index, author: None }, Vec::new());
+        let change = Change { index, author: None };
+        let mut keys = Vec::new();
         for item in self.items.values_mut().filter(|item| item.holder == Some(id)).map(Arc::make_mut) {
-            (item.holder, item.modified) = (None, change);
+            item.holder = None;
+            item.modified = change;
             keys.push(item.key.clone());
         }
         if deletes && !keys.is_empty() {

@@ -17,8 +17,9 @@ pub(crate) fn put_all(mut records: impl ExactSizeIterator<Item: Serialize>, to: 
 }
 
 pub(crate) fn take<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
-    let (mut length, mut bytes) = ([0; 4], Vec::new());
+    let mut length = [0; 4];
     from.read_exact(&mut length)?;
+    let mut bytes = Vec::new();
     from.take(u32::from_be_bytes(length).into()).read_to_end(&mut bytes)?;
     overlay::decode(&bytes).map_err(io::Error::other)
 }

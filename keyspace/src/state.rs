@@ -140,7 +140,8 @@ impl Keyspace {
 
     /// Returns a session of either kind, unless it has ended or is revoked.
     pub fn session(&self, id: SessionId) -> Option<&Session> {
-        self.sessions.live(id).filter(|_| !self.sessions.is_revoked(id)).map(AsRef::as_ref)
+        let session = self.sessions.live(id)?;
+        if self.sessions.is_revoked(id) { None } else { Some(session.as_ref()) }
     }
 
     /// Returns a session that takes room, even if it is revoked or its delay is running.

@@ -20,7 +20,8 @@
 //!
 //! let mut now = Instant::now();
 //! let me = |name: &str| {
-//!     let (id, address) = (PeerId::random(), format!("{name}:8000").parse().unwrap());
+//!     let id = PeerId::random();
+//!     let address = format!("{name}:8000").parse().unwrap();
 //!     PeerInfo { id, incarnation: Incarnation::only(id), name: name.into(), address, priority: 0 }
 //! };
 //! let peers = ["alice", "bob", "carol"].map(me);

@@ -125,7 +125,8 @@ impl Liveness {
     /// pass. TCP can recover from such an MTU black hole, but only on a connection that lasts long enough.
     pub fn succeed(&mut self, former: &Self) {
         let now = self.began;
-        (self.patience, self.symptoms) = (former.patience, former.symptoms);
+        self.patience = former.patience;
+        self.symptoms = former.symptoms;
         let handshake = self.timeout / 5 + former.round_trip.unwrap_or_default() * 4;
         if matches!(former.phase, Phase::Suspected { since } if now < since + handshake)
             && former.proved < former.began + self.timeout * 3 / 2
@@ -139,7 +140,8 @@ impl Liveness {
     /// Returns the next ping to send, with the hash of the sender's table.
     pub fn next_ping(&mut self, table: u64, now: Instant) -> Ping {
         self.discount_sleep(now);
-        (self.sent, self.sent_at) = (self.sent + 1, now);
+        self.sent += 1;
+        self.sent_at = now;
         if self.pending.len() == REMEMBERED {
             self.pending.pop_front();
         }
@@ -171,7 +173,8 @@ impl Liveness {
     pub fn handle_ping(&mut self, ping: Ping, now: Instant) {
         self.discount_sleep(now);
         if ping.sequence > self.seen {
-            (self.seen, self.seen_at) = (ping.sequence, now);
+            self.seen = ping.sequence;
+            self.seen_at = now;
         }
         match self.phase {
             _ if ping.echo <= self.echoed || ping.echo > self.sent => {
@@ -199,7 +202,9 @@ impl Liveness {
     pub fn suspect(&mut self, now: Instant) -> bool {
         let stays_open = self.phase == Phase::Up;
         if stays_open {
-            (self.phase, self.echoed, self.expires) = (Phase::Suspected { since: now }, self.sent, now + LINGER);
+            self.phase = Phase::Suspected { since: now };
+            self.echoed = self.sent;
+            self.expires = now + LINGER;
         }
         stays_open
     }
@@ -260,7 +265,9 @@ impl Liveness {
     /// Starts over after an outage, across which nothing is measured (Karn's rule).
     fn enter(&mut self, phase: Phase, now: Instant) {
         self.pending.clear();
-        (self.phase, self.proved, self.expires) = (phase, now, now + self.patience_at(now));
+        self.phase = phase;
+        self.proved = now;
+        self.expires = now + self.patience_at(now);
     }
 
     /// Measures no ping from before a pause of this process.
@@ -281,12 +288,15 @@ impl Liveness {
         if let Some(answered) = self.pending.iter().find(|pending| pending.sequence == ping.echo) {
             let elapsed = now.saturating_duration_since(answered.sent_at);
             let round_trip = elapsed.saturating_sub(Duration::from_micros(ping.held_us));
-            (self.heard, self.round_trip) = (answered.sent_at, Some(round_trip));
+            self.heard = answered.sent_at;
+            self.round_trip = Some(round_trip);
             self.patience.measure(round_trip, now);
             let is_loaded = self.pending.iter().any(|pending| pending.is_behind_bulk) || self.proved < self.progressed;
             self.symptoms.note_round_trip(round_trip, is_loaded);
         }
         self.pending.retain(|pending| pending.sequence > ping.echo);
-        (self.echoed, self.proved, self.expires) = (ping.echo, now, now + self.patience_at(now));
+        self.echoed = ping.echo;
+        self.proved = now;
+        self.expires = now + self.patience_at(now);
     }
 }

@@ -319,9 +319,11 @@ impl Overlay {
             };
         }
         let step = self.table.number(relay.to).and_then(|number| self.paths.first_step(number));
-        match step.filter(|_| relay.hops > 1) {
-            Some(step) => Verdict::Forward(self.table.id(step), Relay { hops: relay.hops - 1, ..relay }),
-            None => Verdict::Drop,
+        match step {
+            Some(step) if relay.hops > 1 => {
+                Verdict::Forward(self.table.id(step), Relay { hops: relay.hops - 1, ..relay })
+            }
+            _ => Verdict::Drop,
         }
     }
 

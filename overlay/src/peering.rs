@@ -382,7 +382,7 @@ impl Peering {
     fn wanted(&self, target: &Target) -> Option<&Address> {
         let is_full = |peer| self.links.is_full() && !self.links.contains(peer);
         let needs_none = |peer| self.links.stands(peer) || self.refusal(peer).is_some() || is_full(peer);
-        self.book.wanted(target, needs_none).filter(|_| !self.leaving)
+        if self.leaving { None } else { self.book.wanted(target, needs_none) }
     }
 
     /// Dials a target from `due` on, unless it is dialled already or needs no dial.

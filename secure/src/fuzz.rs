@@ -36,9 +36,13 @@ pub fn first_flights(input: &[u8]) {
 
 /// Sends the input in records, and receives them in pieces. Then receives the input itself, which is no record.
 pub fn record_stream(input: &[u8]) {
-    let (Some((size, rest)), key) = (input.split_first(), [7; 32]) else { return };
-    let (mut sealer, mut opener) = (Sealer::new(Cipher::AesGcm, &key), Opener::new(Cipher::AesGcm, &key));
-    let (mut stream, mut opened, mut frames) = (Vec::new(), Opened::default(), Vec::new());
+    let Some((size, rest)) = input.split_first() else { return };
+    let key = [7; 32];
+    let mut sealer = Sealer::new(Cipher::AesGcm, &key);
+    let mut opener = Opener::new(Cipher::AesGcm, &key);
+    let mut stream = Vec::new();
+    let mut opened = Opened::default();
+    let mut frames = Vec::new();
     let parts: Vec<_> = rest.chunks(usize::from(*size) + crate::record::MIN_FRAMES_BYTES).collect();
     parts.iter().filter(|part| part.len() >= crate::record::MIN_FRAMES_BYTES).for_each(|part| {
         sealer.seal(&[part], &mut stream);

@@ -106,7 +106,8 @@ impl Invitation {
     /// Returns the line that people pass on.
     pub fn to_text(&self) -> Zeroizing<String> {
         let addresses: Vec<u8> = self.addresses.iter().flat_map(|address| field::write(address.as_str())).collect();
-        let (inviter, group) = (self.inviter.map_or(Uuid::nil(), PeerId::uuid), field::write(&self.group));
+        let inviter = self.inviter.map_or(Uuid::nil(), PeerId::uuid);
+        let group = field::write(&self.group);
         let count = self.addresses.len() as u8;
         let format = if self.is_once { FORMAT_ONCE } else { FORMAT };
         let parts = [&[format][..], inviter.as_bytes(), self.secret.bytes(), &group, &[count], &addresses];

@@ -196,7 +196,8 @@ struct Handshake {
 impl Handshake {
     fn into_channel(mut self) -> Channel {
         let (dialler, acceptor) = self.state.dangerously_get_raw_split();
-        let (dialler, acceptor) = (Zeroizing::new(dialler), Zeroizing::new(acceptor));
+        let dialler = Zeroizing::new(dialler);
+        let acceptor = Zeroizing::new(acceptor);
         let (ours, theirs) = if self.state.is_initiator() { (dialler, acceptor) } else { (acceptor, dialler) };
         let run_key = self.state.get_remote_static().and_then(|key| key.try_into().ok());
         Channel {

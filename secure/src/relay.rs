@@ -144,7 +144,8 @@ impl Pair {
 
 /// Returns the part of a frame's header that nobody may change on the way: all of it but the links that are left.
 fn context(from: &Certificate, to: &Certificate, kind: u8) -> Vec<u8> {
-    let (sender, receiver) = (from.id().uuid(), to.id().uuid());
+    let sender = from.id().uuid();
+    let receiver = to.id().uuid();
     [&sender.as_bytes()[..], &from.incarnation().0.to_be_bytes(), receiver.as_bytes(), &[kind]].concat()
 }
 

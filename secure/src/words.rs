@@ -50,7 +50,8 @@ pub(crate) fn read(text: &str) -> Result<Zeroizing<[u8; 32]>, WordsError> {
     for (word, written) in text.split_whitespace().enumerate() {
         let place = list.binary_search(&written).map_err(|_| WordsError::Unknown(word + 1))?;
         for at in 0..BITS {
-            let (bit, to) = (place >> (BITS - 1 - at) & 1, word * BITS + at);
+            let bit = place >> (BITS - 1 - at) & 1;
+            let to = word * BITS + at;
             whole[to / 8] |= (bit as u8) << (7 - to % 8);
         }
     }

@@ -158,9 +158,14 @@ impl Auditor {
 
     fn pass(&mut self) {
         self.work = Duration::ZERO;
-        let obstacle = self.try_pass().err().filter(|_| !self.is_ending());
+        let obstacle = match self.try_pass() {
+            Err(error) if !self.is_ending() => Some(error),
+            _ => None,
+        };
         let report = &mut lock(&self.shared).report;
-        if let Some(error) = obstacle.as_ref().filter(|_| report.obstacle != obstacle) {
+        if let Some(error) = &obstacle
+            && report.obstacle != obstacle
+        {
             warn!(%error, "cannot check the data directory");
         }
         report.obstacle = obstacle;

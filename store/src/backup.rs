@@ -144,7 +144,8 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
     if path.symlink_metadata().is_ok() {
         return Err(BackupError::Exists(path.into()).into());
     }
-    let (partial, unwritable) = (partial(path), |error| BackupError::Write(path.into(), error));
+    let partial = partial(path);
+    let unwritable = |error| BackupError::Write(path.into(), error);
     let file = crate::platform::private_file().write(true).create_new(true).open(&partial).map_err(unwritable)?;
     let publish = || {
         crate::platform::sync_file(&file)?;
@@ -163,7 +164,8 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
 /// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
 pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Result<bool> {
     if connection.table_exists(None, "backup_state")? {
-        let (states, mut pieces) = (States::of(directory), connection.prepare("SELECT piece FROM backup_state")?);
+        let states = States::of(directory);
+        let mut pieces = connection.prepare("SELECT piece FROM backup_state")?;
         let mut draft = states.draft().map_err(as_sql)?;
         for piece in pieces.query_map([], |row| row.get::<_, Vec<u8>>(0))? {
             draft.write_all(&piece?).map_err(as_sql)?;

@@ -122,7 +122,10 @@ pub(super) fn log(connection: &Connection) -> Result<Log> {
     let mut rows = statement.query([])?;
     let row = rows.next()?.ok_or_else(|| Unread::Damaged("it does not say what was promised".into()))?;
     let blob = |column| row.get::<_, Option<Vec<u8>>>(column);
-    let (promised, accepted, regime, left) = (blob(0)?, blob(1)?, blob(2)?, blob(11)?);
+    let promised = blob(0)?;
+    let accepted = blob(1)?;
+    let regime = blob(2)?;
+    let left = blob(11)?;
     let bounds = LogBounds {
         last: unsigned(row, 3)?,
         decided: unsigned(row, 4)?,
@@ -268,7 +271,9 @@ pub(super) fn snapshots_at(
     let mut rows = statement.query([])?;
     let mut snapshots = Vec::new();
     while let Some(row) = rows.next()? {
-        let (index, state, program) = (index(row)?, row.get::<_, Vec<u8>>(1)?, row.get::<_, Vec<u8>>(2)?);
+        let index = index(row)?;
+        let state: Vec<u8> = row.get(1)?;
+        let program: Vec<u8> = row.get(2)?;
         let sum = snapshot_sum(index.number(), &state, &program);
         sum.check(row.get(3)?, || format!("the snapshot at {index}"))?;
         let snapshot =
@@ -302,7 +307,8 @@ pub(super) fn roster(connection: &Connection) -> Result<Option<Bytes>> {
 }
 
 pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::Result<()> {
-    let (id, (line, sum)) = (say.id, encode_line(say)?);
+    let id = say.id;
+    let (line, sum) = encode_line(say)?;
     let mut statement = connection
         .prepare_cached("INSERT OR REPLACE INTO pool (session, number, line, checksum) VALUES (?, ?, ?, ?)")?;
     statement.execute(params![id.session.uuid().as_bytes(), id.number.cast_signed(), line, sum])?;

@@ -71,8 +71,17 @@ pub(super) struct Database {
 impl Database {
     /// Takes over a connection whose commits wait for the disk.
     pub(super) fn new(connection: Connection, log: Log) -> Self {
-        let (displaced, names, records, chores, policy) = Default::default();
-        Self { connection, log, displaced, names, records, chores, policy, synchronous: true, overwrites: false }
+        Self {
+            connection,
+            log,
+            displaced: Ledger::default(),
+            names: None,
+            records: Vec::new(),
+            chores: Vec::new(),
+            policy: Policy::default(),
+            synchronous: true,
+            overwrites: false,
+        }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
@@ -105,7 +114,9 @@ impl Database {
             schema::set_synchronous(&self.connection, synchronous)?;
             self.synchronous = synchronous;
         }
-        let (mut log, mut displaced, mut policy) = (self.log.clone(), self.displaced.clone(), self.policy);
+        let mut log = self.log.clone();
+        let mut displaced = self.displaced.clone();
+        let mut policy = self.policy;
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for batch in batches {
@@ -130,7 +141,10 @@ impl Database {
             columns::write_log(&transaction, &log)?;
         }
         transaction.commit()?;
-        (self.log, self.displaced, self.names, self.policy) = (log, displaced, None, policy);
+        self.log = log;
+        self.displaced = displaced;
+        self.names = None;
+        self.policy = policy;
         self.chores.clear();
         self.records.clear();
         Ok(synchronous)

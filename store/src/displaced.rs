@@ -115,7 +115,8 @@ impl Ledger {
         )?;
         let sessions = sessions
             .query_map([], |row| Ok((session(row.get(0)?), unsigned::column(row, 1)?..unsigned::column(row, 2)?)))?;
-        (self.sessions, self.watched) = (sessions.collect::<Result<_>>()?, watched);
+        self.sessions = sessions.collect::<Result<_>>()?;
+        self.watched = watched;
         Ok(())
     }
 }
@@ -139,7 +140,8 @@ pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> co
          ORDER BY lamport, session",
     )?;
     let mut rows = statement.query(params![lamport, session.as_bytes()])?;
-    let (mut page, mut bytes) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut bytes = 0;
     while bytes < MAX_MESSAGE_BYTES
         && let Some(row) = rows.next()?
     {

@@ -51,10 +51,14 @@ impl LogBounds {
                 if *fork > self.last {
                     return Err(Refusal::Gap { given: fork.saturating_add(1), last: self.last });
                 }
-                (self.fork, self.aside) = (Some(*fork), self.last - fork);
+                self.fork = Some(*fork);
+                self.aside = self.last - fork;
                 self.cut(*fork)?;
             }
-            Op::DropAside => (self.fork, self.aside) = (None, 0),
+            Op::DropAside => {
+                self.fork = None;
+                self.aside = 0;
+            }
             // No promise depends on this number. Beyond the end it is ignored, or it would count for entries that come
             // later.
             Op::Decided(decided) if *decided > self.last => {}
@@ -70,7 +74,10 @@ impl LogBounds {
             Op::Restart(snapshot) => {
                 let index = storable(snapshot.index)?;
                 self.cuts += u64::from(self.decided > self.base);
-                (self.base, self.folded, self.last, self.decided) = (index, index, index, index);
+                self.base = index;
+                self.folded = index;
+                self.last = index;
+                self.decided = index;
             }
         }
         Ok(())
@@ -79,7 +86,8 @@ impl LogBounds {
     fn truncate(&mut self, len: u64) -> Result<(), Refusal> {
         if len == 0 {
             // The whole log goes, including the snapshot with which it began.
-            (self.base, self.folded) = (0, 0);
+            self.base = 0;
+            self.folded = 0;
         }
         self.cut(len)
     }

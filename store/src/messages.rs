@@ -119,7 +119,9 @@ fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
     let mut rows = latest.query([AUTHOR_SEARCH_ENTRIES])?;
     let mut ids = BTreeSet::new();
     let mut authors = Vec::new();
-    while let Some(row) = rows.next()?.filter(|_| ids.len() < MAX_AUTHORS) {
+    while let Some(row) = rows.next()?
+        && ids.len() < MAX_AUTHORS
+    {
         if row.get::<_, Option<[u8; 16]>>(1)?.is_some_and(|id| ids.insert(id))
             && let Some(entry) = whole.query([row.get::<_, i64>(0)?])?.next()?
         {
@@ -140,7 +142,8 @@ fn is_by_user(row: &Row) -> bool {
 /// Authors' clocks may differ, so times are not in the order of the log.
 fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns::Result<Index> {
     let connection = connection.transaction()?;
-    let (undecided, wanted) = (columns::log(&connection)?.bounds.decided + 1, [time.as_millis(), from.number()]);
+    let undecided = columns::log(&connection)?.bounds.decided + 1;
+    let wanted = [time.as_millis(), from.number()];
     let wanted = || wanted.map(|number| Unsigned(number.min(i64::MAX as u64)));
     // Within a long export the next message is usually wanted, and the search would look at all that follow.
     let next = "SELECT sent_at >= ? FROM entries WHERE idx >= ? AND session IS NOT NULL ORDER BY idx LIMIT 1";

@@ -227,12 +227,15 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
                 let new = identity::create(&files.identity()).map_err(unwritable)?;
                 columns::write_identity(connection, new.id(), Incarnation(0))?;
             }
-            let (mut log, run) = (columns::log(connection)?, columns::identity(connection)?);
-            check_mark(mark.filter(|_| !is_new), run.0, log.commits)?;
+            let mut log = columns::log(connection)?;
+            let run = columns::identity(connection)?;
+            let mark_to_check = if is_new { None } else { mark };
+            check_mark(mark_to_check, run.0, log.commits)?;
             if mark.is_none() {
                 note_missing_mark(connection, &mut log)?;
             }
-            let (durable, key) = (load_log(connection, &mut log)?, read_key(files, run.0)?);
+            let durable = load_log(connection, &mut log)?;
+            let key = read_key(files, run.0)?;
             let kept = (columns::pool(connection)?, columns::roster(connection)?);
             let displaced = Ledger::open(connection, log.bounds.last)?;
             if let Some(rows) = lost_records {

@@ -146,7 +146,10 @@ impl Queue {
     pub(super) fn take(&self) -> Option<Vec<Batch>> {
         let idle = |state: &mut State| state.waiting.is_empty() && !state.closed;
         let mut state = self.changed.wait_while(self.lock(), idle).unwrap_or_else(PoisonError::into_inner);
-        let first = state.waiting.pop_front().filter(|_| !state.abandoned)?;
+        let first = state.waiting.pop_front()?;
+        if state.abandoned {
+            return None;
+        }
         let mut weight = first.weight();
         let mut group = vec![first];
         while let Some(next) = state.waiting.front() {
@@ -223,7 +226,8 @@ impl Queue {
     #[cfg(test)]
     pub(super) fn abandon(&self) {
         let mut state = self.lock();
-        (state.closed, state.abandoned) = (true, true);
+        state.closed = true;
+        state.abandoned = true;
         self.changed.notify_all();
     }
 

@@ -55,9 +55,11 @@ impl Reader {
         max_bytes: usize,
     ) -> Result<Entries<PeerId>, HistoryError> {
         let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
-        let (mut entries, mut bytes) = (0, 0_usize);
+        let mut entries = 0;
+        let mut bytes = 0_usize;
         let has_room = |weight| {
-            (entries, bytes) = (entries + 1, bytes.saturating_add(weight));
+            entries += 1;
+            bytes = bytes.saturating_add(weight);
             entries == 1 || entries <= max_entries && bytes <= max_bytes
         };
         self.damage.note(columns::entries(&self.connection, &sql, after, has_room))

@@ -47,7 +47,8 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     let connection = connection.transaction()?;
     let used = "SELECT (page_count - freelist_count) * page_size
                 FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-    let (used, bounds) = (connection.query_row(used, [], unsigned::first)?, columns::log(&connection)?.bounds);
+    let used = connection.query_row(used, [], unsigned::first)?;
+    let bounds = columns::log(&connection)?.bounds;
     let replaced = match keep {
         Keep::Bytes(most) if used <= most => return Ok((used, None)),
         Keep::Bytes(_) => replaced::oldest(&connection)?,
@@ -119,7 +120,9 @@ pub(super) fn delete(
         connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(index)])?;
         connection.execute("DELETE FROM snapshot WHERE idx < ?", [Unsigned(index)])?;
         let bounds = &mut log.bounds;
-        (bounds.base, bounds.folded, bounds.decided) = (index, bounds.folded.max(index), bounds.decided.max(index));
+        bounds.base = index;
+        bounds.folded = bounds.folded.max(index);
+        bounds.decided = bounds.decided.max(index);
     }
     Ok(())
 }

@@ -237,7 +237,8 @@ fn update_chunk(
     let mut statement = history.prepare_cached(sql).map_err(unread)?;
     let mut rows = statement.query([places.start, places.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
     let transaction = index.transaction().map_err(Failure::Index)?;
-    let (mut upto, mut taken) = (places.end, 0);
+    let mut upto = places.end;
+    let mut taken = 0;
     while let Some(row) = rows.next().map_err(unread)? {
         let place = columns::index(row).map_err(Failure::History)?.number();
         let text: String = row.get(1).map_err(unread)?;
@@ -317,7 +318,8 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
 fn scan(history: &Connection, query: &Query<'_>) -> columns::Result<Page> {
     let sql =
         format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? AND idx <= ? ORDER BY idx DESC");
-    let (mut statement, decided) = (history.prepare_cached(&sql)?, columns::log(history)?.bounds.decided);
+    let mut statement = history.prepare_cached(&sql)?;
+    let decided = columns::log(history)?.bounds.decided;
     let mut rows = statement.query(params![query.before, Unsigned(decided)])?;
     let mut answer = Answer { limit: query.limit, ..Answer::default() };
     while let Some(row) = rows.next()?

@@ -186,7 +186,9 @@ impl StateFile {
 /// Checks the `size` bytes of a snapshot. Returns its position, and the offset of the application's bytes.
 pub(super) fn check(file: &mut (impl Read + io::Seek), size: u64) -> io::Result<(Position, u64)> {
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, "a snapshot of the state is damaged");
-    let (mut hasher, mut stored, mut head) = (blake3::Hasher::new(), [0; blake3::OUT_LEN], Vec::new());
+    let mut hasher = blake3::Hasher::new();
+    let mut stored = [0; blake3::OUT_LEN];
+    let mut head = Vec::new();
     let hashed = size.checked_sub(HASH_BYTES).ok_or_else(damaged)?;
     file.rewind()?;
     hasher.update_reader(file.take(hashed))?;
@@ -198,7 +200,10 @@ pub(super) fn check(file: &mut (impl Read + io::Seek), size: u64) -> io::Result<
         let position = overlay::decode(rest.get(..usize::from(*length))?).ok()?;
         Some((position, MARK.len() as u64 + 1 + u64::from(*length)))
     };
-    position().filter(|_| hasher.finalize() == stored).ok_or_else(damaged)
+    match position() {
+        Some(found) if hasher.finalize() == stored => Ok(found),
+        _ => Err(damaged()),
+    }
 }
 
 /// Checks any bytes as a snapshot, for a fuzzer. They get a right checksum, or nothing behind that would be tried.

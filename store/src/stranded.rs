@@ -17,7 +17,9 @@ pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -
     let scan = || -> Result<Page> {
         let mut statement =
             connection.prepare(&format!("SELECT {COLUMNS} FROM former ORDER BY sent_at DESC, idx DESC"))?;
-        let (mut rows, mut page, mut bytes) = (statement.query([])?, Page::default(), 0);
+        let mut rows = statement.query([])?;
+        let mut page = Page::default();
+        let mut bytes = 0;
         while !page.more
             && let Some(row) = rows.next()?
         {

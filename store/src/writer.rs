@@ -86,7 +86,8 @@ impl Writer {
     /// Writes until the queue is closed and empty.
     fn run(mut self) {
         let _unless_ended = Panicked(self.events.clone());
-        let (mut ahead, mut is_held) = (0, false);
+        let mut ahead = 0;
+        let mut is_held = false;
         let mut scrub_at = None;
         while let Some(batches) = self.next_batches(&mut scrub_at) {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
@@ -143,7 +144,8 @@ impl Writer {
     /// Writes the batches, with as many attempts as necessary. Returns false if the store was closed before one
     /// succeeded.
     fn write(&mut self, batches: &[Batch]) -> bool {
-        let (mut wait, mut told) = (FIRST_RETRY, None);
+        let mut wait = FIRST_RETRY;
+        let mut told = None;
         let mut tried = self.attempt(batches, false);
         let mut is_closed = false;
         loop {

@@ -31,7 +31,8 @@ impl Differences {
         let since = self.since.entry(peer).or_insert(now);
         let is_due = is_over(*since) && self.compared.is_none_or(is_over);
         if is_due {
-            (*since, self.compared) = (now, Some(now));
+            *since = now;
+            self.compared = Some(now);
         }
         is_due
     }

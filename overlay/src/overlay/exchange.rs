@@ -82,7 +82,8 @@ impl Overlay {
             return;
         }
         let reached = self.paths.reaches(from);
-        let (incarnation, version) = (state.peer.incarnation, state.version);
+        let incarnation = state.peer.incarnation;
+        let version = state.version;
         let same = self.table.known(from).is_some_and(|known| {
             (known.info.incarnation, known.version) == (incarnation, version) && known.farewell.is_none()
         });
@@ -215,8 +216,8 @@ impl Overlay {
         if self.table.known(number).is_some_and(|known| known.info.incarnation < state.peer.incarnation) {
             self.restarted(number);
         }
-        let (version, farewell) = (state.version, state.farewell);
-        self.table.set_known(number, Known { info: state.peer.clone(), version, farewell });
+        let known = Known { info: state.peer.clone(), version: state.version, farewell: state.farewell };
+        self.table.set_known(number, known);
         self.apply_neighbours(number, &state.neighbours);
         if !self.paths.reaches(number) {
             self.lost.entry(state.peer.id).or_insert(now);

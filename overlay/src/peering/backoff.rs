@@ -64,7 +64,8 @@ impl BackOff {
             Absence::Gone => LONGEST_GONE.max(crowd),
         };
         let pause = self.next.min(longest);
-        (self.next, self.failures) = (pause * 2, self.failures.wrapping_add(1));
+        self.next = pause * 2;
+        self.failures = self.failures.wrapping_add(1);
         let least = if absence == Absence::Missed && pause > LONGEST { 0.75 } else { 0.5 };
         pause.mul_f64(least + share * (1.0 - least))
     }

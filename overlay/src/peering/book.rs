@@ -58,14 +58,23 @@ struct Member {
 
 impl Member {
     fn new(address: Address, number: u64) -> Self {
-        let (alternates, answered_at, is_remembered, name, patience) = Default::default();
-        Self { address, number, alternates, answered_at, is_remembered, name, patience }
+        Self {
+            address,
+            number,
+            alternates: Vec::new(),
+            answered_at: None,
+            is_remembered: false,
+            name: None,
+            patience: Duration::ZERO,
+        }
     }
 
     /// Drops one of several addresses.
     fn give_up(&mut self, address: &Address) {
         self.alternates.retain(|other| other != address);
-        if let Some(next) = self.alternates.first().filter(|_| self.address == *address) {
+        if self.address == *address
+            && let Some(next) = self.alternates.first()
+        {
             self.address = next.clone();
         }
     }
@@ -162,7 +171,10 @@ impl Book {
     }
 
     pub(super) fn note_last_link(&mut self, peer: &PeerInfo, patience: Duration) {
-        self.update(peer.id, |member| (member.name, member.patience) = (Some(peer.name.clone()), patience));
+        self.update(peer.id, |member| {
+            member.name = Some(peer.name.clone());
+            member.patience = patience;
+        });
     }
 
     pub(super) fn patience(&self, peer: PeerId) -> Duration {
@@ -202,7 +214,10 @@ impl Book {
     /// Returns the address to dial for a target, or `None` if the target needs no dial.
     pub(super) fn wanted(&self, target: &Target, is_linked: impl Fn(PeerId) -> bool) -> Option<&Address> {
         match target {
-            Target::Member(peer) => self.members.get(peer).filter(|_| !is_linked(*peer)).map(|member| &member.address),
+            Target::Member(peer) => {
+                let member = self.members.get(peer)?;
+                if is_linked(*peer) { None } else { Some(&member.address) }
+            }
             Target::Alternate(peer, at) => {
                 self.addresses(*peer).skip(1).find(|other| *other == at && !is_linked(*peer))
             }

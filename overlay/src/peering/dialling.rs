@@ -148,7 +148,10 @@ impl Peering {
         if outcome.reached == Ok(peer) || outcome.answered == Some(peer) {
             self.book.note_answer(peer, address);
             self.probes.iter_mut().for_each(|probes| probes.note_answer(peer, now));
-        } else if let Some(probes) = self.probes.as_mut().filter(|_| is_reachable && !outcome.lacked_descriptor()) {
+        } else if let Some(probes) = &mut self.probes
+            && is_reachable
+            && !outcome.lacked_descriptor()
+        {
             probes.note_failure(peer, self.book.addresses(peer).count(), now);
         }
     }

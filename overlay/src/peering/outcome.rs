@@ -31,7 +31,7 @@ pub(super) fn sum_up(address: &Address, connections: Vec<Result<PeerId, DialFail
     };
     let is_certain = connections.iter().all(says_who);
     let who = |connection: &Result<_, DialFailure>| connection.as_ref().map_or_else(|(_, by)| *by, |peer| Some(*peer));
-    let answered = connections.iter().filter(|_| is_certain).find_map(who);
+    let answered = if is_certain { connections.iter().find_map(who) } else { None };
     if let Some(Ok(peer)) = connections.iter().find(|connection| connection.is_ok()) {
         return Outcome { reached: Ok(*peer), answered };
     }

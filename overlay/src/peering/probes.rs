@@ -73,7 +73,8 @@ impl Probes {
     pub(super) fn take_due(&mut self, now: Instant) -> Option<(PeerId, usize)> {
         let (_, _, peer) = self.next().filter(|(at, ..)| *at <= now)?;
         self.due.insert(peer, (now + RETRY, false));
-        (self.probed, self.paused_until) = (Some(peer), Some(now + PAUSE));
+        self.probed = Some(peer);
+        self.paused_until = Some(now + PAUSE);
         Some((peer, self.failures.get(&peer).copied().unwrap_or(0)))
     }
 
@@ -84,7 +85,8 @@ impl Probes {
     /// Returns the time of the next probe, since when it is due, and its member.
     fn next(&self) -> Option<(Instant, Instant, PeerId)> {
         let turn = |(peer, &(due, has_answered)): (&PeerId, &(Instant, bool))| {
-            let paused = self.paused_until.max(self.rechecks_paused_until.filter(|_| has_answered));
+            let paused =
+                if has_answered { self.paused_until.max(self.rechecks_paused_until) } else { self.paused_until };
             (paused.map_or(due, |until| until.max(due)), due, *peer)
         };
         self.due.iter().map(turn).min()
