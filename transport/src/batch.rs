@@ -1,4 +1,8 @@
-//! Batches of messages: each message is framed once, however many links carry it (pure).
+//! Frames messages once, however many links carry them. It does no I/O.
+//!
+//! Suppose that a leader sends the same hundred messages to ten peers. It puts them into one [`Batch`], which gives
+//! each its header (see `frame`) and packs them into *chunks*, buffers of whole frames. The queues of the ten links
+//! then share those chunks. Only a peer that is reached through a relay needs a copy of its own.
 
 use bytes::Bytes;
 use overlay::{MAX_MESSAGE_BYTES, Relay};
@@ -8,7 +12,7 @@ use crate::error::SendError;
 use crate::frame::{HEADER_BYTES, Kind, first_frame};
 use crate::relay;
 
-/// Messages in their frames, in chunks that all links share.
+/// Bulk messages that are ready to be sent to any number of peers.
 ///
 /// Without a batch, framing each message anew for each link would be most of a flood's cost.
 #[derive(Debug, Default)]
@@ -29,13 +33,16 @@ impl Batch {
         Ok(())
     }
 
-    /// Returns the same messages for a peer that is reached through others: each sealed, and behind a relay header.
+    /// Returns the messages of `chunks` for a peer that is reached through others. Each is encrypted for that peer by
+    /// `seal`, so that the relays cannot read it, and follows a header that tells them where it goes.
     pub(crate) fn relayed(chunks: &[Bytes], relay: Relay, mut seal: impl FnMut(&[u8]) -> Vec<u8>) -> Self {
         let header = relay::header(relay);
-        let (mut batch, mut message) = (Self::default(), Vec::new());
+        let mut batch = Self::default();
+        let mut message = Vec::new();
         for chunk in chunks {
             let mut rest = &chunk[..];
             while let Ok(Some(frame)) = first_frame(rest) {
+                // A message is sealed as a whole, so the pieces of a long one are joined first. `Bulk` marks the last.
                 message.extend_from_slice(frame.body);
                 if frame.kind == Kind::Bulk {
                     batch.0.push(Kind::RelayedBulk, &[&header, &seal(&message)]);

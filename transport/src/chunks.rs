@@ -1,4 +1,10 @@
-//! Frames in chunks (pure). A chunk holds whole frames only, and becomes one record of each link that carries it.
+//! Packs frames into chunks, so that many small messages cost one encryption and one write. It does no I/O.
+//!
+//! A *frame* is a message, or a piece of a long one, behind a short header (see `frame`). A *chunk* is a run of whole
+//! frames, and becomes one encrypted *record* on each link that carries it. If Ana's member sends a hundred short
+//! messages, they lie in one chunk. If it sends them to ten peers, the ten queues can share that chunk.
+//!
+//! A frame never spans two chunks, because the receiver rejects a record that ends in the middle of a frame.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -12,15 +18,18 @@ use crate::frame::{self, HEADER_BYTES, Kind, PIECE_BYTES};
 pub(crate) const CHUNK_BYTES: usize = MAX_FRAMES_BYTES;
 const _: () = assert!(CHUNK_BYTES == HEADER_BYTES + PIECE_BYTES, "the longest frame is a chunk of its own");
 
-/// The longest shared chunk that is copied, in bytes. For a short one a record of its own costs more.
+/// The longest shared chunk that is copied to the end of the last chunk, in bytes. For a chunk this short, a record of
+/// its own costs more than the copy.
 const COPIED_BYTES: usize = 8 * 1024;
 
 /// Frames in the order in which they were added.
 #[derive(Debug, Default)]
 pub(crate) struct Chunks {
+    /// The chunks that have stopped growing, the oldest first.
     full: VecDeque<Bytes>,
     /// The last chunk, which still grows.
     last: Vec<u8>,
+    /// The length of all chunks, including the last.
     bytes: usize,
 }
 
@@ -34,7 +43,7 @@ impl Chunks {
         self.bytes == 0
     }
 
-    /// Adds a message, in pieces if it is long. It consists of the parts, and its last frame has the kind `last`.
+    /// Adds the message that `parts` form together, in pieces if it is long. Its last frame has the kind `last`.
     pub(crate) fn push(&mut self, last: Kind, parts: &[&[u8]]) {
         let length = parts.iter().map(|part| part.len()).sum();
         if length <= PIECE_BYTES {
@@ -44,8 +53,9 @@ impl Chunks {
             [message] => Cow::Borrowed(*message),
             parts => Cow::Owned(parts.concat()),
         };
-        frame::pieces(last, &message, PIECE_BYTES)
-            .for_each(|(kind, piece)| self.push_piece(kind, &[piece], piece.len()));
+        for (kind, piece) in frame::pieces(last, &message, PIECE_BYTES) {
+            self.push_piece(kind, &[piece], piece.len());
+        }
     }
 
     /// Adds a chunk that other links share.
@@ -64,13 +74,15 @@ impl Chunks {
         if self.full.is_empty() && self.last.len() <= most {
             self.finish_last(0);
         }
-        self.full.front().filter(|chunk| chunk.len() <= most)?;
+        if self.full.front()?.len() > most {
+            return None;
+        }
         let chunk = self.full.pop_front()?;
         self.bytes -= chunk.len();
         Some(chunk)
     }
 
-    /// Moves as many of the first chunks as fit into `room`, and returns their bytes.
+    /// Moves the first chunks to `into`, as many as fit into `room` bytes, and returns their total length.
     pub(crate) fn drain(&mut self, room: usize, into: &mut Vec<Bytes>) -> usize {
         let mut taken = 0;
         while let Some(chunk) = self.pop(room - taken) {
@@ -80,7 +92,9 @@ impl Chunks {
         taken
     }
 
-    /// Cuts the first chunk into slices that carry at most `most` bytes of a message each. Only bulk may be cut.
+    /// Replaces the first chunk by smaller ones, which carry at most `most` bytes of a message each.
+    ///
+    /// Only bulk may be cut, because the receiver puts together pieces of bulk alone.
     pub(crate) fn slice_first(&mut self, most: usize) {
         let Some(chunk) = self.pop(CHUNK_BYTES) else { return };
         let mut slices: Vec<Vec<u8>> = Vec::new();
@@ -88,9 +102,14 @@ impl Chunks {
         while let Some(whole) = frame::first_frame(rest).expect("a chunk holds whole frames") {
             rest = &rest[HEADER_BYTES + whole.body.len()..];
             for (kind, piece) in frame::pieces(whole.kind, whole.body, most) {
-                let mut slice = slices.pop_if(|last| last.len() + piece.len() <= most).unwrap_or_default();
-                frame::push_frame(&mut slice, kind, &[piece]);
-                slices.push(slice);
+                match slices.last_mut() {
+                    Some(last) if last.len() + piece.len() <= most => frame::push_frame(last, kind, &[piece]),
+                    _ => {
+                        let mut slice = Vec::new();
+                        frame::push_frame(&mut slice, kind, &[piece]);
+                        slices.push(slice);
+                    }
+                }
             }
         }
         for slice in slices.into_iter().rev() {
@@ -105,20 +124,22 @@ impl Chunks {
         self.full.into()
     }
 
+    /// Adds one frame, whose body is the `parts` with their total `length`.
     fn push_piece(&mut self, kind: Kind, parts: &[&[u8]], length: usize) {
         let bytes = HEADER_BYTES + length;
         if self.last.len() + bytes > CHUNK_BYTES {
-            // In a flood the next chunk is about as long.
+            // In a flood the next chunk will be about as long as this one, so its memory is reserved at once.
             self.finish_last(self.last.len());
         }
         frame::push_frame(&mut self.last, kind, parts);
         self.bytes += bytes;
     }
 
-    /// Begins another chunk with room for `next` bytes, unless the last one is empty.
-    fn finish_last(&mut self, next: usize) {
+    /// Finishes the last chunk, unless it is empty, and begins another with room for `capacity` bytes.
+    fn finish_last(&mut self, capacity: usize) {
         if !self.last.is_empty() {
-            self.full.push_back(std::mem::replace(&mut self.last, Vec::with_capacity(next)).into());
+            let finished = std::mem::replace(&mut self.last, Vec::with_capacity(capacity));
+            self.full.push_back(finished.into());
         }
     }
 }

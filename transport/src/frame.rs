@@ -1,4 +1,6 @@
-//! Frames: the units that travel over a link.
+//! Marks where each message on a link begins and ends, and what kind it is.
+//!
+//! A *link* is the encrypted TCP connection between two peers. Inside the encryption it carries *frames*:
 //!
 //! ```text
 //! +----------------+--------+----------------------+
@@ -7,17 +9,19 @@
 //! +----------------+--------+----------------------+
 //! ```
 //!
-//! A message longer than [`PIECE_BYTES`] travels as several frames, so that an urgent one can overtake the rest of it.
+//! A message longer than [`PIECE_BYTES`] travels as several frames, its *pieces*. For example, 40 KiB of history travel
+//! as two frames of the kind `Part` and a last one of the kind `Bulk`. An *urgent* message, such as a vote, is always
+//! one frame. It may travel between two pieces, and so need not wait for the rest of the *bulk*.
 
 use overlay::DecodeError;
 
-/// The longest body of one frame, in bytes.
+/// The longest body of one frame, in bytes. Longer messages are cut, so that urgent ones can overtake them.
 pub const PIECE_BYTES: usize = 16 * 1024;
 
 /// The bytes before a frame's body: its length and its kind.
 pub(crate) const HEADER_BYTES: usize = 5;
 
-/// The kind of a frame.
+/// The kind of a frame. The numbers are part of the protocol. "The layers above" are the users of this crate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
     /// A message between the two ends of the link: see [`Control`](crate::control::Control).
@@ -32,7 +36,7 @@ pub(crate) enum Kind {
     RelayedUrgent = 4,
     /// A bulk message, or the last piece of one, behind a `Relay` header.
     RelayedBulk = 5,
-    /// Link states that are too long to overtake bulk, or their last piece.
+    /// A message about link states (who has a link to whom) that is too long for a control frame, or its last piece.
     Links = 6,
 }
 
@@ -71,6 +75,8 @@ pub(crate) fn first_frame(buffer: &[u8]) -> Result<Option<Frame<'_>>, DecodeErro
         return Ok(None);
     };
     let length = u32::from_be_bytes(*prefix);
+    // The length is checked before the body has arrived, so nobody waits for the gigabytes that a peer claims. It
+    // includes the byte of the kind, and therefore cannot be 0.
     if length == 0 || length as usize > PIECE_BYTES + 1 {
         return Err(DecodeError::FrameLength(length));
     }
@@ -105,7 +111,9 @@ pub(crate) fn push_frame(out: &mut Vec<u8>, kind: Kind, parts: &[&[u8]]) {
     let body = parts.iter().map(|part| part.len()).sum();
     out.reserve(HEADER_BYTES + body);
     out.extend_from_slice(&header(kind, body));
-    parts.iter().for_each(|part| out.extend_from_slice(part));
+    for part in parts {
+        out.extend_from_slice(part);
+    }
 }
 
 /// Cuts a message into pieces of at most `most` bytes. The last one has the kind `last`.
@@ -113,13 +121,12 @@ pub(crate) fn pieces(last: Kind, message: &[u8], most: usize) -> impl Iterator<I
     let mut rest = Some(message);
     std::iter::from_fn(move || {
         let message = rest.take()?;
-        match message.split_at_checked(most).filter(|(_, more)| !more.is_empty()) {
-            Some((piece, more)) => {
-                rest = Some(more);
-                Some((Kind::Part, piece))
-            }
-            None => Some((last, message)),
+        if message.len() <= most {
+            return Some((last, message));
         }
+        let (piece, more) = message.split_at(most);
+        rest = Some(more);
+        Some((Kind::Part, piece))
     })
 }
 

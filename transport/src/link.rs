@@ -1,4 +1,18 @@
-//! One established link: its writer, its queue and its proofs of life.
+//! Sends messages over one established link, and keeps track of whether that link is alive.
+//!
+//! A *link* is the encrypted TCP connection to a neighbour. When host a sends a message to host b:
+//!
+//! 1. One of the `send_*` methods puts it into the link's [`Queue`], and wakes the *writer*, the task in
+//!    [`Link::write`]. *Urgent* messages (elections, pings) overtake *bulk* (everything else) there.
+//! 2. The writer takes the next chunks of frames together with the [`Pen`], which encrypts them and writes them to the
+//!    socket. There is only one pen, because the encrypted records must stay in order.
+//! 3. At b, `reader` decrypts them.
+//!
+//! If nothing waits, a short batch is written *in place*: the sender uses the pen itself, and saves the writer's turn.
+//!
+//! Both ends send numbered pings and echo the last number that they saw. [`Liveness`] takes a new echo as proof that
+//! the link works both ways. A link without a proof for too long is *suspected*: it carries no messages, but stays open
+//! for a while in case it recovers. `supervisor` has the timer for both, and `heartbeat` the intervals.
 
 use std::net::{Shutdown, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,7 +37,7 @@ use crate::meter::Meter;
 use crate::pen::Pen;
 use crate::queue::{Next, Queue};
 use crate::relay::{self, RELAYED_BYTES};
-use crate::runtime::{self, TcpStream};
+use crate::runtime::{self, THIN_UNSENT_BYTES, TcpStream, UNSENT_BYTES};
 use crate::signal::Signal;
 
 /// The longest urgent message, in bytes. Even if other peers relay it, it is one piece.
@@ -36,7 +50,7 @@ const RECORD_OVERHEAD: usize = MAX_RECORD_BYTES - MAX_FRAMES_BYTES;
 #[derive(Debug)]
 pub(crate) struct Link {
     pub(crate) peer: PeerInfo,
-    /// The secret that let the dialler in.
+    /// The group secret with which the handshake was made. The link is replaced if the group drops that secret.
     pub(crate) secret: SecretId,
     /// The secrets that the peer accepts.
     accepts: Mutex<Vec<SecretId>>,
@@ -44,16 +58,21 @@ pub(crate) struct Link {
     pub(crate) address: Option<SocketAddr>,
     stream: TcpStream,
     outgoing: Mutex<Outgoing>,
+    /// Wakes the writer when it has something to do.
     queued: AtomicWaker,
     congestion: Arc<Congestion>,
     beat: Arc<Heartbeat>,
     meter: Arc<Meter>,
+    /// The configured silence after which a link is suspected, before `Heartbeat` lengthens it.
     timeout: Duration,
     liveness: Mutex<Liveness>,
     /// The signal for the reader that the link is suspected.
     pub(crate) suspicion: Signal,
+    /// The reason why the link ended, once it has.
     ended: OnceLock<Unreachable>,
+    /// True if a link with another secret has taken over, so that the end of this one is no loss of the peer.
     is_renewed: AtomicBool,
+    /// True once the connection log says that this connection was accepted.
     is_recorded: AtomicBool,
 }
 
@@ -66,9 +85,11 @@ struct Outgoing {
 }
 
 impl Outgoing {
-    /// Returns the pen if frames may go out past the queue: nothing waits, and no write is under way.
+    /// Returns the pen if frames may bypass the queue: nothing waits that they would overtake, and no write is under
+    /// way.
     fn idle_pen(&mut self) -> Option<&mut Pen> {
-        self.pen.as_deref_mut().filter(|pen| self.queue.is_idle() && pen.is_dry())
+        let pen = self.pen.as_deref_mut()?;
+        if self.queue.is_idle() && pen.is_flushed() { Some(pen) } else { None }
     }
 }
 
@@ -82,18 +103,20 @@ pub(crate) struct Neighbour {
     pub(crate) accepts: Vec<SecretId>,
 }
 
+/// What all links of one mesh have in common.
+pub(crate) struct Common {
+    pub(crate) timeout: Duration,
+    pub(crate) congestion: Arc<Congestion>,
+    pub(crate) beat: Arc<Heartbeat>,
+    pub(crate) meter: Arc<Meter>,
+}
+
 impl Link {
-    pub(crate) fn new(
-        neighbour: Neighbour,
-        (stream, sealer): (TcpStream, Sealer),
-        timeout: Duration,
-        congestion: Arc<Congestion>,
-        beat: Arc<Heartbeat>,
-        meter: Arc<Meter>,
-        now: Instant,
-    ) -> Self {
+    pub(crate) fn new(neighbour: Neighbour, stream: TcpStream, sealer: Sealer, common: Common, now: Instant) -> Self {
         let Neighbour { peer, secret, accepts } = neighbour;
-        runtime::limit_unsent(&stream, false);
+        let Common { timeout, congestion, beat, meter } = common;
+        // Until the link has shown itself to be fast, the kernel may hold only little that a ping cannot overtake.
+        runtime::limit_unsent(&stream, THIN_UNSENT_BYTES);
         let pen = Some(Box::new(Pen::new(sealer, meter.clone())));
         Self {
             peer,
@@ -117,7 +140,8 @@ impl Link {
 
     /// Records that the connection is accepted, unless that is on record already.
     pub(crate) fn record_acceptance(&self) {
-        if !self.is_recorded.swap(true, Ordering::Relaxed) {
+        let was_recorded = self.is_recorded.swap(true, Ordering::Relaxed);
+        if !was_recorded {
             self.other().accepted();
         }
     }
@@ -127,7 +151,8 @@ impl Link {
         OtherEnd::peer(self.address, &self.peer.name)
     }
 
-    /// Informs the other end that this connection is the link, in a record of its own ahead of all others.
+    /// Tells the acceptor that the dialler has chosen this connection as the link. The acceptor is still in its
+    /// handshake, and expects this message first and in a record of its own.
     pub(crate) fn confirm(&self) {
         let body = Control::Up.to_bytes();
         let header = frame::header(Kind::Control, body.len());
@@ -160,7 +185,7 @@ impl Link {
         self.queue_bulk(|queue| queue.push_bulk(Kind::Bulk, message, now))
     }
 
-    /// Sends a relayed message, whose sender or receiver is another peer. Its sender has sealed it.
+    /// Sends a message whose sender or receiver is another peer. Its sender has encrypted it for its receiver.
     pub(crate) fn send_relayed(
         &self,
         class: Class,
@@ -176,14 +201,16 @@ impl Link {
         }
     }
 
-    /// Sends a control message. If the urgent lane is full, the link is not alive, and goes down.
+    /// Sends a control message. If even the urgent lane is full, the link is not alive, and ends.
     pub(crate) fn send_control(&self, control: &[u8]) {
-        if self.push_urgent(Kind::Control, control) == Err(SendError::Full) {
+        let pushed = self.push_urgent(Kind::Control, control);
+        if pushed == Err(SendError::Full) {
             self.end(Unreachable::Slow);
         }
     }
 
-    /// Queues link states that are too long to overtake bulk. If they find no room, comparing tables repairs the loss.
+    /// Queues link states (who has a link to whom) that are too long for a control frame. If they find no room, the
+    /// peer notices by the hash of the table in each ping, and the two repair the loss.
     pub(crate) fn send_links(&self, links: &[u8], now: Instant) {
         let _ = self.queue_bulk(|queue| queue.push_bulk(Kind::Links, links, now));
     }
@@ -191,7 +218,8 @@ impl Link {
     /// Writes a chunk of frames in place if nothing else waits, and otherwise queues it. This spares an occasional
     /// message the way through another task.
     pub(crate) fn send_chunk_in_place(&self, chunk: &Bytes, now: Instant) -> Result<(), SendError> {
-        if self.write_in_place(&mut lock(&self.outgoing), &[chunk]) {
+        let written = self.write_in_place(&mut lock(&self.outgoing), &[chunk]);
+        if written {
             return Ok(());
         }
         self.send_chunks(std::slice::from_ref(chunk), now)
@@ -202,16 +230,18 @@ impl Link {
         self.queue_bulk(|queue| queue.push_chunks(chunks, now))
     }
 
-    /// Sends a ping on a beat, unless the last one is too young. Returns true if it sent one.
+    /// Sends the regular ping, unless the last one is too recent. Returns true if it sent one.
     pub(crate) fn ping_on_beat(&self, table: u64, now: Instant) -> bool {
         self.ping_after(self.beat.beat_age(), || table, now)
     }
 
-    /// Answers a ping, unless the last own one is young enough to be the answer.
+    /// Answers a ping with a ping, unless this end has just sent one. Without that exception, the two ends would answer
+    /// each other without a pause.
     pub(crate) fn answer_ping(&self, table: impl FnOnce() -> u64, now: Instant) {
         self.ping_after(self.beat.answer_age(), table, now);
     }
 
+    /// Sends a ping if the last one is at least `age` old, and returns true if so.
     fn ping_after(&self, age: Duration, table: impl FnOnce() -> u64, now: Instant) -> bool {
         let is_due = lock(&self.liveness).is_ping_older(age, now);
         if is_due {
@@ -223,7 +253,9 @@ impl Link {
     /// Sends a ping with the hash of the table of link states. It proves this end's life, and asks for the other's.
     pub(crate) fn ping(&self, table: u64, now: Instant) {
         self.change_outgoing(|outgoing| {
-            outgoing.idle_pen().into_iter().for_each(Pen::rest);
+            if let Some(pen) = outgoing.idle_pen() {
+                pen.shrink();
+            }
             outgoing.queue.end_interval();
         });
         let ping = lock(&self.liveness).next_ping(table, now);
@@ -238,13 +270,15 @@ impl Link {
 
     /// Takes the link down, for good. Only the first reason counts.
     pub(crate) fn end(&self, reason: Unreachable) {
-        if self.ended.set(reason).is_ok() {
+        let is_first = self.ended.set(reason).is_ok();
+        if is_first {
+            // The shutdown also wakes the reader, and a writer that waits for the socket.
             let _ = self.stream.shutdown(Shutdown::Both);
             self.queued.wake();
         }
     }
 
-    /// Notes that another connection takes the place of this one, between the same two runs.
+    /// Notes that a connection with another secret takes the place of this one, while both peers keep running.
     pub(crate) fn renew(&self) {
         self.is_renewed.store(true, Ordering::Relaxed);
     }
@@ -253,6 +287,7 @@ impl Link {
         self.is_renewed.load(Ordering::Relaxed)
     }
 
+    /// Returns true until the link has ended, even while it is suspected.
     pub(crate) fn is_up(&self) -> bool {
         self.ended.get().is_none()
     }
@@ -262,15 +297,16 @@ impl Link {
         self.ended.get().copied()
     }
 
-    /// Returns the time at which the link goes down, unless it proves itself before. It has as much time as is right
-    /// for the present number of links, and for the load of the machine.
+    /// Returns the time at which the link expires, unless it proves itself before. It first adapts the timeout to the
+    /// present number of links and to the load of the machine.
     pub(crate) fn expires(&self) -> Instant {
         let mut liveness = lock(&self.liveness);
         liveness.set_timeout(self.beat.patience(self.timeout));
         liveness.expires()
     }
 
-    /// Returns the proofs of life. The caller takes no other lock while it has them.
+    /// Locks the proofs of life. The caller must take no other lock meanwhile: a write in place takes this lock while
+    /// it holds that of the sending side, so the opposite order could deadlock.
     pub(crate) fn liveness(&self) -> MutexGuard<'_, Liveness> {
         lock(&self.liveness)
     }
@@ -284,7 +320,8 @@ impl Link {
     pub(crate) fn expire(&self, now: Instant) {
         let stays_open = self.liveness().suspect(now);
         if stays_open {
-            self.change_queue(Queue::let_go);
+            // Nobody should wait for a link that counts as down. The reader reports the suspicion to the rest.
+            self.change_queue(Queue::release_senders);
             self.suspicion.give();
         } else {
             self.end(Unreachable::Silent);
@@ -298,8 +335,10 @@ impl Link {
     /// Releases the senders that have waited for this link longer than `limit`.
     pub(crate) fn hold_no_longer_than(&self, limit: Duration, now: Instant) {
         self.change_queue(|queue| {
-            if queue.holding_since().is_some_and(|since| now.saturating_duration_since(since) > limit) {
-                queue.let_go();
+            if let Some(since) = queue.holding_since()
+                && now.saturating_duration_since(since) > limit
+            {
+                queue.release_senders();
             }
         });
     }
@@ -315,8 +354,8 @@ impl Link {
         self.liveness().handle_read(bytes, Instant::now());
     }
 
-    /// Returns true if the other end has heard this one within a timeout. Otherwise it may have given this one up. On a
-    /// busy machine this end waits longer than that before it ends the link.
+    /// Returns true if the other end has heard this one within a timeout. If not, it may have given this one up
+    /// already, although the link still counts here: on a busy machine this end waits longer than a timeout.
     pub(crate) fn is_heard(&self, now: Instant) -> bool {
         now.saturating_duration_since(lock(&self.liveness).heard()) < self.beat.stretch(self.timeout)
     }
@@ -325,15 +364,18 @@ impl Link {
         lock(&self.liveness).round_trip()
     }
 
-    /// Writes queued frames until the link ends. Each write takes as many frames as wait. So the link is flushed when
-    /// its queue runs empty, not at every message.
+    /// Runs the writer, which writes queued frames until the link ends. Each write takes as many of the waiting frames
+    /// as the queue allows, so a flood does not cost a system call for each message.
     pub(crate) async fn write(&self) {
         let mut chunks = Vec::new();
         while let Some(mut pen) = self.next_write(&mut chunks).await {
             let bytes = chunks.iter().map(Bytes::len).sum();
             self.liveness().handle_written(bytes);
             pen.reserve(bytes + chunks.len() * RECORD_OVERHEAD);
-            chunks.drain(..).for_each(|chunk| pen.seal(&[&chunk]));
+            for chunk in chunks.drain(..) {
+                pen.seal(&[&chunk]);
+            }
+            // No lock is held during this wait. Senders find the pen gone, and queue their frames.
             if pen.write_all(&self.stream).await.is_err() {
                 self.end(Unreachable::Ended);
             }
@@ -350,6 +392,8 @@ impl Link {
         &self.stream
     }
 
+    /// Takes a ping from the other end. If this end's own ping is nearly due, it signals a beat, so that all links are
+    /// pinged during this wake-up and not in one of their own.
     pub(crate) fn handle_ping(&self, ping: Ping, now: Instant) {
         let mut liveness = lock(&self.liveness);
         liveness.handle_ping(ping, now);
@@ -358,6 +402,7 @@ impl Link {
         }
     }
 
+    /// Adds bulk to the queue with `push`, and wakes the writer if anything waits.
     fn queue_bulk(&self, push: impl FnOnce(&mut Queue) -> Result<(), SendError>) -> Result<(), SendError> {
         let (pushed, idle) = self.change_queue(|queue| (push(queue), queue.is_idle()));
         if !idle {
@@ -370,15 +415,24 @@ impl Link {
         self.change_outgoing(|outgoing| change(&mut outgoing.queue))
     }
 
-    /// Changes the sending side, and updates the count of queues that hold up senders.
+    /// Changes the sending side, and keeps two things in step with the queue: the kernel's limit of unsent bytes, and
+    /// the mesh's count of queues that hold senders. Every change that can affect either must go through here.
     fn change_outgoing<T>(&self, change: impl FnOnce(&mut Outgoing) -> T) -> T {
         let mut outgoing = lock(&self.outgoing);
-        let (held, was_fast) = (outgoing.queue.holding_since().is_some(), outgoing.queue.is_fast());
+        let was_holding = outgoing.queue.holding_since().is_some();
+        let was_fast = outgoing.queue.is_fast();
         let changed = change(&mut outgoing);
-        if was_fast != outgoing.queue.is_fast() {
-            runtime::limit_unsent(&self.stream, !was_fast);
+
+        let is_fast = outgoing.queue.is_fast();
+        if is_fast != was_fast {
+            runtime::limit_unsent(&self.stream, if is_fast { UNSENT_BYTES } else { THIN_UNSENT_BYTES });
         }
-        self.congestion.note(held, outgoing.queue.holding_since().is_some());
+        let is_holding = outgoing.queue.holding_since().is_some();
+        if is_holding && !was_holding {
+            self.congestion.begin_holding();
+        } else if was_holding && !is_holding {
+            self.congestion.end_holding();
+        }
         changed
     }
 
@@ -389,36 +443,42 @@ impl Link {
         pushed
     }
 
-    /// Seals whole frames past an idle queue, and writes as much of them as the connection takes. The writer writes the
-    /// rest before all other frames. Returns false, and does nothing, if something else waits.
+    /// Seals whole frames without queueing them, and writes as much as the socket takes. The writer writes the rest
+    /// before all other frames. Returns false, and does nothing, if the frames must go through the queue.
     fn write_in_place(&self, outgoing: &mut Outgoing, frames: &[&[u8]]) -> bool {
-        let needs_slices = outgoing.queue.is_thin();
-        let Some(pen) = outgoing.idle_pen().filter(|_| self.is_up() && !needs_slices) else { return false };
+        // On a thin link the queue cuts bulk into small slices. A whole chunk would delay the urgent frames behind it.
+        if outgoing.queue.is_thin() || !self.is_up() {
+            return false;
+        }
+        let Some(pen) = outgoing.idle_pen() else { return false };
         self.liveness().handle_written(frames.iter().map(|frame| frame.len()).sum());
         pen.seal(frames);
         pen.write_now(&self.stream);
-        if !pen.is_dry() {
+        if !pen.is_flushed() {
             self.queued.wake();
         }
         true
     }
 
-    /// Waits until there is something to write, and returns the pen with the next chunks. First comes what the
-    /// connection did not take in place. Returns `None` once nothing more can follow.
+    /// Waits until there is something to write, moves the next frames to `chunks`, and returns the pen. Returns `None`
+    /// once nothing more can follow.
     async fn next_write(&self, chunks: &mut Vec<Bytes>) -> Option<Box<Pen>> {
         poll_fn(|cx| {
+            // The waker is registered before the checks, or a frame that is queued between the two would wake nobody.
             self.queued.register(cx.waker());
             if !self.is_up() {
                 return Poll::Ready(None);
             }
             let Outgoing { queue, pen } = &mut *lock(&self.outgoing);
-            if pen.as_ref().is_some_and(|pen| !pen.is_dry()) {
+            // The rest of a write in place is sealed already, so it goes out before anything from the queue.
+            if pen.as_ref().is_some_and(|pen| !pen.is_flushed()) {
                 return Poll::Ready(pen.take());
             }
             match queue.next(chunks) {
                 Next::Write => Poll::Ready(pen.take()),
                 Next::Idle => Poll::Pending,
                 Next::End => {
+                    // The goodbye is written. The reading side stays open until the other end closes in answer.
                     let _ = self.stream.shutdown(Shutdown::Write);
                     Poll::Ready(None)
                 }

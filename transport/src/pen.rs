@@ -1,7 +1,12 @@
-//! The pen of a link: it seals frames, and keeps what the connection has not taken yet.
+//! Encrypts the frames of one link and writes them to its socket, in an order that the receiver can decrypt.
 //!
-//! Records are numbered, so they must go out in the order in which they were sealed, and none may be left out. The task
-//! that has the pen therefore writes the rest of it first. Frames that still wait in the queue can be overtaken.
+//! To *seal* frames is to encrypt them as one *record*. Both ends count the records and use the count as the nonce. If
+//! host a sealed records 7 and 8 but wrote 8 first, or only half of 7, host b could not decrypt them and would end the
+//! link.
+//!
+//! So each link has a single [`Pen`], which holds the cipher and the sealed bytes that the socket has not taken yet.
+//! Only the task that has the pen may write, and it writes those bytes first. This is also why frames are sealed as
+//! late as possible: while they are in the queue, urgent ones can still overtake them.
 
 use std::io;
 use std::pin::Pin;
@@ -13,14 +18,15 @@ use secure::Sealer;
 
 use crate::meter::Meter;
 
-/// The longest buffer that an idle link keeps, in bytes: enough for all that is written past the queue.
+/// The largest buffer that an idle link keeps, in bytes. It is enough for the longest write that bypasses the queue
+/// (`IN_PLACE_BYTES` in `mesh`), so occasional messages need no new buffer.
 const KEPT_BYTES: usize = 9 * 1024;
 
 /// The sending half of an encrypted connection.
 #[derive(Debug)]
 pub(crate) struct Pen {
     sealer: Sealer,
-    /// Records. The connection has taken the first `written` bytes.
+    /// The sealed records, of which the socket has taken the first `written` bytes.
     sealed: Vec<u8>,
     written: usize,
     meter: Arc<Meter>,
@@ -31,12 +37,12 @@ impl Pen {
         Self { sealer, sealed: Vec::new(), written: 0, meter }
     }
 
-    /// Returns true if the connection has taken everything.
-    pub(crate) fn is_dry(&self) -> bool {
+    /// Returns true if the socket has taken everything that was sealed.
+    pub(crate) fn is_flushed(&self) -> bool {
         self.written == self.sealed.len()
     }
 
-    /// Seals frames as the next record. They consist of the parts.
+    /// Seals the next record. The `parts` together must be whole frames.
     pub(crate) fn seal(&mut self, parts: &[&[u8]]) {
         self.sealer.seal(parts, &mut self.sealed);
     }
@@ -46,12 +52,13 @@ impl Pen {
         self.sealed.reserve(bytes);
     }
 
-    /// Writes as much as the connection takes without a wait. The writer of the link writes the rest, and handles
-    /// errors.
+    /// Writes as much as the socket takes without waiting. The link's writer task writes the rest, and so it is the one
+    /// that meets and handles an error.
     pub(crate) fn write_now(&mut self, mut stream: impl AsyncWrite + Unpin) {
-        let mut nobody = Context::from_waker(Waker::noop());
-        if let Poll::Ready(Ok(written)) = Pin::new(&mut stream).poll_write(&mut nobody, &self.sealed[self.written..]) {
-            self.note(written);
+        let mut no_wake_up = Context::from_waker(Waker::noop());
+        let outcome = Pin::new(&mut stream).poll_write(&mut no_wake_up, &self.sealed[self.written..]);
+        if let Poll::Ready(Ok(written)) = outcome {
+            self.note_written(written);
         }
     }
 
@@ -62,21 +69,22 @@ impl Pen {
     /// The connection is broken.
     pub(crate) async fn write_all(&mut self, mut stream: impl AsyncWrite + Unpin) -> io::Result<()> {
         stream.write_all(&self.sealed[self.written..]).await?;
-        self.note(self.sealed.len() - self.written);
+        self.note_written(self.sealed.len() - self.written);
         Ok(())
     }
 
-    /// Frees the memory that only a flood needs. An idle link does so at each ping, and not after each write.
-    pub(crate) fn rest(&mut self) {
-        if self.is_dry() && self.sealed.capacity() > KEPT_BYTES {
+    /// Frees a buffer that only a flood needs. An idle link calls this at each ping and not after each write, so that
+    /// the buffer is reused while the flood lasts.
+    pub(crate) fn shrink(&mut self) {
+        if self.is_flushed() && self.sealed.capacity() > KEPT_BYTES {
             self.sealed = Vec::new();
         }
     }
 
-    fn note(&mut self, written: usize) {
+    fn note_written(&mut self, written: usize) {
         self.meter.note_sent(written);
         self.written += written;
-        if self.is_dry() {
+        if self.is_flushed() {
             self.sealed.clear();
             self.written = 0;
         }

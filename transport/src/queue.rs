@@ -1,13 +1,21 @@
-//! The frames that wait for one link (pure).
+//! Holds the frames that wait to be written to one link, and decides which go next. It does no I/O.
 //!
-//! The queue has two lanes: urgent frames (elections, pings) overtake bulk (everything else). Both lie in chunks of
-//! whole frames, and one write takes one chunk, or a few on a fast link. A message longer than a piece is cut, so an
-//! urgent frame waits for one write at most.
+//! Suppose that host a sends a megabyte of history to host b, and an election begins. If the vote waited behind the
+//! history, it might come too late. So the queue has two lanes: *urgent* frames (elections, pings) overtake *bulk*
+//! (everything else). Each lane keeps its frames in *chunks* of about 16 KiB at most. The link's *writer* task takes a
+//! few chunks at a time, so an urgent frame waits for one write at most.
 //!
-//! A queue holds at most [`MAX_QUEUE_BYTES`] of bulk and refuses more; the layers above repair that loss. Above
-//! [`HIGH_WATER_BYTES`] the queue is *behind*. Well-behaved senders then wait until it is below [`LOW_WATER_BYTES`],
-//! but no longer than the `timeout`: a slow link must not hold up everybody else. If a queue that is behind writes less
-//! than [`PROGRESS_BYTES`] within the link's patience, the link goes down. A slow link that makes progress stays up.
+//! The size of a write follows the link's speed. A *fast* link gets several chunks at once, which saves system calls. A
+//! *thin* link, one on which bulk has had to wait although little was written, gets only a small slice of a chunk.
+//!
+//! If a produces faster than b reads, three limits apply:
+//!
+//! 1. Above [`HIGH_WATER_BYTES`] the queue is *behind*, and *holds* the senders that can wait, until it is below
+//!    [`LOW_WATER_BYTES`]. `supervisor` releases them after the `timeout`, because a hung peer must not stop the chat
+//!    (decision 2 in `docs/decisions`).
+//! 2. At [`MAX_QUEUE_BYTES`] the queue refuses more bulk. The layers above deal with that loss.
+//! 3. If a queue that is behind writes less than [`PROGRESS_BYTES`] in the time for which its link may be silent,
+//!    `supervisor` ends the link. A slow link that makes progress stays up.
 
 use std::time::Instant;
 
@@ -19,12 +27,12 @@ use crate::error::SendError;
 use crate::frame::{self, HEADER_BYTES, Kind, PIECE_BYTES};
 use crate::relay::RELAYED_BYTES;
 
-/// The most bulk that waits for one link, in bytes: a few of the longest messages. A peer that is further behind
-/// catches up better afterwards than through a longer queue.
+/// The most bulk that may wait for one link, in bytes: a few of the longest messages. A peer that is further behind is
+/// better served by catching up afterwards than by a longer queue.
 pub(crate) const MAX_QUEUE_BYTES: usize = 4 * MAX_MESSAGE_BYTES;
 
-/// The length above which a queue is behind, in bytes. The kernel holds few unsent bytes, so an urgent frame can
-/// overtake all of these. A longer queue would not make a link faster.
+/// The amount of bulk above which a queue is behind, in bytes. A longer queue would not make a link faster. These bytes
+/// wait here and not in the kernel, so an urgent frame can still overtake them.
 pub(crate) const HIGH_WATER_BYTES: usize = 256 * 1024;
 
 /// The length below which a queue has caught up, in bytes: low enough that senders do not wake for a few frames.
@@ -36,7 +44,8 @@ const MAX_URGENT_QUEUE_BYTES: usize = 1024 * 1024;
 /// The most bytes of frames in one write. Beyond this a system call's cost no longer shows.
 const WRITE_BYTES: usize = 4 * CHUNK_BYTES;
 
-/// The bytes that a queue which is behind must write within the link's patience: one write, whose last chunk may be short.
+/// The bytes that a queue which is behind must write to count as making progress. This is one full write, less one
+/// chunk because the last chunk may be short.
 const PROGRESS_BYTES: usize = WRITE_BYTES - CHUNK_BYTES;
 
 /// The bytes written between two pings that show a link to be fast: 8 Mbit/s at the default heartbeat.
@@ -46,7 +55,8 @@ const FAST_BYTES: usize = 256 * 1024;
 /// half a second.
 const SLICE_BYTES: usize = 2 * 1024;
 
-/// The number of pings for which a link counts as thin after bulk has had to wait for it.
+/// The number of pings for which a link counts as thin after bulk has had to wait for it: about ten seconds at the
+/// default heartbeat.
 const THIN_PINGS: u8 = 40;
 
 /// The next step of the writer.
@@ -65,18 +75,21 @@ pub(crate) enum Next {
 pub(crate) struct Queue {
     urgent: Chunks,
     bulk: Chunks,
-    /// The bytes of bulk that the writer writes.
+    /// The bytes of bulk that the writer has taken and not yet written. They still count towards the limits.
     writing: usize,
+    /// The time at which the queue fell behind or last made progress, or `None` if it is not behind.
     behind_since: Option<Instant>,
-    /// The time since which well-behaved senders wait for this queue. They wait while it is behind, but not for ever.
+    /// The time since which senders have been held. Unlike `behind_since`, progress does not move it.
     holding_since: Option<Instant>,
     /// The number of bytes written since `behind_since`.
     written_behind: usize,
-    /// The bytes written since the last ping, and between the two before.
-    recent: [usize; 2],
+    /// The bytes written since the last ping.
+    written_this_interval: usize,
+    /// The bytes written between the last two pings.
+    written_last_interval: usize,
     /// The number of pings until the link no longer counts as thin.
     thin_for: u8,
-    /// The last frame of all, which comes after everything else.
+    /// The goodbye of a peer that leaves. It is in neither lane, because it must follow everything in both.
     farewell: Option<Bytes>,
     stage: Stage,
 }
@@ -87,7 +100,8 @@ enum Stage {
     /// The queue takes everything.
     #[default]
     Open,
-    /// The farewell is queued. The queue takes no more messages, but still takes pings.
+    /// The farewell is queued. The queue takes no more messages. It still takes control frames, because the link must
+    /// keep proving itself with pings until the rest is written.
     Ending,
     /// The writer has stopped. The queue takes nothing.
     Closed,
@@ -99,7 +113,7 @@ impl Queue {
         if body.len() > PIECE_BYTES {
             return Err(SendError::TooLong(body.len()));
         }
-        if !self.takes(kind) {
+        if !self.accepts(kind) {
             return Err(SendError::NotLinked);
         }
         if self.urgent.bytes() + HEADER_BYTES + body.len() > MAX_URGENT_QUEUE_BYTES {
@@ -120,15 +134,17 @@ impl Queue {
         Ok(())
     }
 
-    /// Queues chunks of frames that other links share: all of them or none, for a message may span two chunks.
+    /// Queues chunks of frames that other links share. It takes all or none, because a message may span two chunks.
     pub(crate) fn push_chunks(&mut self, chunks: &[Bytes], now: Instant) -> Result<(), SendError> {
         self.check_room(Kind::Bulk, chunks.iter().map(Bytes::len).sum())?;
-        chunks.iter().for_each(|chunk| self.bulk.push_shared(chunk));
+        for chunk in chunks {
+            self.bulk.push_shared(chunk);
+        }
         self.note_length(now);
         Ok(())
     }
 
-    /// Returns true if no frame waits, and the queue takes everything.
+    /// Returns true if no frame waits, and the queue is still open.
     pub(crate) fn is_idle(&self) -> bool {
         self.urgent.is_empty() && self.bulk.is_empty() && self.stage == Stage::Open
     }
@@ -144,7 +160,7 @@ impl Queue {
     }
 
     fn check_room(&self, kind: Kind, bytes: usize) -> Result<(), SendError> {
-        if !self.takes(kind) {
+        if !self.accepts(kind) {
             Err(SendError::NotLinked)
         } else if self.bulk_bytes() + bytes > MAX_QUEUE_BYTES {
             Err(SendError::Full)
@@ -158,6 +174,7 @@ impl Queue {
         self.bulk.bytes() + self.writing
     }
 
+    /// Marks the queue as behind if it has just passed the high-water mark.
     fn note_length(&mut self, now: Instant) {
         if self.bulk_bytes() > HIGH_WATER_BYTES && self.behind_since.is_none() {
             self.behind_since = Some(now);
@@ -176,7 +193,7 @@ impl Queue {
         }
     }
 
-    /// Drops the waiting frames, and takes no more: a queue without a writer must not count as behind for ever.
+    /// Drops the waiting frames and takes no more. Otherwise a queue without a writer would hold senders for ever.
     pub(crate) fn close(&mut self) {
         *self = Self { stage: Stage::Closed, ..Self::default() };
     }
@@ -189,6 +206,7 @@ impl Queue {
         let mut room = if self.is_fast() { WRITE_BYTES } else { CHUNK_BYTES };
         room -= self.urgent.drain(room, chunks);
         if self.is_thin() {
+            // An urgent frame cannot overtake a write that has begun, so on a thin link each write must be short.
             self.bulk.slice_first(SLICE_BYTES);
             room = room.min(HEADER_BYTES + SLICE_BYTES);
         }
@@ -203,29 +221,31 @@ impl Queue {
     pub(crate) fn wrote(&mut self, bytes: usize, now: Instant) {
         self.writing = 0;
         self.written_behind += bytes;
-        self.recent[0] += bytes;
+        self.written_this_interval += bytes;
         if self.bulk_bytes() < LOW_WATER_BYTES {
             self.behind_since = None;
             self.holding_since = None;
         } else if self.behind_since.is_some() && self.written_behind >= PROGRESS_BYTES {
+            // The link is slow but not stuck, so the time after which it is ended starts again.
             self.behind_since = Some(now);
             self.written_behind = 0;
         }
     }
 
-    /// Ends the interval between two pings, over which the speed is measured.
+    /// Ends an interval over which the link's speed is measured. The link calls this at each ping.
     pub(crate) fn end_interval(&mut self) {
         let is_held_up = self.bulk_bytes() > SLICE_BYTES && !self.is_fast();
         self.thin_for = if is_held_up { THIN_PINGS } else { self.thin_for.saturating_sub(1) };
-        self.recent = [0, self.recent[0]];
+        self.written_last_interval = self.written_this_interval;
+        self.written_this_interval = 0;
     }
 
     /// Returns true if the link has lately been so fast that long writes delay nothing.
     pub(crate) fn is_fast(&self) -> bool {
-        self.recent.iter().any(|bytes| *bytes >= FAST_BYTES)
+        self.written_this_interval >= FAST_BYTES || self.written_last_interval >= FAST_BYTES
     }
 
-    /// Returns the time since which the queue has been behind without writing as much as one whole write.
+    /// Returns the time since which the queue has been behind without making progress.
     pub(crate) fn behind_since(&self) -> Option<Instant> {
         self.behind_since
     }
@@ -235,12 +255,13 @@ impl Queue {
         self.holding_since
     }
 
-    /// Releases the waiting senders, until the queue has caught up and is behind anew.
-    pub(crate) fn let_go(&mut self) {
+    /// Stops holding senders. The queue holds them again only after it has caught up and fallen behind once more.
+    pub(crate) fn release_senders(&mut self) {
         self.holding_since = None;
     }
 
-    fn takes(&self, kind: Kind) -> bool {
+    /// Returns true if the queue still accepts frames of this kind.
+    fn accepts(&self, kind: Kind) -> bool {
         match self.stage {
             Stage::Open => true,
             Stage::Ending => kind == Kind::Control,

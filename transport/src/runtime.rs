@@ -1,6 +1,7 @@
 //! Tasks, sleep and sockets: the only file that depends on async-std.
 //!
-//! async-std runs the application's tasks, resolves names, listens, dials and serves Unix sockets. The members' own tasks,
+//! async-std runs the application's tasks, resolves names, listens, dials and serves Unix sockets. The members' own
+//! tasks,
 //! timers and established TCP connections share the one thread of an event loop, because a hand-over between threads
 //! costs more than a small message does.
 //!
@@ -46,10 +47,10 @@ use crate::platform;
 
 /// The most unsent bytes of a connection that the kernel holds. By default it takes megabytes, which an urgent frame
 /// can no longer overtake. On a slow line a long message would then starve the pings.
-const UNSENT_BYTES: u32 = 64 * 1024;
+pub(crate) const UNSENT_BYTES: u32 = 64 * 1024;
 
 /// The same for a link that has not shown itself to be fast.
-const THIN_UNSENT_BYTES: u32 = 4 * 1024;
+pub(crate) const THIN_UNSENT_BYTES: u32 = 4 * 1024;
 
 /// The most connections that the kernel holds before the mesh accepts them: a group that joins at once.
 const BACKLOG: i32 = 1024;
@@ -57,7 +58,8 @@ const BACKLOG: i32 = 1024;
 /// The result of a function, in a box that hides its type.
 type AnyResult = Box<dyn Any + Send>;
 
-/// Starts async-std with one thread, unless the program has started it already. `ASYNC_STD_THREAD_COUNT` overrides the number.
+/// Starts async-std with one thread, unless the program has started it already. `ASYNC_STD_THREAD_COUNT` overrides the
+/// number.
 fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
@@ -90,7 +92,8 @@ fn spawn_boxed(future: BoxFuture<'static, ()>) {
 
 /// Runs a future on the thread that serves every member of this process, which saves a wake-up for each message.
 ///
-/// The future must never block or call [`block_on`], because the members would stop with it. If in doubt, use [`spawn`].
+/// The future must never block or call [`block_on`], because the members would stop with it. If in doubt, use
+/// [`spawn`].
 pub fn spawn_on_event_loop(future: impl Future<Output = ()> + Send + 'static) {
     EVENT_LOOP.spawn(Box::pin(future));
 }
@@ -104,7 +107,8 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     futures::executor::block_on(future)
 }
 
-/// Runs a function that may block, such as one that reads a file, on a thread of its own. It goes on if the caller drops
+/// Runs a function that may block, such as one that reads a file, on a thread of its own. It goes on if the caller
+/// drops
 /// the future. (async-std's `spawn_blocking` waits for ever, with its caller, if the system has no thread left.)
 ///
 /// # Errors
@@ -187,12 +191,11 @@ pub(crate) fn prepare(stream: &TcpStream) {
     if let Err(error) = stream.options().set_tcp_nodelay(true) {
         debug!(%error, "a connection stays as it is by default");
     }
-    limit_unsent(stream, true);
+    limit_unsent(stream, UNSENT_BYTES);
 }
 
 /// Sets how many unsent bytes the kernel holds, on systems that have such a limit.
-pub(crate) fn limit_unsent(stream: &TcpStream, is_fast: bool) {
-    let bytes = if is_fast { UNSENT_BYTES } else { THIN_UNSENT_BYTES };
+pub(crate) fn limit_unsent(stream: &TcpStream, bytes: u32) {
     if let Err(error) = platform::limit_unsent(stream.options(), bytes) {
         debug!(%error, "a connection keeps its default buffer");
     }

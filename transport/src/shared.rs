@@ -26,7 +26,7 @@ use crate::event::Event;
 use crate::events::EventSender;
 use crate::handshake::Handshaken;
 use crate::heartbeat::Heartbeat;
-use crate::link::{Link, Neighbour};
+use crate::link::{Common, Link, Neighbour};
 use crate::local::LocalPeer;
 use crate::lock::lock;
 use crate::meter::Meter;
@@ -301,9 +301,14 @@ impl Shared {
         let Channel { sealer, opener, secret, .. } = *channel;
         lock(&self.certificates).insert(certificate);
         let now = Instant::now();
-        let (congestion, beat, meter) = (self.congestion.clone(), self.beat.clone(), self.meter.clone());
+        let common = Common {
+            timeout: self.timeout,
+            congestion: self.congestion.clone(),
+            beat: self.beat.clone(),
+            meter: self.meter.clone(),
+        };
         let neighbour = Neighbour { peer: hello.peer, secret, accepts: hello.accepts };
-        let link = Arc::new(Link::new(neighbour, (stream, sealer), self.timeout, congestion, beat, meter, now));
+        let link = Arc::new(Link::new(neighbour, stream, sealer, common, now));
         link.liveness().extend(now + patience);
         let (emit, told) = oneshot::channel();
         let entry = Entry { link: link.clone(), told: told.shared() };
