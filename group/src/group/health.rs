@@ -1,4 +1,12 @@
-//! The inputs from which a member judges its [fitness](crate::fitness), and what it knows of everybody's.
+//! The methods of [`Group`] that concern the members' [fitness](crate::fitness): how well each could lead.
+//!
+//! The driver reports on the disk and on the application's state machine here. From that, and from its links and its
+//! lag, each member judges itself broken, slow, unproven or fit (`layers/checkup.rs`), and reports any trouble to the
+//! others. This file draws two conclusions from those reports:
+//!
+//! - [`Group::should_yield_to`] says whether a slow leader should hand over. If a backup slows only host a's disk, b
+//!   should lead. If it slows every disk, a stays, because a handover would restart the job and gain nothing.
+//! - [`Group::bottlenecks`] names the disks, links and members that slow the group down, for `doctor` and the metrics.
 
 use std::cmp::Reverse;
 use std::time::Instant;
@@ -9,21 +17,24 @@ use super::{Group, Now};
 use crate::envelope::FITNESS;
 use crate::fitness::{Bottleneck, BottleneckKind, DiskSample, Fitness};
 
-/// How long a leader stays slow before it yields, in timeouts.
+/// How long a leader stays slow before it yields, in timeouts. The others measure themselves and report meanwhile.
 const YIELD_TIMEOUTS: u32 = 1;
 
-/// How long it waits for members of higher rank to prove themselves, in timeouts.
+/// How long a slow leader waits for members of higher rank to prove themselves, in timeouts. Some never do, so after
+/// this time it yields to one of lower rank.
 const PROOF_TIMEOUTS: u32 = 5;
 
 impl Group {
-    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
-    /// be new outputs.
+    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there
+    /// may be new outputs.
     ///
     /// A driver that calls this must also serve [`poll_disk_probe`](Self::poll_disk_probe). It needs neither
     /// [`handle_disk`](Self::handle_disk) nor [`handle_disk_failure`](Self::handle_disk_failure).
     pub fn handle_disk_sample(&mut self, sample: DiskSample, now: Now) -> bool {
+        // The other members remember this count, so that they notice if the disk later goes back to an older copy.
         self.engine.gate.witness.handle_commits(sample.commits);
         let is_news = self.engine.layers.checkup.handle_disk(sample, now.instant);
+        // Most samples change nothing, and are not worth a step of the whole member.
         if is_news {
             self.step(now, |_| {});
         }
@@ -35,7 +46,8 @@ impl Group {
         std::mem::take(&mut self.engine.layers.checkup.wants_disk_probe)
     }
 
-    /// Notes that the application's state machine has stopped for good. The member still votes, because its log is whole.
+    /// Notes that the application's state machine has stopped for good. The member still votes, because its log is
+    /// whole.
     pub fn handle_machine_fault(&mut self, reason: String, now: Now) {
         self.step(now, |engine| engine.layers.checkup.handle_fault(reason, now.instant));
     }
@@ -86,6 +98,7 @@ impl Group {
         } else if layers.versions.supports(peer, FITNESS) {
             layers.checkup.reports.get(peer).map(|theirs| theirs.fitness).unwrap_or_default()
         } else if self.conditions().get(&peer).is_some_and(|theirs| theirs.has_slow_disk) {
+            // An older version sends no such reports, and tells only whether its disk is slow.
             Fitness::Slow
         } else {
             Fitness::Fit
@@ -100,19 +113,20 @@ impl Group {
     /// Returns true if this member stays slow, and a peer would clearly lead better.
     pub fn should_yield_to(&self, peer: PeerId, now: Instant) -> bool {
         let checkup = &self.engine.layers.checkup;
-        // While histories meet, the one that stays decides who leads.
-        if !checkup.has_been_slow_for(YIELD_TIMEOUTS, now)
-            || self.history().log().meets_others()
-            || !self.is_better(peer)
-        {
+        let is_still_slow = checkup.has_been_slow_for(YIELD_TIMEOUTS, now);
+        // While members with different histories meet, the history that stays decides who leads.
+        if !is_still_slow || self.history().log().meets_others() || !self.would_lead_better(peer) {
             return false;
         }
-        // A member of higher rank whose proof is still on its way would take the lead from that peer a moment later.
+        if checkup.has_been_slow_for(PROOF_TIMEOUTS, now) {
+            return true;
+        }
+        // A member of higher rank whose proof is still on its way would take the lead from that peer a moment later,
+        // and the job would be restarted twice.
         let ranks = || self.roster().map(|member| member.rank);
-        let heir = ranks().find(|rank| rank.peer == peer);
-        let is_awaited = |other| self.is_fast(other) && !self.is_better(other);
-        checkup.has_been_slow_for(PROOF_TIMEOUTS, now)
-            || !ranks().any(|rank| Some(rank) > heir && is_awaited(rank.peer))
+        let heir_rank = ranks().find(|rank| rank.peer == peer);
+        let may_yet_prove_itself = |other| self.is_fast(other) && !self.would_lead_better(other);
+        !ranks().any(|rank| Some(rank) > heir_rank && may_yet_prove_itself(rank.peer))
     }
 
     /// Returns what keeps slowing down this member and the reachable ones. Members before version 0.1.3 report none.
@@ -126,37 +140,44 @@ impl Group {
                 all.push(Bottleneck { member, kind: BottleneckKind::Disk, delay: vitals.sync_time });
             }
             all.extend(vitals.lag.map(|delay| Bottleneck { member, kind: BottleneckKind::Lag, delay }));
-            // A voter that reaches others promptly has shown that the fault is at the far end.
+
+            // A slow link is listed for the end that is at fault, or for both ends if that is open. A voter that is not
+            // congested reaches a quorum promptly, and so has shown that the fault is at the far end.
             let is_cleared = !vitals.is_congested && voters.contains(&member);
             // If nobody can relieve a congested leader, it may well be the others whose links are thin.
-            let may_be_theirs = is_cleared || Some(member) == leader;
+            let suspects_far_end = is_cleared || Some(member) == leader;
             for &(peer, delay) in vitals.slow_links.iter().filter(|(peer, _)| self.engine.members.is_reached(*peer)) {
                 if !is_cleared {
                     all.push(Bottleneck { member, kind: BottleneckKind::Link(peer), delay });
                 }
-                if may_be_theirs {
+                if suspects_far_end {
                     all.push(Bottleneck { member: peer, kind: BottleneckKind::Link(member), delay });
                 }
             }
         }
-        // An observer's troubles are its own.
+        // An observer, such as a laptop, neither votes nor runs the job. Its troubles are shown only to itself.
         all.retain(|found| found.member == self.me().id || !self.is_observer(found.member));
+        // Both ends may have reported the same link, and the longer delay is kept.
         all.sort_by_key(|found| (found.member, found.kind, Reverse(found.delay)));
         all.dedup_by_key(|found| (found.member, found.kind));
         all
     }
 
-    fn is_better(&self, peer: PeerId) -> bool {
+    /// Returns true if a peer lacks what makes this member slow, and could make use of that as the leader.
+    fn would_lead_better(&self, peer: PeerId) -> bool {
         let layers = &self.engine.layers;
         if !layers.versions.supports(peer, FITNESS) {
-            // An older member cannot prove itself, and gets the benefit of the doubt as it would from its own version.
+            // An older member cannot prove itself, and gets the benefit of the doubt, as it would from a leader of its
+            // own version. It relieves only a slow disk, because it cannot try its links.
             return layers.checkup.has_stalling_disk() && self.is_fast(peer);
         }
-        // A successor that depends on a slow voter confirms no sooner, and takes so long to begin that locks expire.
+        // The fast voters must be a majority. A successor that depends on a slow voter confirms no sooner, and takes so
+        // long to begin that locks expire.
         layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs))
             && self.history().log().has_majorities(|voter| self.is_fast(voter))
     }
 
+    /// Returns true if a member is in reach, and neither slow nor broken. It may still be unproven.
     fn is_fast(&self, peer: PeerId) -> bool {
         self.engine.members.is_reached(peer) && self.fitness_of(peer) > Fitness::Slow
     }

@@ -1,4 +1,16 @@
-//! The means by which a layer that knows the members' work steers the lead, and what it needs to know for that.
+//! The methods of [`Group`] by which a higher layer steers who leads, and what it needs to know for that.
+//!
+//! The election goes by rank alone, and knows nothing about the *work*, such as a job that only the leader runs.
+//! Suppose that host a has the highest rank, but its job keeps failing, while b could run it. The `member` crate knows
+//! that. It lowers a's [`Willingness`] to lead and withholds its *lease*, the permission to work, with
+//! [`Group::steer`]. Then it passes the lead to b with [`Group::hand_over`]. Such a *handover* first waits for a's work
+//! to stop.
+//!
+//! The other methods answer questions: why a member does not lead ([`Group::delay_of`]), and whether an operator who
+//! restarts the hosts one by one may go on to the next ([`Group::readiness`]).
+//!
+//! A group with *fixed voters* was founded with `--voters`. Each voter has a *seat* there, and a *spare* is a member
+//! with a disk that can take the seat of a lost one.
 
 use std::time::{Duration, Instant};
 
@@ -14,46 +26,51 @@ use crate::lease::{MAX_LEASE, Record};
 use crate::service::Unready;
 
 impl Group {
-    /// Says how far this member wants the lead, and whether it may hold the lease if it has it. A leader without the
-    /// lease still confirms entries. Returns true if that is news.
+    /// Says how far this member wants the lead, and whether it may hold the lease while it leads. A leader without the
+    /// lease still confirms entries. Returns true if either has changed.
     pub fn steer(&mut self, willingness: Willingness, may_work: bool, now: Now) -> bool {
         let layers = &mut self.engine.layers;
-        let is_news = (layers.willingness, layers.withholds_lease) != (willingness, !may_work);
+        let withholds_lease = !may_work;
+        let is_news = layers.willingness != willingness || layers.withholds_lease != withholds_lease;
         if is_news {
-            (layers.willingness, layers.withholds_lease) = (willingness, !may_work);
+            layers.willingness = willingness;
+            layers.withholds_lease = withholds_lease;
+            // A step without an input lets the election and the lease act on the change.
             self.step(now, |_| {});
         }
         is_news
     }
 
-    /// Begins to hand the lead over, if this member has it. Unlike after [`step_down`](Self::step_down), it may take the
-    /// lead back by its rank.
+    /// Begins to hand the lead over, if this member has it. Unlike after [`step_down`](Self::step_down), it may take
+    /// the lead back by its rank.
     pub fn hand_over(&mut self, heir: PeerId, now: Now) {
         self.step(now, |engine| engine.layers.begin_handover(Cause::Deferred(heir), now.instant));
     }
 
-    /// Like [`step_down`](Self::step_down) without a name, but to a successor that the caller has worked out.
+    /// Steps down in favour of a successor that the caller has worked out. As with [`step_down`](Self::step_down)
+    /// without a name, this member does not ask for the lead back, but others may take it from the heir by their rank.
     pub fn step_aside(&mut self, heir: PeerId, now: Now) {
         self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(heir, false), now.instant));
     }
 
     /// Lets a handover wait, for the [patience](Self::patience) at most, until the caller has logged what the successor
-    /// needs. Returns true if that is news.
+    /// needs, such as the time that is left on each lock. Returns true if `delays` has changed.
     pub fn delay_handover(&mut self, delays: bool, now: Now) -> bool {
-        let is_news = std::mem::replace(&mut self.engine.layers.delays_handover, delays) != delays;
+        let is_news = self.engine.layers.delays_handover != delays;
         if is_news {
+            self.engine.layers.delays_handover = delays;
             self.step(now, |_| {});
         }
         is_news
     }
 
-    /// Returns true if a handover has begun, and no longer waits for the leader's work to stop.
+    /// Returns true if this member is leaving, or if a handover has begun and the leader's work has stopped.
     pub fn is_handing_over(&self) -> bool {
-        self.is_releasing() && !self.engine.layers.leasing.is_guarded() || self.is_leaving()
+        (self.is_releasing() && !self.engine.layers.leasing.is_guarded()) || self.is_leaving()
     }
 
-    /// Notes that another member has a state machine. Unless this one has one too, it takes no voter's seat from now on.
-    /// Returns true if that is news.
+    /// Notes that another member has a state machine. Unless this one has one too, it then takes no voter's seat,
+    /// because a majority of the voters must be able to rebuild the state. Returns true if that is news.
     pub fn expect_state(&mut self, now: Now) -> bool {
         let is_news = self.engine.saved.handle_expected();
         if is_news {
@@ -72,11 +89,12 @@ impl Group {
         self.engine.layers.damping.delay(peer, now).is_some()
     }
 
-    /// Returns what holds a member back here: its own waits if it is this one, or else this leader's refusal.
+    /// Returns why a member does not take the lead from one of lower rank. For this member, that is the longest of its
+    /// own waits. For another, it is the reason why this member, as the leader, would not yield to it.
     #[doc(hidden)]
     pub fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
         if peer != self.me().id {
-            return self.engine.layers.delay_of(peer, now).filter(|_| self.believes_to_lead());
+            return if self.believes_to_lead() { self.engine.layers.delay_of(peer, now) } else { None };
         }
         let election = self.engine.members.election();
         let hold = election.hold_ends().unwrap_or(now);
@@ -90,18 +108,19 @@ impl Group {
         ])
     }
 
-    /// Returns this member's wait after it was slow or broken.
+    /// Returns how long this member still displaces no leader, because it was slow or broken.
     #[doc(hidden)]
     pub fn probation(&self, now: Instant) -> Option<Delay> {
         self.engine.layers.checkup.probation(now)
     }
 
-    /// Returns true if the confirmed lease has a stopping time, as that of a job has by default. It is the only sign of
-    /// work that a leader of version 0.1.1 gives.
+    /// Returns true if the confirmed lease includes a time for the leader's work to stop, as that of a job does by
+    /// default. It is the only sign of work that a leader of version 0.1.1 gives.
     pub fn lease_has_stopping_time(&self) -> bool {
         let Record::Noted(note) = self.engine.voting.lease() else { return false };
-        let timeout = self.leader().and_then(|leader| self.conditions().get(&leader.id)).map(|it| it.timeout);
-        timeout.is_some_and(|timeout| timeout.min(MAX_LEASE) < note.length)
+        let Some(condition) = self.leader().and_then(|leader| self.conditions().get(&leader.id)) else { return false };
+        // The note has only the sum of both times. The lease itself lasts for the leader's timeout, up to a limit.
+        condition.timeout.min(MAX_LEASE) < note.length
     }
 
     /// Returns the time that an answer may take: the timeout, or more over slow links.
@@ -118,7 +137,7 @@ impl Group {
     pub fn is_behind(&self, now: Instant) -> bool {
         let Engine { members, layers, saved, .. } = &self.engine;
         let follows = members.election().leader().is_some() && !self.believes_to_lead();
-        follows && layers.lag.is_behind(now) || saved.is_restoring()
+        (follows && layers.lag.is_behind(now)) || saved.is_restoring()
     }
 
     /// Checks that a rollout may go on to the next host. Without fixed voters a leader and a quorum are enough.
@@ -127,27 +146,38 @@ impl Group {
     ///
     /// The first reason why it may not.
     pub fn readiness(&self, now: Instant) -> Result<(), Unready> {
-        let (Engine { layers, saved, .. }, log) = (&self.engine, self.history().log());
+        let log = self.history().log();
         let is_seated = log.config().is_some_and(|(_, config)| config.voters.contains(&log.me()));
-        // A member without the state machine withholds its disk from the log, but may well be meant for a seat.
-        let is_stateless = saved.is_lacking() && self.engine.cx.timeline.has_disk() && !self.is_observer(log.me());
-        let is_spare = !is_seated && (log.disk_state().has_history || is_stateless);
-        let is_current = layers.lag.is_current(log, now) && log.config().is_some();
-        let require = |holds: bool, otherwise| if holds { Ok(()) } else { Err(otherwise) };
         require(self.machine_fault().is_none(), Unready::Stopped)?;
         require(!self.is_machine_blocked(), Unready::Blocked)?;
         require(!self.has_diverged(), Unready::Diverged)?;
+        // A voter whose disk may have lost writes does not count towards a quorum, so no other voter can be spared.
         require(!is_seated || log.doubt_of(log.me()).is_none(), Unready::InDoubt)?;
         require(self.leader().is_some(), Unready::NoLeader)?;
         require(self.has_quorum(), Unready::NoQuorum)?;
-        if self.charter().is_some() {
-            require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
-            require(!log.disk_state().has_failed, Unready::Disk)?;
-            require(is_current && !layers.checkup.has_overwhelmed_disk(), Unready::Behind)?;
-            require(!saved.is_restoring(), Unready::Restoring)?;
-            let unseated = if is_stateless { Unready::Stateless } else { Unready::Unseated };
-            require(!is_spare || layers.has_seen_all_voters || log.missing_voters().is_empty(), unseated)?;
+        if self.charter().is_none() {
+            return Ok(());
         }
-        Ok(())
+
+        // Fixed voters do not shrink when a host stops. The quorum will then depend on this member, which must
+        // therefore be staying, able to store entries, and up to date.
+        let Engine { layers, saved, .. } = &self.engine;
+        require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
+        require(!log.disk_state().has_failed, Unready::Disk)?;
+        let is_current = layers.lag.is_current(log, now) && log.config().is_some();
+        require(is_current && !layers.checkup.has_overwhelmed_disk(), Unready::Behind)?;
+        require(!saved.is_restoring(), Unready::Restoring)?;
+
+        // A member without the state machine withholds its disk from the log, but may well be meant for a seat.
+        let is_stateless = saved.is_lacking() && self.engine.cx.timeline.has_disk() && !self.is_observer(log.me());
+        let is_spare = !is_seated && (log.disk_state().has_history || is_stateless);
+        // If a voter has been missing ever since this spare came, the spare is probably its replacement. Until it has
+        // the seat, stopping the next host could cost the quorum.
+        let unseated = if is_stateless { Unready::Stateless } else { Unready::Unseated };
+        require(!is_spare || layers.has_seen_all_voters || log.missing_voters().is_empty(), unseated)
     }
+}
+
+fn require(holds: bool, otherwise: Unready) -> Result<(), Unready> {
+    if holds { Ok(()) } else { Err(otherwise) }
 }

@@ -1,8 +1,17 @@
-//! Linearizable reads without a clock or an entry, as with Raft's read index.
+//! Linearizable reads without a clock or a log entry, as with Raft's read index.
 //!
-//! A reader asks the leader for its confirmed index. The leader answers once majorities have granted a round that began
-//! after the request, which proves that no successor had confirmed anything by then. State that has reached this index
-//! includes every write that was acknowledged before the read. One request serves all reads that wait.
+//! Suppose that a client writes a key at host a, and reads it at host b as soon as the write is acknowledged. The read
+//! must see the write, although b may not have applied it yet. So the read waits for a *barrier*: an index in the log
+//! that covers every entry that was confirmed anywhere when the read began.
+//!
+//! 1. b sends the leader a numbered request. One request serves all the reads that began before it was sent.
+//! 2. The leader notes its confirmed index. It cannot answer yet, because it may have been replaced without knowing it.
+//! 3. The leader begins a *round*, one of the numbered heartbeats that renew its lease. A voter grants the round only
+//!    if it has promised no later leader. A majority of grants thus proves that no successor had confirmed anything
+//!    when the request arrived.
+//! 4. The leader answers with the index, and the read goes ahead once b's state has reached it.
+//!
+//! Every member has a [`Barriers`], which plays the reader's part and, while the member leads, the leader's part too.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,107 +22,167 @@ use overlay::PeerId;
 use crate::envelope::Envelope;
 use crate::group::context::Context;
 use crate::group::members::Members;
+use crate::lease::Leasing;
 use crate::message::Message;
 
-/// The time after the last read for which a member keeps asking.
+/// How long a member keeps asking after the last read began. Nobody tells this module that a reader has given up, so
+/// without a limit it would ask for as long as an outage lasts.
 const PERSISTENCE: Duration = Duration::from_secs(10);
 
+/// This member's requests for barriers, and the requests that it has to answer as the leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Barriers {
     /// The pause before a request without an answer is replaced by another.
     retry: Duration,
-    /// The number of the last request, with its receiver and its time while it has no answer.
-    sent: (u64, Option<(PeerId, Instant)>),
-    /// The number of the request that the last read needs, and the time of that read.
-    wanted: Option<(u64, Instant)>,
-    /// The number and the index of the latest answer.
+    /// The number of the last request that this member has sent.
+    last_number: u64,
+    /// That request, while it has no answer.
+    unanswered: Option<Sent>,
+    /// The latest read, while it waits. An answer that serves it serves all earlier reads too.
+    latest_read: Option<Read>,
+    /// The number of the latest request that has an answer, and the index in that answer.
     pub(crate) passed: Option<(u64, u64)>,
     /// The latest request of each member to this leader.
-    asked: BTreeMap<PeerId, Asked>,
+    received: BTreeMap<PeerId, Received>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Asked {
+struct Sent {
+    to: PeerId,
+    at: Instant,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Read {
+    /// The number of the first request whose answer serves this read.
+    needs: u64,
+    began: Instant,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Received {
     number: u64,
-    /// The ballot and the round that must be granted, and the index to answer with.
-    proof: Option<(Ballot<PeerId>, u64, u64)>,
+    /// `None` until this leader is able to choose an index.
+    answer: Option<Answer>,
+}
+
+/// The index with which the leader answers once a majority has granted `round` under `ballot`.
+#[derive(Clone, Copy, Debug)]
+struct Answer {
+    ballot: Ballot<PeerId>,
+    round: u64,
+    index: u64,
 }
 
 impl Barriers {
-    /// Numbers begin at random, so that an answer to an earlier run fits no request of this one.
+    /// Creates the state of a member that has just started. `seed` is a random number.
     pub(super) fn new(seed: u64, retry: Duration) -> Self {
-        Self { retry, sent: (seed >> 1, None), wanted: None, passed: None, asked: BTreeMap::new() }
+        // Numbers begin at random, so that a late answer from before a restart fits no request after it. The shift
+        // leaves room to count upwards.
+        let last_number = seed >> 1;
+        Self { retry, last_number, unanswered: None, latest_read: None, passed: None, received: BTreeMap::new() }
     }
 
-    /// Returns the number of the first request whose answer serves a read that begins now.
+    /// Begins a read, and returns the number of the first request whose answer serves it.
     pub(crate) fn request(&mut self, now: Instant) -> u64 {
-        self.wanted.insert((self.sent.0 + 1, now)).0
+        // A request that is already under way will not do. The leader may have chosen its index before the read began,
+        // and have confirmed more writes since.
+        let needs = self.last_number + 1;
+        self.latest_read = Some(Read { needs, began: now });
+        needs
     }
 
+    /// Takes a member's request to this leader. It replaces an earlier one, whose reads it serves as well.
     pub(super) fn handle_request(&mut self, from: PeerId, number: u64) {
-        self.asked.insert(from, Asked { number, proof: None });
+        self.received.insert(from, Received { number, answer: None });
     }
 
+    /// Takes a leader's answer to one of this member's requests.
     pub(super) fn handle_answer(&mut self, from: PeerId, number: u64, index: u64, log: &Log<PeerId>) {
-        if is_apart(from, log) {
-            // The request is repeated as soon as the two share a history.
-            self.sent.1.take_if(|_| number == self.sent.0);
-        } else {
+        if !may_be_in_other_history(from, log) {
             self.pass(number, index);
+        } else if number == self.last_number {
+            // The index is useless here. Forgetting the request repeats it as soon as the two share a history.
+            self.unanswered = None;
         }
     }
 
-    fn pass(&mut self, number: u64, index: u64) {
-        if number <= self.sent.0 && self.sent.0 - number < u64::from(u32::MAX) {
-            self.passed = self.passed.max(Some((number, index)));
-            self.sent.1.take_if(|_| number == self.sent.0);
-            self.wanted.take_if(|(wanted, _)| *wanted <= number);
-        }
-    }
-
-    /// Sends the requests and answers that are due. `rounds` are the leader's last and its last carried one. Returns
-    /// true if the leader should begin another round now.
-    pub(super) fn review(&mut self, rounds: Option<(u64, u64)>, members: &Members, cx: &mut Context) -> bool {
-        if self.wanted.is_none() && self.asked.is_empty() {
+    /// Sends the requests and answers that are due. Returns true if this leader should begin another round at once.
+    pub(super) fn review(&mut self, leasing: &Leasing, members: &Members, cx: &mut Context) -> bool {
+        if self.latest_read.is_none() && self.received.is_empty() {
             return false;
         }
-        self.answer(rounds, members, cx);
-        self.ask(members, cx);
-        let log = cx.timeline.history().log();
-        let Some(((last, carried), ballot)) = rounds.zip(log.established()) else { return false };
-        for asked in self.asked.values_mut().filter(|asked| asked.proof.is_none_or(|(of, ..)| of != ballot)) {
-            asked.proof = Some((ballot, last + 1, index_of(log)));
-        }
-        last == carried && self.asked.values().any(|asked| asked.proof.is_some_and(|(_, round, _)| last < round))
-    }
+        self.send_answers(leasing, members, cx);
+        self.send_request(members, cx);
 
-    fn ask(&mut self, members: &Members, cx: &mut Context) {
-        let now = cx.now.instant;
-        self.wanted.take_if(|(_, since)| *since + PERSISTENCE <= now);
-        let Some(leader) = members.election().leader().filter(|_| self.wanted.is_some()) else { return };
-        if is_apart(leader, cx.timeline.history().log()) {
-            return;
-        }
-        if self.sent.1.is_none_or(|(to, at)| to != leader || at + self.retry <= now) {
-            self.sent = (self.sent.0 + 1, Some((leader, now)));
-            if leader == members.me().id {
-                self.handle_request(leader, self.sent.0);
-            } else {
-                cx.outbox.send(leader, Message::Envelope(Envelope::Barrier(self.sent.0)));
+        // A new leader has no rounds here until it has confirmed all that its predecessors may have confirmed. Before
+        // that, its index could miss a write that they have acknowledged.
+        let log = cx.timeline.history().log();
+        let Some((last_round, granted_round)) = leasing.rounds(log) else { return false };
+        let Some(ballot) = log.established() else { return false };
+        for request in self.received.values_mut() {
+            // Rounds are counted anew under each ballot, so an answer from an earlier ballot has to be replaced.
+            if request.answer.is_none_or(|answer| answer.ballot != ballot) {
+                // The last round began before the request, so its grants may be older than a successor's election.
+                request.answer = Some(Answer { ballot, round: last_round + 1, index: barrier_index(log) });
             }
         }
+        // While a round is under way, requests gather for the next one, so that many reads need few rounds.
+        let needs_round = |request: &Received| request.answer.is_some_and(|answer| last_round < answer.round);
+        last_round == granted_round && self.received.values().any(needs_round)
     }
 
-    fn answer(&mut self, rounds: Option<(u64, u64)>, members: &Members, cx: &mut Context) {
-        self.asked.retain(|peer, _| members.election().is_leader() && members.is_reached(*peer));
+    /// Records the answer to one of this member's requests.
+    fn pass(&mut self, number: u64, index: u64) {
+        // Any other number is from before a restart, and its index may be older than the reads that wait here.
+        let is_from_this_run = number <= self.last_number && self.last_number - number < u64::from(u32::MAX);
+        if !is_from_this_run {
+            return;
+        }
+        // Answers may arrive out of order, and the one with the greatest number serves the most reads.
+        self.passed = self.passed.max(Some((number, index)));
+        if number == self.last_number {
+            self.unanswered = None;
+        }
+        self.latest_read.take_if(|read| read.needs <= number);
+    }
+
+    /// Asks the leader for a barrier if a read waits, unless a recent request to that leader is still under way.
+    fn send_request(&mut self, members: &Members, cx: &mut Context) {
+        let now = cx.now.instant;
+        self.latest_read.take_if(|read| read.began + PERSISTENCE <= now);
+        let Some(leader) = members.election().leader() else { return };
+        let is_under_way = self.unanswered.is_some_and(|sent| sent.to == leader && now < sent.at + self.retry);
+        if self.latest_read.is_none() || is_under_way || may_be_in_other_history(leader, cx.timeline.history().log()) {
+            return;
+        }
+        self.last_number += 1;
+        self.unanswered = Some(Sent { to: leader, at: now });
+        if leader == members.me().id {
+            // A leader needs the proof for its own reads too, since it may have been replaced.
+            self.handle_request(leader, self.last_number);
+        } else {
+            cx.outbox.send(leader, Message::Envelope(Envelope::Barrier(self.last_number)));
+        }
+    }
+
+    /// Answers the requests whose round a majority has granted.
+    fn send_answers(&mut self, leasing: &Leasing, members: &Members, cx: &mut Context) {
+        // Dropping a request is safe, because its sender asks again.
+        self.received.retain(|peer, _| members.election().is_leader() && members.is_reached(*peer));
         let log = cx.timeline.history().log();
-        let proved = |(peer, asked): (&PeerId, &Asked)| {
-            let ((ballot, round, index), (_, carried)) = asked.proof.zip(rounds)?;
-            let is_proved = log.established() == Some(ballot) && round <= carried && index <= log.decided();
-            is_proved.then_some((*peer, asked.number, index))
-        };
-        for (peer, number, index) in self.asked.iter().filter_map(proved).collect::<Vec<_>>() {
-            self.asked.remove(&peer);
+        let Some((_, granted_round)) = leasing.rounds(log) else { return };
+        let mut proved = Vec::new();
+        for (peer, request) in &self.received {
+            let Some(answer) = request.answer else { continue };
+            let is_granted = log.established() == Some(answer.ballot) && answer.round <= granted_round;
+            // `barrier_index` may have chosen entries that were not confirmed yet, and so might never be.
+            if is_granted && answer.index <= log.decided() {
+                proved.push((*peer, request.number, answer.index));
+            }
+        }
+        for (peer, number, index) in proved {
+            self.received.remove(&peer);
             if peer == members.me().id {
                 self.pass(number, index);
             } else {
@@ -123,13 +192,19 @@ impl Barriers {
     }
 }
 
-/// Returns true if a service's leader may be in another history, where its indexes stand for other entries.
-fn is_apart(leader: PeerId, log: &Log<PeerId>) -> bool {
+/// Returns true if the leader of a group with fixed voters may have another history, as after a forced takeover.
+///
+/// Its indexes then stand for other entries. This member's log may have reached such an index long ago, and the read
+/// would see state that the group has abandoned. A leader that has not reported its history yet counts too, because
+/// its answer is urgent and can overtake that report.
+fn may_be_in_other_history(leader: PeerId, log: &Log<PeerId>) -> bool {
     log.fixed_voters().is_some() && log.regime().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
 }
 
-/// Returns an index beyond which nobody knows an entry to be confirmed. A sole voter may know before its leader does.
-fn index_of(log: &Log<PeerId>) -> u64 {
+/// Returns an index beyond which nobody knows an entry to be confirmed.
+fn barrier_index(log: &Log<PeerId>) -> u64 {
+    // The leader is usually the first to know. But if another member is the only voter, that one is a quorum by itself,
+    // and may know sooner. Then every entry that the leader has proposed must be covered.
     let knows_first = log.config().is_some_and(|(_, config)| config.voters.len() > 1 || config.voters == [log.me()]);
     if knows_first { log.decided() } else { log.accepted_len() }
 }

@@ -1,6 +1,16 @@
-//! Carries the [doubts](history::Log::handle_doubt) of voters, and a leader's inquiries into them.
+//! Carries the messages by which a voter recovers whose disk may have lost writes.
 //!
-//! Members repeat these while they know of any doubt, and a healthy group sends nothing.
+//! Suppose that voters a and b confirm an entry while c is down, and b's virtual machine is then reverted to a
+//! snapshot. Together with c, b would be a majority that has never heard of the entry. So in a group with fixed voters,
+//! a voter that may have forgotten is *in doubt*, and does not vote until these steps are complete:
+//!
+//! 1. b announces its doubt, with a fresh number.
+//! 2. The leader takes a new ballot (a Paxos proposal number), and names it in an *inquiry* that repeats b's number.
+//! 3. b promises that ballot, and its doubt ends once it has stored that leader's log.
+//!
+//! The [log](history::Log::handle_doubt) takes all these decisions. This module only keeps each peer informed, with a
+//! [`DoubtReport`] of three parts: the sender's doubt, the receiver's doubt as the sender knows it, and any inquiry.
+//! Reports can be lost, so members repeat them while they know of any doubt. A healthy group sends nothing.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,13 +25,15 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
 
-/// The time after which an unchanged report is repeated.
+/// The time after which an unchanged report is repeated, in case it was lost.
 const INTERVAL: Duration = Duration::from_secs(1);
 
+/// What this member has told its peers about doubts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Doubts {
     /// The last report to each peer, unless it was empty.
     sent: BTreeMap<PeerId, Sent>,
+    /// The leader, if this member is in doubt and that leader is too old to make inquiries. It is kept to warn once.
     older_leader: Option<PeerId>,
 }
 
@@ -32,6 +44,7 @@ struct Sent {
 }
 
 impl Doubts {
+    /// Passes a peer's report to the log, and corrects the peer if it wrongly takes this member to be in doubt.
     pub(super) fn handle_report(&mut self, from: PeerId, theirs: DoubtReport, cx: &mut Context) {
         let history = cx.timeline.history_mut();
         if history.log().fixed_voters().is_none() {
@@ -42,27 +55,34 @@ impl Doubts {
         }
         history.handle_doubt(from, theirs.own, cx.now.instant);
         let report = report_to(from, history.log());
-        // The news that this member's doubt has ended may have been lost.
+        // The empty report that ends a doubt is sent only once. If that was lost, the peer would doubt this member for
+        // ever.
         if theirs.yours.is_some() && report.own.is_none() {
             self.send(from, report, cx);
         }
     }
 
+    /// Forgets what a peer was told, so that it is told again as soon as it returns.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.sent.remove(&peer);
     }
 
+    /// Sends each reachable peer its report, if that has changed or is due to be repeated.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         let log = cx.timeline.history_mut().log_mut();
         if self.sent.is_empty() && log.doubted().next().is_none() {
             return;
         }
-        let leader = members.election().leader().filter(|_| log.doubt_of(log.me()).is_some());
-        let older = leader.filter(|leader| versions.is_known_to_lack(*leader, DOUBTS));
-        if std::mem::replace(&mut self.older_leader, older) != older && older.is_some() {
+        // A leader of an older version never makes an inquiry, so a voter that waited for one could never recover.
+        let is_in_doubt = log.doubt_of(log.me()).is_some();
+        let is_too_old = |leader: &PeerId| versions.is_known_to_lack(*leader, DOUBTS);
+        let older = if is_in_doubt { members.election().leader().filter(is_too_old) } else { None };
+        if older.is_some() && older != self.older_leader {
             warn!("the leader's version cannot vouch for this data directory, so this member votes without that check");
         }
+        self.older_leader = older;
         log.set_older_leader(older);
+
         for peer in members.peers().reachable() {
             let report = report_to(peer, cx.timeline.history().log());
             let is_due = match self.sent.get(&peer) {
@@ -85,6 +105,7 @@ impl Doubts {
     }
 }
 
+/// Returns what a peer should know at the moment. The report is empty if neither of the two is in doubt.
 fn report_to(peer: PeerId, log: &Log<PeerId>) -> DoubtReport {
     DoubtReport { own: log.doubt_of(log.me()), yours: log.doubt_of(peer), inquiry: log.inquiry(peer) }
 }

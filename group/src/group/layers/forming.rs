@@ -1,29 +1,38 @@
-//! Whether the mesh of a large group is still forming.
+//! Tells whether a large group is still *forming*: its members are still making their links to each other.
 //!
-//! Members that start together on a shared machine keep it busy with handshakes. The leader's heartbeats are then late,
-//! and a successor's would be too, so an election would only add to the load.
+//! Suppose that sixty members start together on one machine. Each makes a link to every other, and the handshakes keep
+//! the machine busy. The leader's heartbeats are then late, and a successor's would be too, so an election would only
+//! add to the load. While the group is forming, the caller therefore lets the election tolerate a much longer silence.
 
 use std::time::{Duration, Instant};
 
 use overlay::FANOUT;
 
-/// How long the load may last after this member's last new link. Others finish later.
+/// How long the load may last after this member's last new link, because other members finish later. It is stretched in
+/// proportion to the size of the group.
 const AFTERMATH: Duration = Duration::from_secs(2);
 
+/// How the number of this member's links has developed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Forming {
+    /// The number of links at the last review.
     links: usize,
+    /// The time at which the group counts as formed, unless another link comes.
     until: Option<Instant>,
 }
 
 impl Forming {
-    /// Takes the numbers of own links and of members. Returns true from when many links are missing or have come at once,
-    /// until none has come for a while.
+    /// Takes the number of this member's links and the size of the group. Returns true from when a link is added while
+    /// many are missing, until none has been added for a while.
     pub(crate) fn review(&mut self, links: usize, members: usize, now: Instant) -> bool {
-        // A newcomer's first link dates from before it knew the members.
+        // A newcomer makes its first link before it knows any members. This way, that link counts as new once it does.
         let links = links.min(members);
-        let is_forming = Some(now) < self.until || self.links + FANOUT + 1 < members;
-        if is_forming && self.links < links {
+        let was_forming = self.until.is_some_and(|until| now < until);
+        // A full mesh has `members - 1` links here. Up to `FANOUT` missing ones are no load worth waiting for.
+        let many_were_missing = self.links + FANOUT + 1 < members;
+        // Missing links alone are not enough. A partition also takes many away, and must not slow down the election.
+        let has_new_link = self.links < links;
+        if has_new_link && (was_forming || many_were_missing) {
             self.until = Some(now + overlay::stretch(AFTERMATH, members));
         }
         self.links = links;

@@ -1,5 +1,17 @@
-//! The one way in which a leader gives up the lead: it ends its lease, confirms the release, lets running requests finish,
-//! and only then hands over.
+//! The orderly way in which a leader gives up the lead.
+//!
+//! Suppose that host a leads and runs the group's job, and Ana types `step-down b`. If a yielded at once, b would have
+//! to wait for a's *lease*, its time-limited permission to work, to expire. And b would run once more any request of a
+//! program that a had not answered yet. So a *handover* stays pending while three things happen:
+//!
+//! 1. a gives up its lease, and waits until the application has dropped its *guards*, which show that work is running.
+//! 2. a notes the release in the log, and waits until that is confirmed. From this note, b knows that it need not wait.
+//! 3. Meanwhile, the running requests finish.
+//!
+//! Only then does a tell the election to yield to b, its *heir*. Each wait has a limit. Ending one early never lets two
+//! members hold the lease, because an heir that finds no release waits for the whole lease.
+//!
+//! Since Ana has named b, a also *appoints* it. Otherwise any member of higher rank would take the lead from b at once.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -20,23 +32,26 @@ const REQUEST_GRACE: Duration = Duration::from_secs(1);
 /// The reasons for a handover.
 #[derive(Clone, Debug)]
 pub(crate) enum Cause {
-    /// A member of higher rank has sent this request.
+    /// A member of higher rank has sent this request to yield, which the election has not seen yet.
     Outranked(PeerId, election::Message<PeerId>),
-    /// The application steps down in favour of a member. True if it chose that one itself.
+    /// The application steps down in favour of a member, and this one will not ask for the lead back. The flag is true
+    /// if the application has named that heir, which is then appointed.
     StepDown(PeerId, bool),
-    /// Another member can do the work, and this one cannot. Unlike a step down, this gives up no claim by rank.
+    /// Another member can do the work, and this one cannot. This one may later take the lead back by its rank.
     Deferred(PeerId),
+    /// This member leaves the group.
     Leave,
 }
 
 impl Cause {
-    /// Gives up the lead. The lease must have been released.
+    /// Gives up the lead. Call it only with a cause that [`Handover::poll`] has returned.
     pub(crate) fn hand_over(self, membership: &mut Membership, members: &mut Members, cx: &mut Context) {
         self.log(members);
         match self {
             Self::Outranked(from, request) => members.election_mut().handle_message(from, request, cx.now.instant),
-            Self::StepDown(heir, is_chosen) => {
-                if is_chosen {
+            Self::StepDown(heir, is_named) => {
+                // The appointment goes first, because the heir accepts it only from the member that it sees as leader.
+                if is_named {
                     cx.outbox.send(heir, Message::Envelope(Envelope::Appointment));
                 }
                 members.election_mut().step_down(heir, cx.now.instant);
@@ -57,20 +72,47 @@ impl Cause {
     }
 }
 
+/// How far the release of the lease has come.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Release {
+    /// The application still has guards, so its work may be running.
+    Guarded,
+    /// The release, or another entry that the heir needs, is not confirmed yet.
+    Unconfirmed,
+    /// There is nothing to wait for.
+    Done,
+}
+
+/// This member's pending handover, and its appointment by an earlier leader.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Handover {
-    /// The handover that waits for the release of the lease, and the end of the wait for its confirmation.
-    pending: Option<(Cause, Instant)>,
-    /// The leader that appointed this member, and the members who may not take the lead from it by their rank.
-    appointed: Option<(PeerId, BTreeSet<PeerId>)>,
-    /// How long the application's work may take to stop.
+    pending: Option<Pending>,
+    appointment: Option<Appointment>,
+    /// The *stopping time*: how long the application's work may take to stop.
     stopping: Duration,
     has_running_requests: bool,
     /// The end of the pending handover's wait for running requests. `None` once that wait is over.
     requests_until: Option<Instant>,
 }
 
+#[derive(Clone, Debug)]
+struct Pending {
+    cause: Cause,
+    /// The end of the wait for the confirmation of the release.
+    confirm_by: Instant,
+}
+
+/// A person's choice of this member as the leader.
+#[derive(Clone, Debug)]
+struct Appointment {
+    /// The appointment lasts while this member leads: first the one that sent it, and then the appointed one.
+    leader: PeerId,
+    /// The members that were present at the time. They may not take the lead by their rank.
+    passed_over: BTreeSet<PeerId>,
+}
+
 impl Handover {
+    /// Sets how long the application's work may take to stop.
     pub(crate) fn allow_for_stopping(&mut self, stopping: Duration) {
         self.stopping = stopping;
     }
@@ -80,78 +122,91 @@ impl Handover {
         self.has_running_requests = are_running;
     }
 
-    /// Begins a handover. Only a person's wish replaces another cause, and nothing replaces a departure.
-    pub(crate) fn begin(&mut self, cause: Cause, until: Instant, now: Instant) {
+    /// Begins a handover, or changes the cause of the pending one.
+    pub(super) fn begin(&mut self, cause: Cause, confirm_by: Instant, now: Instant) {
         if self.pending.is_none() {
             self.requests_until = Some(now + self.stopping.max(REQUEST_GRACE));
         }
-        match (&self.pending, &cause) {
-            (Some((Cause::Leave, _)), _) | (Some(_), Cause::Outranked(..) | Cause::Deferred(_)) => {}
-            _ => self.pending = Some((cause, until)),
+        // A person's wish overrides an automatic cause, but not the reverse. Nothing replaces a departure, or the
+        // member would stay.
+        let is_automatic = matches!(cause, Cause::Outranked(..) | Cause::Deferred(_));
+        if !self.is_pending() || (!is_automatic && !self.is_leaving()) {
+            self.pending = Some(Pending { cause, confirm_by });
         }
     }
 
+    /// Takes the news that a person has chosen this member to lead next.
+    pub(super) fn handle_appointment(&mut self, from: PeerId, members: &Members) {
+        if members.election().leader() == Some(from) {
+            self.appointment = Some(Appointment { leader: from, passed_over: members.partners().clone() });
+        }
+    }
+
+    /// Calls off a handover to a peer that has gone. If that peer returns, it does not count as passed over.
+    pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
+        self.pending.take_if(|pending| match pending.cause {
+            Cause::Outranked(heir, _) | Cause::StepDown(heir, _) | Cause::Deferred(heir) => heir == peer,
+            Cause::Leave => false,
+        });
+        if let Some(appointment) = &mut self.appointment {
+            appointment.passed_over.remove(&peer);
+        }
+    }
+
+    /// Ends the appointment if the lead has gone anywhere but from the appointing leader to this member.
+    pub(super) fn review_appointment(&mut self, members: &Members) {
+        let Some(appointment) = &mut self.appointment else { return };
+        let leader = members.election().leader();
+        if leader == Some(members.me().id) {
+            appointment.leader = members.me().id;
+        } else if leader != Some(appointment.leader) {
+            self.appointment = None;
+        }
+    }
+
+    /// Returns the cause once the handover may go ahead. `patience` is how long the release may take to be confirmed.
+    pub(super) fn poll(&mut self, release: Release, patience: Duration, now: Instant) -> Option<Cause> {
+        let is_grace_over = self.requests_until.is_some_and(|until| until <= now);
+        if is_grace_over || !self.has_running_requests || self.pending.is_none() {
+            self.requests_until = None;
+        }
+
+        let pending = self.pending.as_mut()?;
+        if release == Release::Guarded {
+            // The release is not even noted until the guards are gone, so its time must not run out meanwhile. This
+            // wait needs no limit here, because guards expire at the end of the stopping time.
+            pending.confirm_by = now + patience;
+            return None;
+        }
+        let awaits_confirmation = release == Release::Unconfirmed && now < pending.confirm_by;
+        if awaits_confirmation || self.requests_until.is_some() {
+            return None;
+        }
+        self.pending.take().map(|pending| pending.cause)
+    }
+
+    /// Returns the end of the wait for running requests.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.requests_until
+    }
+
+    /// Returns true if a handover has begun, and still waits.
     pub(crate) fn is_pending(&self) -> bool {
         self.pending.is_some()
     }
 
+    /// Returns true if the pending handover is that of a member which leaves the group.
     pub(crate) fn is_leaving(&self) -> bool {
-        matches!(self.pending, Some((Cause::Leave, _)))
+        matches!(self.pending, Some(Pending { cause: Cause::Leave, .. }))
     }
 
     /// Returns true if a person has chosen this member, which leads or is about to.
     pub(crate) fn is_appointed(&self) -> bool {
-        self.appointed.is_some()
-    }
-
-    pub(super) fn handle_appointment(&mut self, from: PeerId, members: &Members) {
-        if members.election().leader() == Some(from) {
-            self.appointed = Some((from, members.partners().clone()));
-        }
-    }
-
-    pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
-        self.pending.take_if(|(cause, _)| match cause {
-            Cause::Outranked(to, _) | Cause::StepDown(to, _) | Cause::Deferred(to) => *to == peer,
-            Cause::Leave => false,
-        });
-        self.appointed.iter_mut().for_each(|(_, passed_over)| _ = passed_over.remove(&peer));
+        self.appointment.is_some()
     }
 
     /// Returns true if a peer was present when a person chose this member to lead instead.
     pub(super) fn was_passed_over(&self, peer: PeerId) -> bool {
-        self.appointed.as_ref().is_some_and(|(_, passed_over)| passed_over.contains(&peer))
-    }
-
-    /// Returns the cause once the handover may go ahead. It waits for guards until they expire, and then for as long as
-    /// `patience` for the confirmation of the release. Meanwhile it waits for running requests.
-    pub(super) fn poll(
-        &mut self,
-        (is_guarded, is_noting): (bool, bool),
-        patience: Duration,
-        members: &Members,
-        now: Instant,
-    ) -> Option<Cause> {
-        let (leader, me) = (members.election().leader(), members.me().id);
-        if let Some((by, _)) = self.appointed.as_mut().filter(|_| leader == Some(me)) {
-            *by = me;
-        }
-        self.appointed.take_if(|(by, _)| leader != Some(*by));
-        let is_late = self.requests_until.is_some_and(|until| until <= now);
-        if is_late || !self.has_running_requests || self.pending.is_none() {
-            self.requests_until = None;
-        }
-        if let Some((_, until)) = self.pending.as_mut().filter(|_| is_guarded) {
-            *until = now + patience;
-            return None;
-        }
-        if self.requests_until.is_some() {
-            return None;
-        }
-        self.pending.take_if(|(_, until)| !is_noting || *until <= now).map(|(cause, _)| cause)
-    }
-
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.requests_until
+        self.appointment.as_ref().is_some_and(|appointment| appointment.passed_over.contains(&peer))
     }
 }

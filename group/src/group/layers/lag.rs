@@ -1,7 +1,17 @@
-//! How far this member is behind its leader.
+//! Measures how far this member is behind its leader.
 //!
-//! A busy follower is always a little behind, so lag is measured in time: how long ago the oldest entry that this member
-//! lacks was decided. The leader's urgent messages show that best, because its log's heartbeats queue behind the backlog.
+//! A member that is behind should not report itself ready, nor be given work. But a busy follower always lacks some
+//! entries, so their number says little. *Lag* is therefore a time: how long this member has known of the oldest
+//! confirmed entry that it lacks.
+//!
+//! Suppose that the leader shows a confirmed length of 100 at second 0, and one of 200 at second 1. Host b keeps each
+//! as a *mark*, until its own log has reached it. If b has 150 entries at second 4, its lag is 3 seconds.
+//!
+//! The lengths come mainly from the leader's urgent messages, such as the renewals of its lease. The log's own
+//! heartbeats queue behind the very entries that b is waiting for, and so would hide the lag.
+//!
+//! A member without marks may be up to date, or may just have heard nothing. So after a start, a pause or a loss of the
+//! quorum, it is *out of touch* until it reaches a mark.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -9,26 +19,28 @@ use std::time::{Duration, Instant};
 use history::{Ballot, Log};
 use overlay::PeerId;
 
-/// The greatest lag of a member that is ready, unless the timeout is longer.
+/// The lag from which a member is not ready, so that a rollout does not stop the next host yet. A longer timeout
+/// replaces it.
 const READY_LAG: Duration = Duration::from_secs(2);
 
-/// The lag from which a member is slow and gets no work, unless the timeout is longer.
+/// The lag from which a member is slow and gets no work. A longer timeout replaces it.
 const MAX_LAG: Duration = Duration::from_secs(5);
 
-/// The least time between two marks.
+/// The least time between two marks. Lengths that come sooner share a mark, so that a busy leader causes few.
 const RESOLUTION: Duration = Duration::from_millis(200);
 
-/// The most marks. Beyond that every other one goes, which overstates the lag a little.
+/// The most marks, which bounds the memory. At this number they are merged in pairs, so it must be even.
 const MAX_MARKS: usize = 64;
 
+/// What this member knows about the length of its leader's confirmed log.
 #[derive(Clone, Debug)]
 pub(crate) struct Lag {
+    /// The group's configured timeout. A lag below it never counts.
     timeout: Duration,
     /// The decided lengths that this member has not reached, the least first.
     marks: VecDeque<Mark>,
-    /// The leader's ballot, and when it last showed its length.
-    heard: Option<(Ballot<PeerId>, Instant)>,
-    /// True once this member has reached a length of the leader's, until it is out of touch.
+    heard: Option<Heard>,
+    /// True from when this member reaches a mark until it loses touch.
     is_in_touch: bool,
     has_ever_caught_up: bool,
 }
@@ -39,6 +51,13 @@ struct Mark {
     shown: Instant,
 }
 
+/// The last time that a leader showed its length, and the ballot under which it led.
+#[derive(Clone, Copy, Debug)]
+struct Heard {
+    ballot: Ballot<PeerId>,
+    at: Instant,
+}
+
 impl Lag {
     pub(super) fn new(timeout: Duration) -> Self {
         Self { timeout, marks: VecDeque::new(), heard: None, is_in_touch: false, has_ever_caught_up: false }
@@ -46,25 +65,31 @@ impl Lag {
 
     /// Takes the decided length that the leader has shown.
     pub(super) fn handle_length(&mut self, ballot: Ballot<PeerId>, length: u64, now: Instant) {
-        if self.heard.replace((ballot, now)).is_some_and(|(before, _)| before != ballot) {
-            // Another leader may have another history, with a shorter log.
-            self.marks.iter_mut().for_each(|mark| mark.length = mark.length.min(length));
+        if self.heard.is_some_and(|heard| heard.ballot != ballot) {
+            // Another leader may have another history, with a shorter log. Marks beyond its end might never be reached.
+            for mark in &mut self.marks {
+                mark.length = mark.length.min(length);
+            }
         }
+        self.heard = Some(Heard { ballot, at: now });
         if self.marks.len() == MAX_MARKS {
+            // The greater length gets the earlier time. That overstates the lag a little, but never hides any.
             let pairs = self.marks.make_contiguous().chunks_exact(2);
             self.marks = pairs.map(|pair| Mark { length: pair[1].length, shown: pair[0].shown }).collect();
         }
         match self.marks.back_mut() {
+            // A length that is shown again keeps its first time, or the lag would never grow.
             Some(last) if length <= last.length => {}
             Some(last) if now < last.shown + RESOLUTION => last.length = length,
             _ => self.marks.push_back(Mark { length, shown: now }),
         }
     }
 
-    /// Takes a length that comes without a ballot. It is the only urgent news for a member that does not vote.
+    /// Takes a decided length that comes without a ballot, if it is from the leader that was heard last. A member that
+    /// does not vote gets no renewals of the lease, so this is its only urgent news.
     pub(super) fn handle_progress(&mut self, from: PeerId, length: u64, now: Instant) {
-        if let Some((ballot, _)) = self.heard.filter(|(ballot, _)| ballot.peer == from) {
-            self.handle_length(ballot, length, now);
+        if let Some(heard) = self.heard.filter(|heard| heard.ballot.peer == from) {
+            self.handle_length(heard.ballot, length, now);
         }
     }
 
@@ -73,11 +98,14 @@ impl Lag {
         self.is_in_touch = false;
     }
 
+    /// Drops the marks that this member's log has reached.
     pub(super) fn review(&mut self, log: &Log<PeerId>, now: Instant) {
+        // A leader shows its length to itself, and so is in touch and has no lag.
         if let Some(ballot) = log.established() {
             self.handle_length(ballot, log.decided(), now);
         }
-        // The news that an accepted entry is decided may wait in the leader's queue, which is not this member's lag.
+        // A voter may have accepted an entry, while the news that it is decided still waits in the leader's queue. That
+        // is not this member's lag, so entries that it has accepted from this leader count too.
         let accepted = if self.is_in_touch && self.follows(log) { log.accepted_len() } else { 0 };
         let held = log.decided().max(accepted);
         while self.marks.front().is_some_and(|mark| mark.length <= held) {
@@ -87,19 +115,20 @@ impl Lag {
         }
     }
 
-    /// Returns true if this member has never caught up in this run, or is far behind.
+    /// Returns true if this member has never caught up since its start, or is far behind.
     pub(crate) fn is_behind(&self, now: Instant) -> bool {
         !self.has_ever_caught_up || self.exceeding(MAX_LAG, now).is_some()
     }
 
-    /// Returns true if this member is known to keep up, and as a voter to have accepted the leader's log.
+    /// Returns true if this member is known to keep up. A voter must also have accepted the leader's log, because until
+    /// then it cannot help to confirm entries.
     pub(crate) fn is_current(&self, log: &Log<PeerId>, now: Instant) -> bool {
         let is_synced = self.follows(log) || !log.voters().contains(&log.me());
         is_synced && self.is_in_touch && self.exceeding(READY_LAG, now).is_none()
     }
 
-    /// Returns true if this member lacks more of its leader's entries than those that are merely on their way: it has not
-    /// caught up since it was out of touch, or it has fallen behind.
+    /// Returns true if this member lacks more of its leader's entries than those that are merely on their way: it has
+    /// not caught up since it was out of touch, or it has fallen behind.
     pub(crate) fn has_backlog(&self, log: &Log<PeerId>, now: Instant) -> bool {
         if self.marks.is_empty() || !self.is_comparable(log, now) {
             return false;
@@ -113,20 +142,25 @@ impl Lag {
     }
 
     /// Returns the lag, if this member is known to be far behind.
-    pub(super) fn far(&self, log: &Log<PeerId>, now: Instant) -> Option<Duration> {
-        self.exceeding(MAX_LAG, now).filter(|_| self.is_comparable(log, now))
+    pub(super) fn far_behind_by(&self, log: &Log<PeerId>, now: Instant) -> Option<Duration> {
+        if self.is_comparable(log, now) { self.exceeding(MAX_LAG, now) } else { None }
     }
 
-    /// Returns false if the lengths are of another history, or of a leader that has gone. They may never be reached.
+    /// Returns false if the marks are from a leader that has gone silent, or that has another history. This member may
+    /// never reach them, however fast it is.
     fn is_comparable(&self, log: &Log<PeerId>, now: Instant) -> bool {
-        self.heard.is_some_and(|(ballot, at)| now < at + MAX_LAG.max(self.timeout) && !log.is_elsewhere(ballot.peer))
+        let Some(Heard { ballot, at }) = self.heard else { return false };
+        now < at + MAX_LAG.max(self.timeout) && !log.is_elsewhere(ballot.peer)
     }
 
+    /// Returns the lag if it has reached both `limit` and the timeout.
     fn exceeding(&self, limit: Duration, now: Instant) -> Option<Duration> {
-        Some(now - self.marks.front()?.shown).filter(|lag| *lag >= limit.max(self.timeout))
+        let lag = now - self.marks.front()?.shown;
+        if lag >= limit.max(self.timeout) { Some(lag) } else { None }
     }
 
+    /// Returns true if this member has accepted the log of the leader that it heard last.
     fn follows(&self, log: &Log<PeerId>) -> bool {
-        self.heard.is_some_and(|(ballot, _)| log.accepted() == Some(ballot))
+        self.heard.is_some_and(|heard| log.accepted() == Some(heard.ballot))
     }
 }

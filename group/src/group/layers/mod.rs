@@ -1,4 +1,26 @@
-//! The features that rest on the envelope between members. Each is a state machine above the roster and the history.
+//! The protocols that a member runs on top of the election and the log, and the wiring between them.
+//!
+//! The election picks a leader by rank, and the log confirms entries. That alone would let host a lead although its
+//! disk hangs, or start a job that the former leader b is still running. Each *layer* solves one such problem. The
+//! layers of different members talk in *envelopes*: the messages that were added after the base protocol was frozen,
+//! and which an older member simply drops.
+//!
+//! | layer | what it does |
+//! | --- | --- |
+//! | [`versions`] | learns which envelopes each peer understands |
+//! | [`survey`] | exchanges addresses, network symptoms and tags |
+//! | [`recovery`] | brings back chat messages and votes from the members' disks |
+//! | [`doubts`] | spreads the news that a voter's disk may have lost writes |
+//! | [`suspension`] | stops the work of a member that another voter refuses as removed |
+//! | [`pre_vote`] | keeps a leader that is cut off from raising a *ballot*, the Paxos proposal number |
+//! | [`Leasing`] | keeps the *lease*, the leader's time-limited permission to work, which a majority must renew |
+//! | [`barriers`] | makes reads linearizable |
+//! | [`handover`] | gives up the lead only after the work has stopped |
+//! | [`damping`], [`forming`] | avoid changes of leader during a crash loop, and while a large group starts |
+//! | [`checkup`] | judges whether this member is fit to lead, with [`lag`], [`integrity`] and [`reports`] |
+//!
+//! [`Layers`] passes each input to the layers that it concerns, and carries out what the lease asks of the log. A group
+//! has *fixed voters* if it was founded with `--voters`, and some rules apply only then.
 
 mod barriers;
 mod checkup;
@@ -27,7 +49,7 @@ use self::damping::Damping;
 use self::doubts::Doubts;
 use self::forming::Forming;
 pub(super) use self::handover::Cause;
-use self::handover::Handover;
+use self::handover::{Handover, Release};
 use self::lag::Lag;
 use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
@@ -43,10 +65,11 @@ use crate::delay::Delay;
 use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
 use crate::extension::Extension;
 use crate::fitness::Fitness;
-use crate::lease::{self, Action, Leasing, Record, Wish};
+use crate::lease::{self, Action, Leasing, Record, Renewal, Wish};
 use crate::message::Message;
 use crate::service::Tags;
 
+/// The state of all layers of one member.
 #[derive(Clone, Debug)]
 pub(super) struct Layers {
     pub(super) versions: Versions,
@@ -62,11 +85,13 @@ pub(super) struct Layers {
     pub(super) checkup: Checkup,
     forming: Forming,
     doubts: Doubts,
-    /// True once this member was current while every seat was filled. It is no missing voter's replacement then.
+    /// True once this member has been up to date while no fixed voter was missing. It cannot have been started to
+    /// replace a missing voter then, so it is ready without becoming one.
     pub(super) has_seen_all_voters: bool,
-    /// How far the application wants this member to lead, and what the election was last told.
+    /// How far the application wants this member to lead.
     pub(super) willingness: Willingness,
-    told: Willingness,
+    /// The willingness that the election was last told.
+    told_willingness: Willingness,
     /// True while this member may lead the log, but must not do a leader's work.
     pub(super) withholds_lease: bool,
     /// True while a higher layer has something to log before this member hands over.
@@ -78,27 +103,27 @@ pub(super) struct Layers {
 }
 
 impl Layers {
-    pub(super) fn new(&Settings { ref me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags, now: Instant) -> Self {
-        let (versions, recovery, mut survey, pre_vote, damping, handover): (_, _, Survey, _, _, _) = Default::default();
-        let (leasing, barriers) = (Leasing::new(me.id, heartbeat, timeout), Barriers::new(seed, timeout));
-        survey.handle_tags(me.id, tags);
+    pub(super) fn new(settings: &Settings, tags: Tags, now: Instant) -> Self {
+        let timeout = settings.timeout;
+        let mut survey = Survey::default();
+        survey.handle_tags(settings.me.id, tags);
         Self {
-            versions,
-            recovery,
-            leasing,
+            versions: Versions::default(),
+            recovery: Recovery::default(),
+            leasing: Leasing::new(settings.me.id, settings.heartbeat, timeout),
             survey,
-            pre_vote,
+            pre_vote: PreVote::default(),
             suspension: Suspension::new(timeout, now),
-            damping,
-            handover,
-            barriers,
+            damping: Damping::default(),
+            handover: Handover::default(),
+            barriers: Barriers::new(settings.seed, timeout),
             lag: Lag::new(timeout),
             checkup: Checkup::new(timeout, now),
             forming: Forming::default(),
             doubts: Doubts::default(),
             has_seen_all_voters: false,
             willingness: Willingness::default(),
-            told: Willingness::default(),
+            told_willingness: Willingness::default(),
             withholds_lease: false,
             delays_handover: false,
             patience: timeout,
@@ -106,11 +131,12 @@ impl Layers {
         }
     }
 
-    /// Sends the hello, and what follows it.
+    /// Sends a peer the hello with this member's version, and then all that the layers tell a new contact.
     pub(super) fn greet(&self, peer: PeerId, members: &Members, cx: &mut Context) {
         self.versions.greet(peer, &mut cx.outbox);
         self.recovery.greet(peer, members, cx);
         self.survey.greet(peer, members, cx);
+        // The crates above this one have envelopes too, and greet a peer once it is known to understand them.
         if self.versions.supports(peer, EXTENSIONS) {
             cx.outbox.extend(Extension::Contact(peer));
         }
@@ -135,12 +161,13 @@ impl Layers {
         self.doubts.handle_unreachable(peer);
     }
 
-    /// Notes that this process was paused until now.
+    /// Notes that this process was paused until this moment. The group may have gone on, and the disk is not to blame.
     pub(super) fn handle_resumed(&mut self, now: Instant) {
         self.lag.lose_touch();
         self.checkup.handle_resumed(now);
     }
 
+    /// Passes an envelope to the layer that it is meant for.
     pub(super) fn handle_envelope(
         &mut self,
         from: PeerId,
@@ -151,7 +178,8 @@ impl Layers {
         match envelope {
             Envelope::Hello(hello) => {
                 cx.timeline.note_features(from, hello.features);
-                if self.versions.handle_hello(from, &hello) {
+                let needs_answer = self.versions.handle_hello(from, &hello);
+                if needs_answer {
                     self.greet(from, members, cx);
                 }
             }
@@ -164,16 +192,7 @@ impl Layers {
             }
             Envelope::Voters(names) => members.remember_names(names),
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
-            Envelope::Renewal(renewal) => {
-                if let Some((decided, _)) = renewal.noted.filter(|_| members.election().leader() == Some(from)) {
-                    self.lag.handle_length(renewal.ballot, decided, cx.now.instant);
-                }
-                // A voter in doubt may have forgotten its promise to this leader's successor.
-                let log = cx.timeline.history().log();
-                if log.doubt_of(log.me()).is_none() && self.leasing.handle_renewal(from, renewal, log) {
-                    cx.outbox.send(from, Message::Envelope(Envelope::Grant(renewal.ballot, renewal.round)));
-                }
-            }
+            Envelope::Renewal(renewal) => self.handle_renewal(from, renewal, members, cx),
             Envelope::Grant(ballot, round) => {
                 self.leasing.handle_grant(from, (ballot, round), cx.timeline.history().log(), cx.now.instant);
             }
@@ -204,9 +223,26 @@ impl Layers {
         }
     }
 
-    /// Looks at a message on its way to the log.
+    /// Answers a leader that asks this voter to renew its lease.
+    fn handle_renewal(&mut self, from: PeerId, renewal: Renewal, members: &Members, cx: &mut Context) {
+        // A renewal overtakes the leader's queue of entries, so it shows how far this member is behind.
+        let is_from_leader = members.election().leader() == Some(from);
+        if is_from_leader && let Some((decided, _)) = renewal.noted {
+            self.lag.handle_length(renewal.ballot, decided, cx.now.instant);
+        }
+        // A voter whose disk may have lost writes may have forgotten its promise to this leader's successor. Its grant
+        // could then give both of them a lease.
+        let log = cx.timeline.history().log();
+        let is_granted = log.doubt_of(log.me()).is_none() && self.leasing.handle_renewal(from, renewal, log);
+        if is_granted {
+            cx.outbox.send(from, Message::Envelope(Envelope::Grant(renewal.ballot, renewal.round)));
+        }
+    }
+
+    /// Lets the layers see a message that is on its way to the log.
     pub(super) fn observe(&mut self, from: PeerId, message: &LogMessage<PeerId>, members: &Members, cx: &Context) {
         match message {
+            // A voter of version 0.1.0 answers no renewal, so its acknowledgements of the log have to stand in.
             LogMessage::Accepted { ballot, .. } if !self.versions.supports(from, NETWORKS) => {
                 self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
             }
@@ -217,13 +253,16 @@ impl Layers {
         }
     }
 
-    /// Tells the election how far this member wants to lead. One that a person has appointed takes its turn in any case.
+    /// Tells the election how far this member wants to lead: as far as the application wishes, within two limits.
     pub(super) fn update_willingness(&mut self, members: &mut Members, now: Instant) {
+        // A member that a person has appointed must not pass its turn on to another.
         let least = if self.handover.is_appointed() { Willingness::FillsVacancy } else { Willingness::Passes };
+        // A member that is not known to be fit must not displace a leader, but is still better than no leader.
         let is_fit = self.checkup.own.fitness == Fitness::Fit;
         let most = if is_fit { Willingness::Preempts } else { Willingness::FillsVacancy };
         let willingness = self.willingness.clamp(least, most);
-        if std::mem::replace(&mut self.told, willingness) != willingness {
+        if willingness != self.told_willingness {
+            self.told_willingness = willingness;
             members.election_mut().handle_willingness(willingness, now);
         }
     }
@@ -233,13 +272,16 @@ impl Layers {
         let size = members.roster().map_or(0, |roster| roster.members().count());
         let is_forming = self.forming.review(links, size, now);
         let silence = if is_forming { self.timeout * MAX_PATIENCE } else { self.patience };
-        // A busy leader of many that stepped down for being late would only add an election to its load.
+        // A leader whose timers are very late assumes that it was paused, and steps down. In a large group it is more
+        // likely just busy, and an election would only add to its load. So it may be as late as the others tolerate.
         members.election_mut().set_max_delay(if size > FANOUT { silence } else { self.timeout });
         members.election_mut().handle_patience(silence, now);
     }
 
-    /// Passes a message to the election. A request to yield is dropped while its sender is damped or passed
-    /// over, and otherwise waits for [`update_leadership`](Self::update_leadership).
+    /// Passes a message to the election, unless it asks this leader to yield to a member of higher rank.
+    ///
+    /// The election would yield at once, while the work is still running. So such a request begins a handover, at the
+    /// end of which the election gets it. It is dropped if its sender [has to wait](Self::delay_of).
     pub(super) fn handle_election(
         &mut self,
         from: PeerId,
@@ -260,27 +302,30 @@ impl Layers {
         }
     }
 
-    /// Returns why this member, as the leader, does not yield to a peer.
+    /// Returns why this member, as the leader, does not yield to a peer of higher rank.
     pub(super) fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
         let reason = "a person has chosen another leader, so it waits for a vacancy or for `step-down`";
         Delay::longest([Delay::as_long_as(self.handover.was_passed_over(peer), reason), self.damping.delay(peer, now)])
     }
 
-    /// Gives up the lead, if this peer has it, once its lease is released.
+    /// Begins to give up the lead. [`update_leadership`](Self::update_leadership) tells when that may go ahead.
     pub(super) fn begin_handover(&mut self, cause: Cause, now: Instant) {
         self.handover.begin(cause, now + self.release_timeout(), now);
     }
 
-    /// Returns how long a handover waits for the confirmation of the release. Behind a congested leader's backlog that
-    /// takes longer than the successor would wait for the lease to expire.
+    /// Returns how long a handover waits for the log to confirm the release of the lease.
     fn release_timeout(&self) -> Duration {
+        // On congested links, the release waits behind the backlog. It would take longer to confirm than the successor
+        // has to wait for the lease to expire.
         if self.checkup.own.is_congested { Duration::ZERO } else { self.patience }
     }
 
+    /// Lets the layers that watch this member's state catch up with the last input.
     pub(super) fn review(&mut self, members: &mut Members, cx: &mut Context) {
         self.suspension.review(members, cx);
         let log = cx.timeline.history().log();
         self.lag.review(log, cx.now.instant);
+        // The quorum may be on the other side of a partition, and confirm entries of which this member hears nothing.
         if !cx.timeline.has_quorum() {
             self.lag.lose_touch();
         }
@@ -291,8 +336,8 @@ impl Layers {
         self.recovery.review(&self.versions, members, cx);
     }
 
-    /// Runs the pre-vote, takes or releases the lease, and serves reads. Returns the cause of a handover that may go
-    /// ahead, now that the lease is released.
+    /// Runs the pre-vote, takes or releases the lease, and serves reads. `record` is what the confirmed entries say
+    /// about leases. Returns the cause of a pending handover once that may go ahead.
     pub(super) fn update_leadership(
         &mut self,
         record: Record,
@@ -300,44 +345,62 @@ impl Layers {
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
-        let log = cx.timeline.history_mut().log_mut();
-        if log.fixed_voters().is_some() {
-            log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
-        }
-        let must_wait = self.suspension.awaits_answers(members, cx);
-        self.pre_vote.review(must_wait, self.patience / 2, members, cx);
+        self.review_ballot(members, cx);
         self.doubts.review(&self.versions, members, cx);
         self.review_lease(record, is_leaving, members, cx);
         if self.leasing.is_new() {
+            // A new leader asks for its lease without waiting for a heartbeat. If it is the only voter, its own grant
+            // is enough, so the lease is reviewed again.
             self.renew(record, members, cx);
             self.review_lease(record, is_leaving, members, cx);
         }
-        while self.barriers.review(self.leasing.rounds(cx.timeline.history().log()), members, cx) {
+        // Reads need a renewal that began after them. That too is granted at once if the leader is the only voter.
+        while self.barriers.review(&self.leasing, members, cx) {
             self.renew(record, members, cx);
         }
-        let log = cx.timeline.history().log();
-        let is_guarded = log.established().is_some() && self.leasing.is_guarded();
-        let is_noting = cx.timeline.has_quorum() && (self.delays_handover || self.leasing.is_noting(log));
-        self.handover.poll((is_guarded, is_noting), self.release_timeout(), members, cx.now.instant)
+        self.handover.review_appointment(members);
+        self.handover.poll(self.release(cx), self.release_timeout(), cx.now.instant)
     }
 
-    /// Does the work that is due. `is_heartbeat` is true if the election's timer has fired.
+    /// Asks the voters to renew the lease, if that is due. `is_heartbeat` is true if the election's timer has fired. A
+    /// renewal usually goes out with that heartbeat, for which the voters wake anyway.
     pub(super) fn handle_timeout(&mut self, record: Record, is_heartbeat: bool, members: &Members, cx: &mut Context) {
         if is_heartbeat || self.leasing.is_due(cx.now.instant) {
             self.renew(record, members, cx);
         }
     }
 
+    /// Tells the log whether it may raise a ballot, and the time to put into one.
+    fn review_ballot(&mut self, members: &Members, cx: &mut Context) {
+        let now = cx.now.instant;
+        let awaits_answers = self.suspension.awaits_answers(members, cx);
+        let log = cx.timeline.history_mut().log_mut();
+        if log.fixed_voters().is_some() {
+            // Ballots are the fencing tokens. With the time in them, a group that is restored from a backup gets tokens
+            // above those that were issued after the backup.
+            log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
+        }
+        self.pre_vote.follow_election(members, now);
+        let has_pre_votes = self.pre_vote.allows_ballot(self.patience / 2, members, log, now);
+        log.hold_back(awaits_answers || !has_pre_votes, now);
+    }
+
+    /// Tells the lease whether this member wants it, and makes the change to the log that the lease asks for.
     fn review_lease(&mut self, record: Record, is_leaving: bool, members: &Members, cx: &mut Context) {
+        let now = cx.now.instant;
         let releases = is_leaving || self.withholds_lease || self.handover.is_pending();
         let wish = Wish { releases, has_quorum: cx.timeline.has_quorum() };
-        let (log, now) = (cx.timeline.history().log(), cx.now.instant);
-        let (len, is_fenced) = (log.accepted_len() + 1, || cx.timeline.fence(members.meets_strangers()).is_some());
+        let log = cx.timeline.history().log();
+        // The lease takes a note for confirmed once the confirmed log has this length.
+        let len_with_note = log.accepted_len() + 1;
+        let is_fenced = || cx.timeline.fence(members.meets_strangers()).is_some();
         match self.leasing.review(record, wish, is_fenced, log, now) {
             Some(Action::Note(note)) => {
                 let body = overlay::encode(&note).expect("a length and an id fit a message");
-                if cx.timeline.history_mut().note(lease::NOTE, body.into(), now) {
-                    self.leasing.handle_noted(note, len);
+                // If the log has no room, the lease asks again at the next review.
+                let is_appended = cx.timeline.history_mut().note(lease::NOTE, body.into(), now);
+                if is_appended {
+                    self.leasing.handle_noted(note, len_with_note);
                 }
             }
             Some(Action::Resign) => cx.timeline.history_mut().log_mut().resign(now),
@@ -345,17 +408,29 @@ impl Layers {
         }
     }
 
+    /// Returns what a pending handover still has to wait for.
+    fn release(&self, cx: &Context) -> Release {
+        let log = cx.timeline.history().log();
+        if log.established().is_some() && self.leasing.is_guarded() {
+            return Release::Guarded;
+        }
+        // Without a quorum no confirmation can come, so waiting would be in vain.
+        let is_unconfirmed = cx.timeline.has_quorum() && (self.delays_handover || self.leasing.is_noting(log));
+        if is_unconfirmed { Release::Unconfirmed } else { Release::Done }
+    }
+
+    /// Asks the reachable voters to renew the lease, if this member leads the log.
     fn renew(&mut self, record: Record, members: &Members, cx: &mut Context) {
         let log = cx.timeline.history().log();
-        let mut voters = log.established().map(|_| log.voters()).unwrap_or_default();
+        let mut voters = if log.established().is_some() { log.voters() } else { Vec::new() };
         if let Some(renewal) = self.leasing.renew(record, &voters, log, cx.now.instant) {
             voters.retain(|voter| members.peers().reaches(*voter));
             cx.outbox.multicast(voters, Message::Envelope(Envelope::Renewal(renewal)));
         }
     }
 
-    /// Returns the fencing token for a program's request. A leader without a quorum may have an unknown successor,
-    /// and with fixed voters it needs the lease as well.
+    /// Returns the fencing token under which this leader may run a program's request. There is none without a quorum,
+    /// because the leader may have a successor that it does not know of. With fixed voters, it needs the lease.
     pub(super) fn fence(&self, members: &Members, cx: &Context) -> Option<Ballot<PeerId>> {
         let log = cx.timeline.history().log();
         match log.fixed_voters() {

@@ -1,7 +1,23 @@
-//! Recovery from the members' disks after outages, merges and upgrades.
+//! Brings back chat messages and votes from the members' disks, after outages, merges and upgrades.
 //!
-//! Members tell each other what their disks hold. From that the log knows when not to found a history, and the leader
-//! knows which lines it must not skip. This layer also carries the offers of a [`Salvage`] to the leader.
+//! Each member with a disk sends all peers a [`DiskReport`], which says what that disk holds. The reports serve three
+//! purposes.
+//!
+//! **Founding.** The log hears of each disk, so that a blank member founds no new history while a stored one is in
+//! reach.
+//!
+//! **Salvage.** Suppose that Ana and Ben were apart, and each side confirmed messages in a history of its own. When
+//! they meet, the histories *merge*, and Ben's loses. The messages that it had confirmed are *displaced*: they are cut
+//! from his log, but stay on his disk. A [`Salvage`] reads them, and this module offers them to the leader, which
+//! confirms them again. An author's messages are numbered and confirmed in order, so the leader has to *skip* those
+//! that nobody offers, and cannot undo that. It must not do so while a disk may still have them. So a report says
+//! whether the salvage has finished, and then lists its *holes*: for each author whose messages wait behind a gap, the
+//! first number that the disk holds.
+//!
+//! **Former ids.** The upgrade from random ids to ids that are derived from keys gives every voter another id, so the
+//! log misses all its voters. A report therefore names its sender's former id. Once every missing voter is back in this
+//! way, the leader *takes over*, which replaces the voters without their quorum
+//! (`docs/decisions/011-ids-from-keys.md`).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -20,14 +36,15 @@ use crate::message::Message;
 use crate::name::Name;
 use crate::service::{Lineage, WitnessRecord};
 
-/// The pause between attempts to pass the votes of former ids on. It is longer than a takeover waits for answers.
+/// The pause between attempts to take over from former ids. It is longer than a takeover waits for answers, so that the
+/// next attempt does not interrupt the last.
 const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
 
 /// The time after which the hello and the report are sent again, because a relay may lose or reorder them.
 const REFRESH: Duration = Duration::from_secs(10);
 
-/// How long nothing is skipped after a disk has vanished in the middle of a merge: enough for a reboot. Later lines of
-/// the displaced authors wait meanwhile.
+/// How long nothing is skipped after a disk has vanished in the middle of a merge. It is enough for a reboot, and no
+/// longer, because the later messages of the displaced authors wait meanwhile.
 const DISK_GRACE: Duration = Duration::from_secs(60);
 
 /// What a disk kept beside the [`Restored`](crate::Restored) state.
@@ -53,25 +70,32 @@ pub struct Recovered {
     pub has_damaged_store: bool,
 }
 
+/// What this member knows about the disks in its reach, and the salvage of its own.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Recovery {
-    /// `None` unless the driver reads displaced lines.
+    /// `None` unless the driver has a disk from which it reads displaced messages.
     salvage: Option<Salvage<PeerId>>,
+    /// The id that this member had before ids were derived from keys.
     former_id: Option<PeerId>,
     /// The reports of the reachable peers and of this one.
     reports: BTreeMap<PeerId, DiskReport>,
     /// The peers that vanished while they may have had more to offer, each with the end of its [`DISK_GRACE`].
     awaited: BTreeMap<PeerId, Instant>,
+    /// The earliest time for another attempt to take over from former ids.
     next_succession: Option<Instant>,
+    /// When the hello and the report were last repeated.
     refreshed: Option<Instant>,
 }
 
 impl Recovery {
+    /// Begins to salvage and to report this member's disk. A member without a disk never calls this.
     pub(crate) fn start(&mut self, former_id: Option<PeerId>, now: Instant) {
-        (self.salvage, self.former_id) = (Some(Salvage::new(now)), former_id);
+        self.salvage = Some(Salvage::new(now));
+        self.former_id = former_id;
     }
 
-    /// Sends what follows a hello.
+    /// Sends a new contact this member's report, and the names of the voters. The peer may never meet a missing voter,
+    /// but has to tell a person who that is.
     pub(super) fn greet(&self, peer: PeerId, members: &Members, cx: &mut Context) {
         if let Some(report) = self.reports.get(&members.me().id) {
             cx.outbox.send(peer, Message::Envelope(Envelope::Disk(report.clone())));
@@ -83,22 +107,28 @@ impl Recovery {
         }
     }
 
+    /// Takes a peer's report about its disk.
     pub(super) fn handle_report(&mut self, from: PeerId, report: DiskReport, cx: &mut Context) {
-        if report.salvaged.as_ref().is_none_or(|(_, holes)| holes.len() <= Limits::default().sessions) {
-            cx.timeline.history_mut().handle_disk(from, report.state, cx.now.instant);
-            self.reports.insert(from, report);
-            self.awaited.remove(&from);
+        // The report is kept, so its size must be bounded. It has at most one hole for each session of an author.
+        if report.salvaged.as_ref().is_some_and(|(_, holes)| holes.len() > Limits::default().sessions) {
+            return;
         }
+        cx.timeline.history_mut().handle_disk(from, report.state, cx.now.instant);
+        self.reports.insert(from, report);
+        self.awaited.remove(&from);
     }
 
+    /// Forgets the disk of a peer that is out of reach, but waits for it if its salvage had not finished.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, cx: &mut Context) {
         let Some(report) = self.reports.remove(&peer) else { return };
-        if report.state.is_used && report.holes_in(cx.timeline.history().log().regime()).is_none() {
+        let has_finished = report.holes_in(cx.timeline.history().log().regime()).is_some();
+        if report.state.is_used && !has_finished {
             self.awaited.insert(peer, cx.now.instant + DISK_GRACE);
         }
         cx.timeline.history_mut().handle_disk(peer, DiskState::default(), cx.now.instant);
     }
 
+    /// Takes the displaced messages that [`poll_read`](Self::poll_read) asked for, or `None` if the read has failed.
     pub(crate) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
         if let Some(salvage) = &mut self.salvage {
             salvage.handle_read(read, page, now);
@@ -108,22 +138,29 @@ impl Recovery {
     /// Does what follows from the last input.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         self.offer(versions, members, cx);
+        let now = cx.now.instant;
         let interval = overlay::stretch(REFRESH, members.peers().reachable().len());
-        if *self.refreshed.get_or_insert(cx.now.instant) + interval <= cx.now.instant {
-            self.refreshed = Some(cx.now.instant);
+        let refreshed = *self.refreshed.get_or_insert(now);
+        if refreshed + interval <= now {
+            self.refreshed = Some(now);
             members.peers().reachable().for_each(|peer| versions.greet(peer, &mut cx.outbox));
+            // Without its last report, this member takes the next one for a change, and sends it.
             self.reports.remove(&members.me().id);
         }
         self.report(members, cx);
+
         // A removed member will not bring its disk back.
-        self.awaited.retain(|peer, until| cx.now.instant < *until && !members.known_register().is_barred(*peer));
+        self.awaited.retain(|peer, until| now < *until && !members.known_register().is_barred(*peer));
         if members.leads() {
-            let holes = self.holes(cx.timeline.history().log().regime(), members).filter(|_| self.awaited.is_empty());
+            // `None` forbids all skips, because an awaited disk may have any of the missing messages.
+            let history = cx.timeline.history().log().regime();
+            let holes = if self.awaited.is_empty() { self.holes(history, members) } else { None };
             cx.timeline.history_mut().limit_skips(holes);
         }
         self.succeed_former_ids(members, cx);
     }
 
+    /// Returns the next read of displaced messages that the driver should carry out.
     pub(crate) fn poll_read(&mut self) -> Option<DisplacedRead> {
         self.salvage.as_mut()?.poll_read()
     }
@@ -132,28 +169,38 @@ impl Recovery {
         self.salvage.as_ref()?.poll_timeout()
     }
 
+    /// Returns true while this member's disk may have displaced messages that the group has not confirmed again.
     pub(crate) fn is_salvaging(&self) -> bool {
         self.salvage.as_ref().is_some_and(|salvage| salvage.finished().is_none_or(|(_, holes)| !holes.is_empty()))
     }
 
+    /// Offers the leader the displaced messages that are due.
     fn offer(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         let Some(salvage) = &mut self.salvage else { return };
-        let (history, now) = (cx.timeline.history(), cx.now.instant);
+        let now = cx.now.instant;
+        let history = cx.timeline.history();
         salvage.review(history.log(), now);
         if history.is_behind() {
-            // The log cannot show yet which lines the leader has, and would have to fetch back those that it takes.
+            // This member's log cannot show yet which messages the leader has. And it would have to fetch back all
+            // that the leader takes, which would leave it further behind.
             return salvage.postpone(now);
         }
+        // Only chat is offered in full. A program's old write would overwrite newer ones, so it is offered as a number
+        // to skip. Offers that cannot be sent below are not lost: the salvage repeats them until the log has them.
         let offers = salvage.poll_offers(history.pool(), extension::is_chat, now);
-        match members.election().leader().filter(|_| !offers.is_empty() && cx.timeline.has_quorum()) {
-            Some(leader) if leader == members.me().id => cx.timeline.history_mut().handle_offers(offers, now),
-            Some(leader) if versions.supports(leader, RECOVERY) && !history.log().is_elsewhere(leader) => {
-                cx.outbox.send(leader, Message::Envelope(Envelope::Offers(offers)));
-            }
-            _ => {}
+        if offers.is_empty() || !cx.timeline.has_quorum() {
+            return;
+        }
+        let Some(leader) = members.election().leader() else { return };
+        if leader == members.me().id {
+            cx.timeline.history_mut().handle_offers(offers, now);
+        } else if versions.supports(leader, RECOVERY) && !history.log().is_elsewhere(leader) {
+            // The offers are what this member's history lacks, so they are not for a leader that has another history.
+            cx.outbox.send(leader, Message::Envelope(Envelope::Offers(offers)));
         }
     }
 
+    /// Sends this member's report to all reachable peers, if it has changed.
     fn report(&mut self, members: &Members, cx: &mut Context) {
         let Some(salvage) = &self.salvage else { return };
         let salvaged = salvage.finished().map(|(regime, holes)| (regime, holes.clone()));
@@ -165,33 +212,42 @@ impl Recovery {
         }
     }
 
-    /// Returns the holes of all reachable disks, or `None` while one of them may have more to offer to this history.
+    /// Returns for each author the least hole of all reachable disks, up to which the leader may skip. Returns `None`
+    /// while one of the disks has not finished its salvage for this history.
     fn holes(&self, history: Option<Regime<PeerId>>, members: &Members) -> Option<Holes> {
         let mut all = Holes::new();
-        // An observer, or a member that is rebuilding its state, reports no history but may have displaced chat.
-        let is_member = |peer: &PeerId| members.partners().contains(peer) || *peer == members.me().id;
-        let may_offer = |peer, disk: DiskState| disk.has_history || is_member(peer) && !disk.has_failed;
-        for (_, report) in self.reports.iter().filter(|&(peer, report)| may_offer(peer, report.state)) {
-            for (session, first) in report.holes_in(history)? {
-                all.entry(*session).and_modify(|least| *least = *first.min(least)).or_insert(*first);
+        for (peer, report) in &self.reports {
+            // An observer, or a member that is rebuilding its state, reports no history, but may have displaced chat.
+            let is_member = || members.partners().contains(peer) || *peer == members.me().id;
+            let may_offer = report.state.has_history || (is_member() && !report.state.has_failed);
+            if may_offer {
+                for (session, first) in report.holes_in(history)? {
+                    all.entry(*session).and_modify(|least| *least = *first.min(least)).or_insert(*first);
+                }
             }
         }
         Some(all)
     }
 
-    /// Takes over once every missing voter is back under a new id. All their logs are here, so nothing can be lost.
+    /// Takes over once every missing voter is back under another id.
     fn succeed_former_ids(&mut self, members: &Members, cx: &mut Context) {
-        let (log, now) = (cx.timeline.history().log(), cx.now.instant);
-        let is_back = |peer: PeerId, report: &DiskReport| {
-            !report.state.has_failed && (peer == log.me() || !log.may_be_elsewhere(peer))
-        };
-        let back = self.reports.iter().filter_map(|(peer, report)| report.former_id.filter(|_| is_back(*peer, report)));
-        let back = if cx.timeline.has_quorum() { Vec::new() } else { back.collect() };
+        let now = cx.now.instant;
+        let log = cx.timeline.history().log();
+        // A voter is back only together with its log: on a disk that works, and in the same history.
+        let is_in_this_history = |peer: PeerId| peer == log.me() || !log.may_be_elsewhere(peer);
+        let with_logs = self.reports.iter().filter(|(peer, it)| !it.state.has_failed && is_in_this_history(**peer));
+        let former_ids = with_logs.filter_map(|(_, report)| report.former_id);
+        let back = if cx.timeline.has_quorum() { Vec::new() } else { former_ids.collect() };
         let is_due = !back.is_empty() && members.leads() && self.next_succession.is_none_or(|at| at <= now);
+        // This takes the former ids off the timeline's list of missing voters, which people see. The log's list stays.
         cx.timeline.excuse(back, members.peers(), &mut cx.outbox);
+
+        // A takeover usually needs a person's consent, because it loses what only the missing voters had. With all
+        // their logs present, nothing can be lost. The first voters to come back might lack confirmed messages.
         if is_due && cx.timeline.missing_voters().is_empty() {
             let former = cx.timeline.history().log().missing_voters();
-            if cx.timeline.history_mut().takeover(&former, now) {
+            let has_begun = cx.timeline.history_mut().takeover(&former, now);
+            if has_begun {
                 info!(?former, "taking over from voters that are back under other ids");
             }
             self.next_succession = Some(now + SUCCESSION_RETRY);

@@ -1,12 +1,15 @@
-//! Keeps a fixed voter from working while another voter of its configuration refuses it as removed.
+//! Keeps a fixed voter from working while another voter refuses it as removed.
 //!
-//! Suppose that a and b lose power, and the operator takes over at c and removes them. When they boot, they are a quorum
-//! of the old history. A link to c would tell them of the takeover, but c now refuses them, and they believe that only
-//! after ten seconds. So the first refusal suspends them: they lead nothing, and report that they have no quorum. For the
-//! same reason, a member that has just started gives the other voters a moment to answer before it leads. It need not
-//! wait for a voter whose host refuses the connection, because no member runs there.
+//! Suppose that a group has the fixed voters a, b and c, and that a and b lose power. The operator *takes over* at c,
+//! which begins a new history without their votes, and removes them from the group. When a and b boot, they are still a
+//! quorum of the old history, and would run the job beside c. A link to c would tell them of the takeover, but c
+//! refuses their connections, and they believe that they are removed only after ten seconds. So the first refusal
+//! *suspends* them: they lead nothing, and report that they have no quorum.
 //!
-//! A refusal may also be a mistake, made at a host that was cut off. That must not stop a healthy group. So a suspended
+//! For the same reason, a member that has just started gives the other voters a moment to answer before it leads. It
+//! need not wait for a voter whose host says that nothing listens on the port, because no member runs there.
+//!
+//! A removal may also be a mistake, made at a host that was cut off. That must not stop a healthy group. So a suspended
 //! member still votes, and a refusal lapses unless it is repeated.
 
 use std::collections::BTreeSet;
@@ -19,6 +22,7 @@ use tracing::{info, warn};
 use crate::group::context::Context;
 use crate::group::members::Members;
 
+/// Whether this member is suspended, and whose answer it has had since its start.
 #[derive(Clone, Debug)]
 pub(crate) struct Suspension {
     /// The end of the wait for the other voters after this member's start.
@@ -27,6 +31,7 @@ pub(crate) struct Suspension {
     answered: BTreeSet<PeerId>,
     /// The addresses that other members had before this start, without those that have refused a connection since.
     addresses: Vec<(PeerId, Address)>,
+    /// The voter whose refusal suspends this member.
     refused_by: Option<PeerId>,
 }
 
@@ -40,7 +45,7 @@ impl Suspension {
         self.addresses = addresses;
     }
 
-    /// Notes that a host has refused the connection to an address. Returns true if that is the answer of some member.
+    /// Notes that a host says that nothing listens at an address. Returns true if that ends the wait for some member.
     ///
     /// Silence and other errors prove nothing: a voter that has removed this member may be just about to say so.
     pub(crate) fn handle_nobody_at(&mut self, address: &Address, now: Instant) -> bool {
@@ -50,6 +55,7 @@ impl Suspension {
         let absent: Vec<_> = self.addresses.extract_if(.., |(_, known)| known == address).collect();
         let mut is_news = false;
         for (peer, _) in absent {
+            // A member may be known under several addresses, and is absent only if it is at none of them.
             let may_be_elsewhere = self.addresses.iter().any(|(other, _)| *other == peer);
             if !may_be_elsewhere {
                 is_news |= self.answered.insert(peer);
@@ -63,6 +69,7 @@ impl Suspension {
         self.refused_by
     }
 
+    /// Notes that a peer has accepted a link, which is its answer.
     pub(super) fn handle_reachable(&mut self, peer: PeerId, now: Instant) {
         if now < self.answers_due {
             self.answered.insert(peer);
@@ -101,6 +108,7 @@ impl Suspension {
 }
 
 /// Returns true if a refusal by this peer would count: it is another voter, and this member has not removed it.
+/// Otherwise two sides that have removed each other would both stop.
 fn counts(peer: PeerId, members: &Members, log: &Log<PeerId>) -> bool {
     peer != log.me() && log.voters().contains(&peer) && !members.known_register().is_barred(peer)
 }
