@@ -3,8 +3,8 @@
 //! Members pass *facts* to each other in two sets. Every version understands the *released* set, while the *later* set
 //! has kinds that older versions only pass on. Shutting out Ben, who has an account, takes a fact in each:
 //!
-//! - The *revocation* (released) ends his *seat*, the record that makes his token work. All versions obey it, but it is
-//!   wiped, with all seats, when the guest URL is replaced.
+//! - The *revocation* (released) ends his *registration*, the record that makes his token work. All versions obey it,
+//!   but it is wiped, with all registrations, when the guest URL is replaced.
 //! - The *removal* (later) ends his account for good. Version 0.1.2 neither publishes nor obeys it.
 //!
 //! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely *lapsed*, and
@@ -60,11 +60,12 @@ impl Alignment {
             if has_account && is_removed_guest(person) {
                 return Some(Missing::Later(Later::AccountRemoved(person)));
             }
-            // A member that had not heard of the removal may have confirmed the account, and 0.1.2 honours that seat.
-            let has_stray_seat = guests.accounts.is_removed(person) && guests.seat(person).is_some();
+            // A member that had not heard of the removal may have confirmed the account, and 0.1.2 honours that
+            // registration.
+            let has_stray_registration = guests.accounts.is_removed(person) && guests.registration(person).is_some();
             // The revocation was all that kept this account from being confirmed, so it is repeated for the new URL.
             let has_lost_revocation = has_account && was_wiped;
-            if has_stray_seat || has_lost_revocation {
+            if has_stray_registration || has_lost_revocation {
                 return Some(Missing::Released(Fact::Access(guests.generation(), Access::GuestRevoked(person))));
             }
         }

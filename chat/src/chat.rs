@@ -248,7 +248,7 @@ impl Chat {
         let changes = self.facts.settle(&mut self.actions, now);
         if changes.contains(&Change::Guests) {
             let guests = self.facts.guests();
-            let is_guest = |id| guests.seat(Person::of(id)).is_some();
+            let is_guest = |id| guests.registration(Person::of(id)).is_some();
             self.actions.store([self.people.review_roles(is_guest), self.mailbox.review_roles(is_guest)].concat());
             self.actions.store(self.mailbox.readdress(|id| guests.current_id(id, self.me)));
             self.actions.notify(Notice::Guests);

@@ -31,14 +31,14 @@ pub(crate) enum Access {
     /// The token of a guest URL, and the id of the group's secret when it was issued.
     Link(Token, [u8; 5]),
     LinkRevoked(Token),
-    /// A guest. A greater seat replaces an earlier one of the same guest.
-    Guest(Seat),
+    /// A guest. A greater registration replaces an earlier one of the same guest.
+    Guest(Registration),
     GuestRevoked(Person),
 }
 
 /// Who a guest is, and where.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct Seat {
+pub(crate) struct Registration {
     /// The hash of the guest's own token.
     pub(crate) digest: [u8; 32],
     /// The number of times that the guest has moved or changed name.
@@ -78,7 +78,7 @@ pub(crate) enum Later {
     HookRestored(HookId, u64),
     /// An operator still wants a hook after the restore with this number.
     HookConfirmed(HookId, u64),
-    /// It counts only while the seat with its digest is valid.
+    /// It counts only while the registration with its digest is valid.
     Account(Account),
     AccountRemoved(Person),
     /// No guest URL admits anybody new. The number is random.
@@ -160,7 +160,7 @@ impl LaterFact {
     }
 }
 
-impl Seat {
+impl Registration {
     pub(crate) fn person(&self) -> Person {
         Person(*self.digest.first_chunk().expect("a hash has 32 bytes"))
     }

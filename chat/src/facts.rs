@@ -284,7 +284,7 @@ impl Facts {
     pub(crate) fn check_room(&self, fact: &Fact, times: usize) -> Result<(), Full> {
         let has_room = match fact {
             Fact::Access(generation, _) if *generation > self.guests.generation() => true,
-            Fact::Access(_, Access::Guest(seat)) if self.guests.seat(seat.person()).is_some() => true,
+            Fact::Access(_, Access::Guest(offered)) if self.guests.registration(offered.person()).is_some() => true,
             Fact::Access(_, Access::Guest(_) | Access::Link(..)) => self.guests.len() < times * MAX_GUESTS,
             _ => self.released.len() - self.message_facts < 4 * MAX_GUESTS,
         };
@@ -370,8 +370,8 @@ impl Facts {
                     diagnostics::log_access(generation, &access, &self.guests);
                 }
                 self.changes.push(Change::Guests);
-                if let Access::Guest(seat) = &access {
-                    self.alignment.review(seat.person());
+                if let Access::Guest(registration) = &access {
+                    self.alignment.review(registration.person());
                 }
                 return Arc::make_mut(&mut self.guests).apply(generation, access);
             }

@@ -39,7 +39,7 @@ pub(crate) mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::fact::{Access, Fact, Later, LaterFact, Seat, Sent};
+    use crate::fact::{Access, Fact, Later, LaterFact, Registration, Sent};
     use crate::file::{Attachment, Copying, Holdings, Manifest, Request};
     use crate::record::encode;
     use crate::{Annotation, FileId, MessageKey, Person, Token};
@@ -49,9 +49,14 @@ pub(crate) mod tests {
         let id = MessageId { session: Session::new(Uuid::from_u128(1)), number: 2 };
         let (key, token, file) = ((Person([3; 6]), MessageKey([4; 16])), Token([5; 16]), FileId([6; 32]));
         let home = PeerId::new(Uuid::from_u128(7));
-        let seat = Seat { digest: [8; 32], version: 9, link: token, name: "dora".parse().unwrap(), home };
-        let access =
-            [Access::Link(token, [1; 5]), Access::LinkRevoked(token), Access::Guest(seat), Access::GuestRevoked(key.0)];
+        let registration =
+            Registration { digest: [8; 32], version: 9, link: token, name: "dora".parse().unwrap(), home };
+        let access = [
+            Access::Link(token, [1; 5]),
+            Access::LinkRevoked(token),
+            Access::Guest(registration),
+            Access::GuestRevoked(key.0),
+        ];
         let about = [Fact::Retracted(id, Some(key)), Fact::Repeated(key, id), Fact::Attached(file, id, None)];
         let attachment = Attachment::new(&Manifest::default(), "a.png".to_owned().into(), b"GIF89a");
         let requests =

@@ -7,7 +7,7 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Later, Receipt, Seat};
+use crate::fact::{Later, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::hooks::Hook;
 use crate::id::{Person, Token};
@@ -33,9 +33,10 @@ impl Chat {
         // Private messages follow the home, so a member that cannot serve the person must not become that.
         let home = if self.pages.contains_key(&self.me) || self.pages.is_empty() { self.me } else { nowhere() };
         let digest = token.digest();
-        let seat = self.checked_seat(Seat { digest, version: 0, link, name: name.clone(), home })?;
+        let registration =
+            self.checked_registration(Registration { digest, version: 0, link, name: name.clone(), home })?;
         let receipts = self.publish_account(Account { created: now.wall, digest, name, is_moderator }, now.instant);
-        Ok(Receipt { later: receipts[0].later, ..self.publish(seat, now.instant) })
+        Ok(Receipt { later: receipts[0].later, ..self.publish(registration, now.instant) })
     }
 
     /// Revokes everybody with the name of an account, or else the one guest with a name or id. Returns a receipt for each.

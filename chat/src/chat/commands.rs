@@ -8,7 +8,7 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
-use crate::fact::{Access, Fact, Later, Receipt, Seat, Sent};
+use crate::fact::{Access, Fact, Later, Receipt, Registration, Sent};
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
@@ -203,15 +203,19 @@ impl Chat {
     ///
     /// There is no room for another guest.
     pub fn enrol(&mut self, token: Token, link: Token, name: Name, now: Instant) -> Result<Receipt, Full> {
-        let seat = self.checked_seat(Seat { digest: token.digest(), version: 0, link, name, home: self.me })?;
-        Ok(self.publish(seat, now))
+        let registration =
+            self.checked_registration(Registration { digest: token.digest(), version: 0, link, name, home: self.me })?;
+        Ok(self.publish(registration, now))
     }
 
     /// Records that this member serves a guest under a name. The member that did so before lets the guest go.
     pub fn host(&mut self, person: Person, name: Name, now: Instant) -> Option<Receipt> {
-        let former = self.guests().seat(person).filter(|seat| seat.home != self.me || seat.name != name)?;
-        let seat = Seat { version: former.version.saturating_add(1), name, home: self.me, ..*former };
-        Some(self.publish(self.access(Access::Guest(seat)), now))
+        let former = self
+            .guests()
+            .registration(person)
+            .filter(|registration| registration.home != self.me || registration.name != name)?;
+        let registration = Registration { version: former.version.saturating_add(1), name, home: self.me, ..*former };
+        Some(self.publish(self.access(Access::Guest(registration)), now))
     }
 
     /// Revokes a guest's token, and deletes nothing.
@@ -248,9 +252,9 @@ impl Chat {
         self.guests().identities(guest).into_iter().flat_map(|identity| self.facts.hidden().files_of(identity))
     }
 
-    /// Returns the fact for a seat, if there is room for it.
-    pub(super) fn checked_seat(&self, seat: Seat) -> Result<Fact, Full> {
-        let fact = self.access(Access::Guest(seat));
+    /// Returns the fact for a registration, if there is room for it.
+    pub(super) fn checked_registration(&self, registration: Registration) -> Result<Fact, Full> {
+        let fact = self.access(Access::Guest(registration));
         self.facts.check_room(&fact, 1).map(|()| fact)
     }
 

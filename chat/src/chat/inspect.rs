@@ -98,7 +98,7 @@ impl Chat {
 
     /// Returns true if somebody has joined as a guest since the URL was last replaced.
     pub fn is_guest(&self, person: Person) -> bool {
-        self.guests().seat(person).is_some()
+        self.guests().registration(person).is_some()
     }
 
     /// Returns the last id of the guest whom a name or an id means, unless somebody else has that name now. A guest who is

@@ -1,12 +1,12 @@
 //! Lets an account outlive its sign-in link: a confirmation keeps the link, and a renewal replaces it.
 //!
 //! Ana's *account* reserves her name, and her *link* contains the token with which she signs in. The token works while
-//! she has a *seat*, a record that ties it to a guest URL. That URL ends when it is replaced, or when the group drops
-//! the secret under which it was issued. Her account has then *lapsed*. It does not carry over by itself, because only
-//! a person can tell a routine *rotation* of the secret from a theft. A member has two ways to keep her:
+//! she has a *registration*, a record that ties it to a guest URL. That URL ends when it is replaced, or when the group
+//! drops the secret under which it was issued. Her account has then *lapsed*. It does not carry over by itself, because
+//! only a person can tell a routine *rotation* of the secret from a theft. A member has two ways to keep her:
 //!
-//! - [`Chat::confirm_accounts`] moves her seat to a guest URL of the *lasting* secret, the one that will remain. Her
-//!   link goes on working.
+//! - [`Chat::confirm_accounts`] moves her registration to a guest URL of the *lasting* secret, the one that will
+//!   remain. Her link goes on working.
 //! - [`Chat::renew_account`] gives her a new token, and so a new identity that inherits her private messages. Her old
 //!   link is revoked.
 //!
@@ -19,14 +19,14 @@ use group::{Name, Timestamp};
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Access, Later, LaterFact, Receipt, Seat};
+use crate::fact::{Access, Later, LaterFact, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::id::Token;
 use crate::limits::{Full, MAX_GUESTS};
 use crate::record::Record;
 
-/// What a confirmation adds to a seat's version. The highest version wins, and a guest's move to another member adds
-/// only one. So moves at a member that has not heard of the confirmation cannot bring the old seat back.
+/// What a confirmation adds to a registration's version. The highest version wins, and a guest's move to another member
+/// adds only one. So moves at a member that has not heard of the confirmation cannot bring the old registration back.
 const CONFIRMATION_STEP: u64 = 1 << 32;
 
 /// The outcome of [`Chat::confirm_accounts`].
@@ -40,7 +40,7 @@ pub struct Confirmation {
     pub restored: Vec<Name>,
     /// False if all those links belonged to that secret already.
     pub has_changed: bool,
-    /// The receipts for their seats.
+    /// The receipts for their registrations.
     pub receipts: Vec<Receipt>,
 }
 
@@ -78,11 +78,11 @@ impl Chat {
 
         let mut confirmation = Confirmation { restored, secret: guests.lasting_secret(), ..Confirmation::default() };
         for account in accounts {
-            let lasting = guests.lasting_seat(account.person()).cloned();
+            let lasting = guests.lasting_registration(account.person()).cloned();
             confirmation.has_changed |= lasting.is_none();
-            let seat = lasting.unwrap_or_else(|| self.confirmed_seat(&account, spare, now));
-            // An unchanged seat gets a receipt too, so that repeating the command shows who still lacks it.
-            let receipt = self.publish(self.access(Access::Guest(seat)), now);
+            let registration = lasting.unwrap_or_else(|| self.confirmed_registration(&account, spare, now));
+            // An unchanged registration gets a receipt too, so that repeating the command shows who still lacks it.
+            let receipt = self.publish(self.access(Access::Guest(registration)), now);
             if !confirmation.receipts.contains(&receipt) {
                 confirmation.receipts.push(receipt);
             }
@@ -109,13 +109,14 @@ impl Chat {
         let former = self.find_account(name)?;
         self.check_revival(std::slice::from_ref(&former))?;
         let digest = token.digest();
-        let seat = self.checked_seat(Seat { digest, version: 0, ..self.seat_under(link, &former) })?;
+        let registration =
+            self.checked_registration(Registration { digest, version: 0, ..self.registration_under(link, &former) })?;
         // *Rivals* are accounts with the same name and an equal claim to it, as a partition can leave. If they
         // disagree, either role may be the outdated one, so the lesser is the safe choice.
         let was_moderator = former.is_moderator && self.guests().rivals(&former).all(|rival| rival.is_moderator);
         let account = Account { digest, is_moderator: is_moderator.unwrap_or(was_moderator), ..former };
         let mut receipts = self.publish_account(account.clone(), now);
-        receipts.push(self.publish(seat, now));
+        receipts.push(self.publish(registration, now));
         Ok((account, receipts))
     }
 
@@ -170,9 +171,9 @@ impl Chat {
         self.check_revival(accounts)
     }
 
-    /// Returns an account's seat under a guest URL of the lasting secret. If there is no such URL, `spare` is
+    /// Returns an account's registration under a guest URL of the lasting secret. If there is no such URL, `spare` is
     /// published.
-    fn confirmed_seat(&mut self, account: &Account, spare: Token, now: Instant) -> Seat {
+    fn confirmed_registration(&mut self, account: &Account, spare: Token, now: Instant) -> Registration {
         let secret = self.guests().lasting_secret();
         // This keeps a member that accepts both secrets, and still uses the former, from moving the account back.
         if let Some(former) = self.guests().secret_of(account.person()) {
@@ -182,16 +183,18 @@ impl Chat {
         if lasting_link.is_none() {
             self.publish(self.access(Access::Link(spare, secret)), now);
         }
-        let seat = self.seat_under(lasting_link.unwrap_or(spare), account);
-        Seat { version: seat.version.saturating_add(CONFIRMATION_STEP), ..seat }
+        let registration = self.registration_under(lasting_link.unwrap_or(spare), account);
+        Registration { version: registration.version.saturating_add(CONFIRMATION_STEP), ..registration }
     }
 
-    /// Returns an account's seat under another guest URL. It keeps its nickname and the member that serves it, unless
-    /// `web new` has wiped the former seat.
-    fn seat_under(&self, link: Token, account: &Account) -> Seat {
-        match self.guests().seat(account.person()) {
-            Some(former) => Seat { link, ..former.clone() },
-            None => Seat { digest: account.digest, version: 0, link, name: account.name.clone(), home: nowhere() },
+    /// Returns an account's registration under another guest URL. It keeps its nickname and the member that serves it,
+    /// unless `web new` has wiped the former registration.
+    fn registration_under(&self, link: Token, account: &Account) -> Registration {
+        match self.guests().registration(account.person()) {
+            Some(former) => Registration { link, ..former.clone() },
+            None => {
+                Registration { digest: account.digest, version: 0, link, name: account.name.clone(), home: nowhere() }
+            }
         }
     }
 
@@ -199,15 +202,15 @@ impl Chat {
         self.guests().account_named(name).cloned().ok_or_else(|| AccountError::NoAccount(name.into()))
     }
 
-    /// Checks that the limits on accounts and on seats leave room for all these accounts to sign in.
+    /// Checks that the limits on accounts and on registrations leave room for all these accounts to sign in.
     fn check_revival(&self, accounts: &[Account]) -> Result<(), AccountError> {
         let guests = self.guests();
         let lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none()).count();
-        let unseated = accounts.iter().filter(|account| guests.seat(account.person()).is_none()).count();
+        let unregistered = accounts.iter().filter(|account| guests.registration(account.person()).is_none()).count();
         // Members check the limits independently, so a group can be above one. That must not block what adds nothing.
         if lapsed > 0 && guests.accounts().count() + lapsed > MAX_ACCOUNTS {
             Err(AccountError::TooMany)
-        } else if unseated > 0 && guests.len() + unseated > MAX_GUESTS {
+        } else if unregistered > 0 && guests.len() + unregistered > MAX_GUESTS {
             Err(Full::Guests.into())
         } else {
             Ok(())

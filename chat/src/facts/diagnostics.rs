@@ -16,8 +16,8 @@ pub(super) fn log_access(generation: u64, access: &Access, guests: &Guests) {
     match access {
         Access::Link(..) => info!(generation, "a guest URL is issued"),
         Access::LinkRevoked(token) if guests.knows_link(*token) => info!(generation, "a guest URL is revoked"),
-        Access::Guest(seat) if guests.seat(seat.person()).is_none() => {
-            info!(name = seat.name.as_str(), person = %seat.person(), "a person may sign in");
+        Access::Guest(registration) if guests.registration(registration.person()).is_none() => {
+            info!(name = registration.name.as_str(), person = %registration.person(), "a person may sign in");
         }
         Access::GuestRevoked(person) => info!(name = name_of(*person, guests), %person, "a sign-in link is revoked"),
         Access::LinkRevoked(_) | Access::Guest(_) => {}
@@ -53,5 +53,5 @@ pub(super) fn log_later(later: &Later, guests: &Guests, hooks: &Hooks) {
 
 fn name_of(person: Person, guests: &Guests) -> Option<&str> {
     let reserved = guests.accounts.get(person).map(|account| account.name.as_str());
-    reserved.or_else(|| guests.seat(person).map(|seat| seat.name.as_str()))
+    reserved.or_else(|| guests.registration(person).map(|registration| registration.name.as_str()))
 }

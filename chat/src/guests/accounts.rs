@@ -1,12 +1,13 @@
 //! Says what state an account is in, and which account a name means.
 //!
 //! An *account* is a guest with a reserved name. It consists of a fact that records the account, and of an ordinary
-//! guest's *seat*, which makes its token work. The fact outlasts the seat, so Ana's account is in one of these states:
+//! guest's *registration*, which makes its token work. The fact outlasts the registration, so Ana's account is in one
+//! of these states:
 //!
 //! | state | meaning |
 //! | --- | --- |
 //! | valid | She can sign in, and her name is reserved |
-//! | lapsed | Her seat has ended with its guest URL. A member can *confirm* her, so that her token works again |
+//! | lapsed | Her registration ended with its guest URL. A member can *confirm* her, so that her token works again |
 //! | restored | It has lapsed and comes from a backup. She may have been removed since, so nobody can confirm her |
 //! | renewed | She has got a new token, and so a new [`Person`]. That *successor* inherits her private messages |
 //! | removed | It has ended for good |
@@ -60,8 +61,8 @@ impl Guests {
     /// Returns true for a lapsed account from before a restore, whose link cannot be confirmed.
     #[doc(hidden)]
     pub fn is_restored(&self, person: Person) -> bool {
-        // Only an account that can sign in is exempt. A seat alone proves nothing, because a member that had missed the
-        // account's removal may have brought it back.
+        // Only an account that can sign in is exempt. A registration alone proves nothing, because a member that had
+        // missed the account's removal may have brought it back.
         self.accounts.predates_restore(person) && self.account(person).is_none()
     }
 
@@ -99,7 +100,7 @@ impl Guests {
     /// Returns the accounts that can sign in, but will lapse when the group drops the secret that it is replacing.
     #[doc(hidden)]
     pub fn unconfirmed_accounts(&self) -> impl Iterator<Item = &Account> {
-        self.accounts().filter(|account| self.lasting_seat(account.person()).is_none())
+        self.accounts().filter(|account| self.lasting_registration(account.person()).is_none())
     }
 
     /// Returns every account that was neither removed nor renewed, including duplicates.
@@ -179,7 +180,9 @@ impl Guests {
     #[doc(hidden)]
     pub fn own_name(&self, person: Person) -> Option<&Name> {
         let account = self.accounts.get(self.current(person));
-        account.map(|account| &account.name).or_else(|| self.seat(person).map(|seat| &seat.name))
+        account
+            .map(|account| &account.name)
+            .or_else(|| self.registration(person).map(|registration| &registration.name))
     }
 
     /// Returns the account that a name means: the one for which it is reserved, or else a lapsed one.
@@ -222,8 +225,8 @@ impl Guests {
         }
     }
 
-    /// Returns true if an account can sign in, which takes a valid seat for the same token.
+    /// Returns true if an account can sign in, which takes a valid registration for the same token.
     fn is_valid(&self, account: &Account) -> bool {
-        self.valid_seat(account.person()).is_some_and(|seat| seat.digest == account.digest)
+        self.valid_registration(account.person()).is_some_and(|registration| registration.digest == account.digest)
     }
 }

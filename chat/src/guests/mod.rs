@@ -3,20 +3,20 @@
 //! Such a *guest* runs no member, and shows a *token* instead. Take Ana:
 //!
 //! 1. She opens the *guest URL*, called a *link* in the code. Its token is shared, and admits her as a newcomer.
-//! 2. She picks a name and gets a token of her own. The start of its hash is her [`Person`]. Her *seat* records the
-//!    whole hash, her name, the member that serves her and the link by which she came.
+//! 2. She picks a name and gets a token of her own. The start of its hash is her [`Person`]. Her *registration* records
+//!    the whole hash, her name, the member that serves her and the link by which she came.
 //! 3. With that token, any member lets her in again, until she is *revoked* or her link ends. So ending a leaked link
 //!    also shuts out everybody who came by it.
 //!
-//! Ben has an *account*, which is a seat and a reserved name. When his link ends, the account has *lapsed*. A member
-//! can *confirm* it, which keeps his token, or *renew* it, which gives him another.
+//! Ben has an *account*, which is a registration and a reserved name. When his link ends, the account has *lapsed*. A
+//! member can *confirm* it, which keeps his token, or *renew* it, which gives him another.
 //!
 //! Revoking must work without a quorum, so none of this is in the log. It follows from *facts*, small records that
-//! members pass to each other in any order. Each fact about links and seats belongs to a *generation*. The command
-//! `web new` begins a higher one, which voids all of them at once.
+//! members pass to each other in any order. Each fact about links and registrations belongs to a *generation*. The
+//! command `web new` begins a higher one, which voids all of them at once.
 //!
-//! This file has the seats and takes the facts. `urls` has the questions about links, and `accounts` those about
-//! accounts.
+//! This file has the registrations and takes the facts. `urls` has the questions about links, and `accounts` those
+//! about accounts.
 
 mod accounts;
 mod urls;
@@ -28,7 +28,7 @@ use group::Name;
 use overlay::PeerId;
 
 use crate::accounts::Accounts;
-use crate::fact::{Access, Fact, Seat};
+use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
 
 /// The id of one of the group's secrets.
@@ -51,7 +51,7 @@ pub enum EndedLink {
 /// The guests of a group, as far as one member knows.
 #[derive(Clone, Debug, Default)]
 pub struct Guests {
-    /// The highest generation of any fact that was applied. The links and seats are all of this one.
+    /// The highest generation of any fact that was applied. The links and registrations are all of this one.
     generation: u64,
     /// The token of each guest URL, with the secret under which it was issued.
     links: BTreeSet<(Token, SecretTag)>,
@@ -59,7 +59,7 @@ pub struct Guests {
     /// The guests, divided by the first byte of their `Person`. This whole value is shared with its readers, so a
     /// change is made to a copy. That has to clone only the part that changes.
     parts: BTreeMap<u8, Arc<Part>>,
-    seat_count: usize,
+    registration_count: usize,
     /// The secrets that this member accepts, the one in use first. It honours no URL that was issued under another.
     secrets: Vec<SecretTag>,
     /// The facts about accounts, which belong to no generation.
@@ -69,8 +69,9 @@ pub struct Guests {
 /// The guests whose `Person` begins with one byte.
 #[derive(Clone, Debug, Default)]
 struct Part {
-    seats: BTreeMap<Person, Seat>,
-    /// These are kept apart from the seats, so that a revocation wins whether it arrives before or after a seat.
+    registrations: BTreeMap<Person, Registration>,
+    /// These are kept apart from the registrations, so that a revocation wins whether it arrives before or after a
+    /// registration.
     revoked: BTreeSet<Person>,
 }
 
@@ -104,24 +105,26 @@ impl Guests {
             return if self.is_closed() { None } else { Some(Bearer::Newcomer) };
         }
         // A `Person` is public and has only six bytes, so it takes the whole hash to prove that the token is theirs.
-        let seat = self.seat(token.person()).filter(|seat| seat.digest == token.digest())?;
-        self.get(seat.person()).map(Bearer::Guest)
+        let registration =
+            self.registration(token.person()).filter(|registration| registration.digest == token.digest())?;
+        self.get(registration.person()).map(Bearer::Guest)
     }
 
     /// Returns a guest, unless they are revoked or their guest URL has ended.
     pub fn get(&self, person: Person) -> Option<Guest> {
-        let seat = self.valid_seat(person)?;
-        Some(Guest { person, name: seat.name.clone(), home: seat.home, version: seat.version })
+        let registration = self.valid_registration(person)?;
+        Some(Guest { person, name: registration.name.clone(), home: registration.home, version: registration.version })
     }
 
     /// Returns all guests whose tokens are valid.
     pub fn iter(&self) -> impl Iterator<Item = Guest> {
-        self.parts.values().flat_map(|part| part.seats.keys()).filter_map(|person| self.get(*person))
+        self.parts.values().flat_map(|part| part.registrations.keys()).filter_map(|person| self.get(*person))
     }
 
     /// Returns true if a former guest's access has ended for good, and not only while this member lacks a secret.
     pub fn has_ended(&self, person: Person) -> bool {
-        self.is_revoked(person) || self.seat(person).is_none_or(|seat| self.revoked_links.contains(&seat.link))
+        self.is_revoked(person)
+            || self.registration(person).is_none_or(|registration| self.revoked_links.contains(&registration.link))
     }
 
     /// Returns true if this identity was revoked. The removal or renewal of an account counts too, and unlike a plain
@@ -131,25 +134,26 @@ impl Guests {
             || self.parts.get(&person.0[0]).is_some_and(|part| part.revoked.contains(&person))
     }
 
-    /// Returns a guest's seat, even if it admits them no more.
-    pub(crate) fn seat(&self, person: Person) -> Option<&Seat> {
-        self.parts.get(&person.0[0])?.seats.get(&person)
+    /// Returns a guest's registration, even if it admits them no more.
+    pub(crate) fn registration(&self, person: Person) -> Option<&Registration> {
+        self.parts.get(&person.0[0])?.registrations.get(&person)
     }
 
     pub(crate) fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// Returns the number of links and seats, which share one limit.
+    /// Returns the number of links and registrations, which share one limit.
     pub(crate) fn len(&self) -> usize {
-        self.links.len() + self.seat_count
+        self.links.len() + self.registration_count
     }
 
     /// Returns true if a known fact makes this one obsolete, so that it must not be applied.
     pub(crate) fn supersedes(&self, generation: u64, access: &Access) -> bool {
-        // Of two seats of one guest the greater wins, so members agree in whatever order they hear of them.
-        let is_older_seat = matches!(access, Access::Guest(seat) if self.seat(seat.person()) > Some(seat));
-        generation < self.generation || (generation == self.generation && is_older_seat)
+        // Of two registrations of one guest the greater wins, so members agree in whatever order they hear of them.
+        let is_older_registration =
+            matches!(access, Access::Guest(offered) if self.registration(offered.person()) > Some(offered));
+        generation < self.generation || (generation == self.generation && is_older_registration)
     }
 
     /// Applies a fact that is not obsolete. Returns the facts that it makes obsolete, for the caller to delete.
@@ -159,32 +163,35 @@ impl Guests {
             Access::Link(token, secret) => _ = self.links.insert((token, secret)),
             Access::LinkRevoked(token) => _ = self.revoked_links.insert(token),
             Access::GuestRevoked(person) => _ = self.part(person).revoked.insert(person),
-            Access::Guest(seat) => match self.part(seat.person()).seats.insert(seat.person(), seat) {
-                Some(former) => obsolete.push(Fact::Access(generation, Access::Guest(former))),
-                None => self.seat_count += 1,
-            },
+            Access::Guest(registration) => {
+                match self.part(registration.person()).registrations.insert(registration.person(), registration) {
+                    Some(former) => obsolete.push(Fact::Access(generation, Access::Guest(former))),
+                    None => self.registration_count += 1,
+                }
+            }
         }
         obsolete
     }
 
-    /// Forgets all links, seats and revocations, and returns their facts. Accounts and secrets stay.
+    /// Forgets all links, registrations and revocations, and returns their facts. Accounts and secrets stay.
     fn begin_generation(&mut self, generation: u64) -> Vec<Fact> {
         let next =
             Self { generation, secrets: self.secrets.clone(), accounts: self.accounts.clone(), ..Self::default() };
         let former = std::mem::replace(self, next);
         let mut obsolete: Vec<Fact> = former.link_facts().collect();
-        for Part { seats, revoked } in former.parts.into_values().map(Arc::unwrap_or_clone) {
-            let guests = seats.into_values().map(Access::Guest).chain(revoked.into_iter().map(Access::GuestRevoked));
+        for Part { registrations, revoked } in former.parts.into_values().map(Arc::unwrap_or_clone) {
+            let guests =
+                registrations.into_values().map(Access::Guest).chain(revoked.into_iter().map(Access::GuestRevoked));
             obsolete.extend(guests.map(|access| Fact::Access(former.generation, access)));
         }
         obsolete
     }
 
-    /// Returns a guest's seat, if it admits them.
-    fn valid_seat(&self, person: Person) -> Option<&Seat> {
-        let seat = self.seat(person)?;
-        let admits = !self.is_revoked(person) && self.valid_links().any(|link| link == seat.link);
-        if admits { Some(seat) } else { None }
+    /// Returns a guest's registration, if it admits them.
+    fn valid_registration(&self, person: Person) -> Option<&Registration> {
+        let registration = self.registration(person)?;
+        let admits = !self.is_revoked(person) && self.valid_links().any(|link| link == registration.link);
+        if admits { Some(registration) } else { None }
     }
 
     /// Returns the part of a guest for a change, after cloning it if it is shared.

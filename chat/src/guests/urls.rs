@@ -2,14 +2,16 @@
 //!
 //! A *guest URL*, called a *link* in the code, contains the token that lets newcomers into the chat. Each is issued
 //! under one of the group's *secrets*, the keys that members share, and is honoured only by members that accept that
-//! secret. Each guest's *seat*, the record of who they are, names the link by which they came, and ends with it.
+//! secret. Each guest's *registration*, the record of who they are, names the link by which they came, and ends with
+//! it.
 //!
 //! Suppose that Ben's member was removed, so the group *rotates* from secret 1 to secret 2. For a while members accept
 //! both. When they drop secret 1, its links are revoked, because Ben knows them. To keep Ana signed in, a member first
-//! *confirms* her account, which moves her seat to a link of secret 2. That secret and its links are called *lasting*.
+//! *confirms* her account, which moves her registration to a link of secret 2. That secret and its links are called
+//! *lasting*.
 
 use super::{Guests, SecretTag};
-use crate::fact::{Access, Fact, Seat};
+use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
 
 impl Guests {
@@ -67,13 +69,13 @@ impl Guests {
 
     /// Returns the secret of the URL by which a guest came, unless they cannot sign in.
     pub(crate) fn secret_of(&self, person: Person) -> Option<SecretTag> {
-        let seat = self.valid_seat(person)?;
-        self.links.iter().find(|(link, _)| *link == seat.link).map(|(_, secret)| *secret)
+        let registration = self.valid_registration(person)?;
+        self.links.iter().find(|(link, _)| *link == registration.link).map(|(_, secret)| *secret)
     }
 
-    /// Returns a guest's seat, if it belongs to a URL of the secret that will remain.
-    pub(crate) fn lasting_seat(&self, person: Person) -> Option<&Seat> {
-        self.seat(person).filter(|seat| self.is_lasting(seat.link))
+    /// Returns a guest's registration, if it belongs to a URL of the secret that will remain.
+    pub(crate) fn lasting_registration(&self, person: Person) -> Option<&Registration> {
+        self.registration(person).filter(|registration| self.is_lasting(registration.link))
     }
 
     /// Returns true if a URL with this token was issued since `web new` last replaced all URLs, even if it is not
