@@ -1,17 +1,26 @@
-//! The form in which the pool's lines travel, given the history and the version of the other member.
+//! Keeps unconfirmed writes from crossing into another history when the pool sends or receives them.
 //!
-//! | the peer is | writes go as | placeholders go as |
+//! The *pool* spreads the entries, or *lines*, that are not confirmed yet. Suppose that host a is cut off with the line
+//! `put x 1` in its pool. Meanwhile b and c *take over*: they begin a new history without a, and there set x to 2. When
+//! a returns, its chat should still be confirmed, but its `put` would overwrite the newer value.
+//!
+//! So in a group with fixed voters, every line but chat counts as a *write*, and passes only between members of the
+//! same history. It cannot simply be left out, because an author's lines are numbered without gaps, and the later ones
+//! would wait for it. Another history gets a *placeholder* instead: the line's number without its body, for which the
+//! leader there logs a skip. `docs/decisions/036-placeholders.md` has the alternatives.
+//!
+//! | the peer is | a new batch with writes | a batch with writes that it asks for |
 //! | --- | --- | --- |
-//! | in the same history | they are | they are |
-//! | in another history | placeholders, and only when it pulls them | they are |
-//! | in an unknown history, or has diverged | nothing | nothing |
+//! | in the same history | is sent | is sent |
+//! | in another history | is not sent | is sent with placeholders |
+//! | in an unknown history, or its log contradicts ours | is not sent | is not sent, nor is one with placeholders |
 //!
-//! Releases up to 0.1.3 know no placeholders, and get offers to skip those numbers instead.
+//! Releases up to 0.1.3 know no placeholders. They get *offers* instead, which ask their leader to skip those numbers.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use history::{Batch, History, Message as PoolMessage, Offer, Sharing, To, Transmit, is_withheld};
+use history::{Batch, History, Message as PoolMessage, Offer, Sharing, To, Transmit, WriteFilter, is_withheld};
 use overlay::PeerId;
 
 use crate::envelope::Envelope;
@@ -26,12 +35,13 @@ pub(super) fn send(
     history: &History<PeerId>,
     outbox: &mut Outbox,
 ) {
+    // A member that is catching up may have asked to be left out of broadcasts, which would compete for its link.
     let listeners = || partners.iter().copied().filter(|peer| history.is_listening(*peer)).collect();
     match (transmit.to, transmit.message) {
         (To::All, PoolMessage::Lines(lines)) => broadcast(lines, listeners(), history, outbox),
         (To::All, message) => outbox.multicast(listeners(), Message::Pool(message)),
-        (To::One(peer), PoolMessage::Lines(lines)) => {
-            for lines in answer(lines, peer, history) {
+        (To::One(peer), PoolMessage::Lines(requested)) => {
+            for lines in shareable(requested, peer, history) {
                 if knows_placeholders(peer) {
                     outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
                 } else {
@@ -43,7 +53,20 @@ pub(super) fn send(
     }
 }
 
-/// Sends new lines to those of the `peers` that may have them.
+/// Takes lines from a peer whose release knows no placeholders, and therefore sends its writes to everybody.
+///
+/// The history would merely drop writes from another history. As placeholders they make the leader log a skip, and
+/// after that the peer cannot bring them along when it joins this history.
+pub(super) fn receive_from_older(lines: Batch, peer: PeerId, history: &mut History<PeerId>, now: Instant) {
+    if history.withholding().sharing(peer, history.log()) != Sharing::Placeholders {
+        return history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
+    }
+    for lines in history.withholding().filter().withhold(&lines) {
+        history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
+    }
+}
+
+/// Sends new lines to those of the `peers` that may have them. The others will notice the gap, and ask.
 fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, outbox: &mut Outbox) {
     let withholding = history.withholding();
     if withholding.filter().has_writes(&lines) {
@@ -52,17 +75,21 @@ fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, ou
     outbox.multicast(peers, Message::Pool(PoolMessage::Lines(lines)));
 }
 
-/// Returns the batches with which to answer a peer that asks for these lines.
-fn answer(lines: Batch, peer: PeerId, history: &History<PeerId>) -> Vec<Batch> {
+/// Returns what a peer may get of the lines that it has asked for.
+fn shareable(lines: Batch, peer: PeerId, history: &History<PeerId>) -> Vec<Batch> {
     let filter = history.withholding().filter();
+    let WriteFilter(is_chat) = filter;
     match history.withholding().sharing(peer, history.log()) {
+        Sharing::Writes => vec![lines],
         Sharing::Placeholders => filter.withhold(&lines),
-        Sharing::Nothing if !lines.bodies().all(filter.0) => Vec::new(),
-        Sharing::Writes | Sharing::Nothing => vec![lines],
+        Sharing::Nothing if lines.bodies().all(is_chat) => vec![lines],
+        // The peer may turn out to be in this history, where a placeholder could get a valid write skipped.
+        Sharing::Nothing => Vec::new(),
     }
 }
 
-/// Sends lines to a peer that knows no placeholders. Only a leader acts on the offers, and the others follow its log.
+/// Sends lines to a peer whose release knows no placeholders. Only a leader acts on the offers. That is enough, because
+/// the other members learn of the skip from its log.
 fn send_to_older(lines: Batch, peer: PeerId, outbox: &mut Outbox) {
     if !lines.bodies().any(is_withheld) {
         return outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
@@ -70,16 +97,4 @@ fn send_to_older(lines: Batch, peer: PeerId, outbox: &mut Outbox) {
     let lines: Vec<_> = lines.lines().collect();
     let offers = Offer::gather(&lines, |say| !is_withheld(&say.body));
     outbox.send(peer, Message::Envelope(Envelope::Offers(offers)));
-}
-
-/// Takes lines from a peer that withholds nothing by itself.
-///
-/// Once the log has skipped the writes of its history, that peer can no longer bring them along when it switches.
-pub(super) fn receive_from_older(lines: Batch, peer: PeerId, history: &mut History<PeerId>, now: Instant) {
-    if history.withholding().sharing(peer, history.log()) != Sharing::Placeholders {
-        return history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
-    }
-    for lines in history.withholding().filter().withhold(&lines) {
-        history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
-    }
 }

@@ -1,4 +1,18 @@
-//! The lines that the application knows, and their places as far as it knows them.
+//! Tells the application of each line once, and of every change of its index.
+//!
+//! A *line* is an entry that an author has sent: a chat message, a vote or a program's own data. It first arrives in
+//! the *pool* of unconfirmed lines, and then the *log* gives it an index. When Ana writes to the group, Ben gets:
+//!
+//! 1. [`Event::Message`], as soon as the pool or the log has the message, whichever is first.
+//! 2. [`Event::Confirmed`] with the index, when the log has decided it.
+//! 3. Rarely, [`Event::Unconfirmed`]: two histories have met, and Ben's member has given up its own. The message
+//!    returns to the pool, and gets another `Confirmed` with its new index, but no second `Message`.
+//!
+//! When Ben joins, the leader's *welcome* brings him the last confirmed lines. He is shown these and the pool as
+//! *earlier* lines. His log then catches up to that point without showing any chat. `recent.rs` keeps track of this, by
+//! the log's *lineage*, which says to which history each index belongs.
+//!
+//! This module also has the disk keep each line for as long as it is unconfirmed, so that it survives a restart.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -7,11 +21,13 @@ use history::{Batch, Entry, History, Index, Lineage, MessageId, Piece, Say};
 use overlay::PeerId;
 use tracing::{info, warn};
 
-use super::query::{Lookup, message_of};
+use super::event::Decided;
+use super::listing::{indexed, message_of};
+use super::query::Lookup;
 use super::recent::Recent;
 use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
-use crate::event::Event;
+use crate::event::{Event, Message};
 use crate::extension::{self, Extension};
 use crate::fold::is_step;
 use crate::group::outbox::Outbox;
@@ -19,51 +35,28 @@ use crate::group::output::Output;
 use crate::news::News;
 use crate::service::machine;
 
-/// Entries that the group has decided.
-#[derive(Clone, Debug)]
-pub(crate) struct Decided {
-    /// The place of the first entry.
-    pub(crate) index: Index,
-    pub(crate) piece: Piece<PeerId>,
-    /// False for lines that have earlier places.
-    pub(crate) applies: bool,
-    /// The last lines, if this member sees them for the first time.
-    pub(super) unseen: Option<Batch>,
-}
-
-impl Decided {
-    /// Returns the place of the last entry.
-    pub(crate) fn last(&self) -> Index {
-        Index::new(self.index.number() + self.piece.count() - 1).unwrap_or(self.index)
-    }
-
-    /// Returns the entries up to a place, and those after it.
-    pub(super) fn split_after(self, place: u64) -> impl Iterator<Item = Self> {
-        let Self { index, piece, applies, unseen } = self;
-        let at = (place + 1).saturating_sub(index.number());
-        [0..at, at..u64::MAX].into_iter().filter_map(move |range| {
-            let index = Index::new(index.number() + range.start)?;
-            let piece = piece.slice(range)?;
-            let unseen = piece.lines().and_then(|lines| unseen.as_ref()?.numbered(lines.numbers()));
-            Some(Self { index, piece, applies, unseen })
-        })
-    }
-}
-
-/// The delivered lines.
+/// What the application has been told of the lines.
 #[derive(Clone, Debug)]
 pub(super) struct Delivery {
     recent: Recent,
-    /// The delivered lines that have no place, as far as the application knows: earlier lines, and lines that lost
-    /// theirs.
-    waiting: BTreeSet<MessageId>,
+    /// The lines that are owed a `Confirmed` even if they turn up in the earlier part of the log: those that were shown
+    /// as earlier ones without an index, and those that have lost their index.
+    awaiting_index: BTreeSet<MessageId>,
     has_disk: bool,
+    /// The unconfirmed lines on the disk that must not survive a switch of history.
     pub(super) stored: StoredWrites,
+}
+
+/// Whether a line is from before this member joined or restarted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Age {
+    Earlier,
+    New,
 }
 
 impl Delivery {
     pub(super) fn new(recent: Recent, has_disk: bool) -> Self {
-        Self { recent, waiting: BTreeSet::new(), has_disk, stored: StoredWrites::default() }
+        Self { recent, awaiting_index: BTreeSet::new(), has_disk, stored: StoredWrites::default() }
     }
 
     pub(super) fn recent(&self) -> &Recent {
@@ -78,34 +71,53 @@ impl Delivery {
         self.has_disk
     }
 
-    /// Delivers the lines from before this peer was a member, or from before its last end.
+    /// Takes the lines that the last run left on the disk as unconfirmed, and reconciles them with the restored log.
+    pub(super) fn resume(&mut self, stored_lines: Vec<Say>, history: &History<PeerId>, outbox: &mut Outbox) {
+        let applied = history.log().applied();
+        for say in stored_lines {
+            let MessageId { session, number } = say.id;
+            if number < applied.next(session) {
+                // The last run ended after the line was confirmed, but before it was deleted.
+                outbox.push(Output::Forget(session, number..number + 1));
+            } else {
+                self.stored.note_kept(&say.into());
+            }
+        }
+        // Lines that the log has accepted but not decided need a copy outside it, since a leader may still cut them
+        // off.
+        history.log().undecided_lines().for_each(|lines| self.store(lines.clone(), outbox));
+    }
+
+    /// Shows the earlier lines: first the last confirmed ones, and then those in the pool.
     pub(super) fn deliver_earlier(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
         self.replay_annotations(history, outbox);
-        let recent = self.recent.deliver();
-        for (index, say) in recent.iter().filter(|(_, say)| Body::is_line(&say.body)) {
-            deliver(say, true, outbox);
+        let confirmed = self.recent.deliver();
+        for (index, say) in confirmed.iter().filter(|(_, say)| Body::is_line(&say.body)) {
+            show(say, Age::Earlier, outbox);
             outbox.emit(Event::Confirmed { id: say.id, index: *index });
         }
-        // The group may have confirmed the other kept lines since. The log will show that in a moment.
-        let placed: BTreeSet<_> = recent.iter().map(|(_, say)| say.id).collect();
-        for say in history.pool().lines().filter(|say| !placed.contains(&say.id)) {
-            self.waiting.insert(say.id);
-            deliver(&say, true, outbox);
+        // The group may have confirmed the pool's lines long ago, while this member was away. Its log will then bring
+        // their indexes among the earlier entries, which are otherwise not reported.
+        let confirmed_ids: BTreeSet<_> = confirmed.iter().map(|(_, say)| say.id).collect();
+        for say in history.pool().lines().filter(|say| !confirmed_ids.contains(&say.id)) {
+            self.awaiting_index.insert(say.id);
+            show(&say, Age::Earlier, outbox);
         }
     }
 
-    /// Gives the layers the annotations of those earlier lines.
+    /// Passes the annotations among the earlier lines to the layers above the group. An *annotation* is a line with the
+    /// metadata of the next one, such as what it replies to.
     pub(super) fn replay_annotations(&self, history: &History<PeerId>, outbox: &mut Outbox) {
-        let recent = self.recent.lines().into_iter().map(|(_, say)| say);
-        recent.chain(history.pool().lines()).for_each(|say| outbox.annotate(say.id, &say.body));
+        let confirmed = self.recent.lines().into_iter().map(|(_, say)| say);
+        confirmed.chain(history.pool().lines()).for_each(|say| outbox.annotate(say.id, &say.body));
     }
 
-    /// Handles an event of the pool.
-    pub(super) fn handle_said(&mut self, event: history::Event, outbox: &mut Outbox) {
+    /// Shows and stores the lines that have arrived in the pool, or reports those that never will.
+    pub(super) fn handle_pool_event(&mut self, event: history::Event, outbox: &mut Outbox) {
         match event {
             history::Event::Delivered(lines) => {
-                self.deliver_new(&lines, outbox);
-                self.keep(lines, outbox);
+                self.show_new(&lines, outbox);
+                self.store(lines, outbox);
             }
             history::Event::Skipped { session, from, to } => {
                 info!(%session, from, to, "lines that nobody has any longer");
@@ -115,52 +127,40 @@ impl Delivery {
         }
     }
 
-    /// Delivers decided entries, or the places of their lines.
+    /// Reports the indexes of decided lines, and first shows those that did not come through the pool.
     pub(super) fn confirm(&mut self, decided: &Decided, lineage: &Lineage<PeerId>, outbox: &mut Outbox) {
-        let Decided { index, piece, applies, unseen } = decided;
-        if let Piece::Other(entry) = piece
+        if let Piece::Other(entry) = &decided.piece
             && let Entry::Skip { session, next } = **entry
         {
             self.stored.forget_below(session, next, outbox);
         }
-        let Some(lines) = piece.lines().filter(|_| *applies) else { return };
+        let Some(lines) = decided.piece.lines() else { return };
+        // A line can be in the log twice, and only its first index counts.
+        if !decided.applies {
+            return;
+        }
         if self.has_disk {
             self.stored.note_confirmed(lines);
             outbox.push(Output::Forget(lines.session(), lines.numbers()));
         }
-        self.recent.remember(*index, lines);
-        let is_earlier = self.recent.was_welcomed(*index, lineage);
-        if !is_earlier && let Some(unseen) = unseen {
-            self.deliver_new(unseen, outbox);
+        self.recent.remember(decided.index, lines);
+        if self.recent.is_earlier(decided.index, lineage) {
+            return self.confirm_one_by_one(decided.index, lines, Age::Earlier, outbox);
         }
-        if !is_earlier && self.waiting.is_empty() && lines.bodies().all(Body::is_line) {
-            return News::confirmed(*index, lines).into_iter().for_each(|news| outbox.emit_all(news));
+        if let Some(unseen) = &decided.unseen {
+            self.show_new(unseen, outbox);
         }
-        let places = (index.number()..).filter_map(Index::new);
-        // A program's entries in a row travel to the application as one output, as the messages of a batch do.
-        let mut entries = Vec::new();
-        for (index, say) in places.zip(lines.lines()) {
-            let waited = self.waiting.remove(&say.id);
-            outbox.annotate(say.id, &say.body);
-            if !Body::is_line(&say.body) {
-                entries.extend(own_entry(index, &say));
-            } else if waited || !is_earlier {
-                outbox.emit_entries(std::mem::take(&mut entries));
-                outbox.emit(Event::Confirmed { id: say.id, index });
-            }
+        // In the usual case, one output confirms the whole batch, and no line needs to be looked at by itself.
+        let is_plain_chat = self.awaiting_index.is_empty() && lines.bodies().all(Body::is_line);
+        if !is_plain_chat {
+            self.confirm_one_by_one(decided.index, lines, Age::New, outbox);
+        } else if let Some(confirmations) = News::confirmed(decided.index, lines) {
+            outbox.emit_all(confirmations);
         }
-        outbox.emit_entries(entries);
     }
 
-    /// Takes back all lines that have no place any more, now that the log has reached a place. The application knows
-    /// the log up to `handled`.
-    pub(super) fn review(&mut self, handled: u64, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
-        self.unconfirm_welcome(handled, history, outbox, now);
-        self.unconfirm_decided(history, outbox, now);
-    }
-
-    /// Takes back the place of an entry that the log no longer has there.
-    pub(super) fn undecide(
+    /// Takes back the index of an entry, because the log is giving up its history for another.
+    pub(super) fn handle_undecided(
         &mut self,
         index: Index,
         entry: &Entry<PeerId>,
@@ -168,53 +168,93 @@ impl Delivery {
         outbox: &mut Outbox,
         now: Instant,
     ) {
-        // The application knows the part of the present log that the former log shares.
-        let kept = self.recent.kept(history.log().lineage());
-        self.unconfirm_welcome(kept.min(index.number() - 1), history, outbox, now);
-        self.recent.unlearn(index);
-        if let Entry::Line(say) = entry {
-            // A returning member may have been welcomed into another history. Then the application knows the places of
-            // that one.
-            let is_internal = is_step(&say.body) || say.body.starts_with(&machine::COMMAND);
-            let has_events = !is_internal && extension::annotation(&say.body).is_none();
-            if self.recent.was_shown(index) && has_events {
-                self.unconfirm(say.id, index, outbox);
+        // The log may already hold the new history. Of that, the application knows only what the former one shares.
+        let shared = self.recent.shared_with(history.log().lineage());
+        self.retract_welcome(shared.min(index.number() - 1), history, outbox, now);
+        self.recent.handle_undecided(index);
+        let Entry::Line(say) = entry else { return };
+
+        // The application must not hear of the loss of an index that it was never told. It is told none for internal
+        // lines and annotations, and after a restart only some of those on the disk.
+        let is_internal = is_step(&say.body) || say.body.starts_with(&machine::COMMAND);
+        let has_events = !is_internal && extension::annotation(&say.body).is_none();
+        if self.recent.was_shown(index) && has_events {
+            self.unconfirm(say.id, index, outbox);
+        }
+        // The line waits again. With fixed voters, anything but chat is stored as a placeholder without its body,
+        // because replaying an old write in the new history could overwrite a later one.
+        let waiting = history.withholding().filter().withhold_line(say.clone());
+        self.store(waiting.into(), outbox);
+    }
+
+    /// Stores lines that the log had accepted and has now dropped. The disk may have had them only as part of the log,
+    /// and this member may be the last to have them.
+    pub(super) fn handle_dropped(&mut self, batches: Vec<Batch>, history: &History<PeerId>, outbox: &mut Outbox) {
+        let applied = history.log().applied();
+        for batch in batches {
+            if let Some(unconfirmed) = batch.numbered(applied.next(batch.session())..u64::MAX) {
+                self.store(unconfirmed, outbox);
             }
-            self.keep(history.withholding().filter().withhold_line(say.clone()).into(), outbox);
+        }
+    }
+
+    /// Takes back the indexes that have become void without an event of the log for each. The application has been told
+    /// of the present log up to the index `reported`.
+    pub(super) fn retract(&mut self, reported: u64, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+        // Indexes are taken back from the last to the first, and those of the welcome lie beyond those of the log.
+        self.retract_welcome(reported, history, outbox, now);
+        self.retract_after_install(history, outbox, now);
+    }
+
+    /// Reports each of the decided lines from the index `first` on according to its kind.
+    fn confirm_one_by_one(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
+        // A program's entries in a row travel to the application as one output, as the messages of a batch do.
+        let mut entries = Vec::new();
+        for (index, say) in indexed(first, lines) {
+            let was_awaited = self.awaiting_index.remove(&say.id);
+            outbox.annotate(say.id, &say.body);
+            if !Body::is_line(&say.body) {
+                entries.extend(own_entry(index, &say));
+            } else if was_awaited || age == Age::New {
+                // Any other earlier message was either shown together with its index, or is too old to be shown.
+                // The entries so far go first, so that the events stay in the order of their indexes.
+                outbox.emit_entries(std::mem::take(&mut entries));
+                outbox.emit(Event::Confirmed { id: say.id, index });
+            }
+        }
+        outbox.emit_entries(entries);
+    }
+
+    /// Shows the chat messages in a batch, except those that the application has seen as earlier ones.
+    fn show_new(&self, lines: &Batch, outbox: &mut Outbox) {
+        lines.ids().zip(lines.bodies()).for_each(|(id, body)| outbox.annotate(id, body));
+        // Usually the whole batch is new, and becomes a single output.
+        let are_all_new = !lines.ids().any(|id| self.recent.was_delivered(id));
+        if are_all_new && let Some(messages) = News::messages(lines) {
+            return outbox.emit_all(messages);
+        }
+        for say in lines.lines().filter(|say| !self.recent.was_delivered(say.id)) {
+            show(&say, Age::New, outbox);
         }
     }
 
     /// Keeps lines on the disk, if there is one, until they are confirmed.
-    pub(super) fn keep(&mut self, lines: Batch, outbox: &mut Outbox) {
+    fn store(&mut self, lines: Batch, outbox: &mut Outbox) {
         if self.has_disk {
             self.stored.note_kept(&lines);
             outbox.push(Output::Keep(lines));
         }
     }
 
-    /// Delivers lines, except those that the application got as earlier ones.
-    fn deliver_new(&self, lines: &Batch, outbox: &mut Outbox) {
-        lines.ids().zip(lines.bodies()).for_each(|(id, body)| outbox.annotate(id, body));
-        let are_new = !lines.ids().any(|id| self.recent.was_delivered(id));
-        if are_new && let Some(messages) = News::messages(lines) {
-            return outbox.emit_all(messages);
-        }
-        let is_new = |say: &Say| !self.recent.was_delivered(say.id);
-        lines.lines().filter(is_new).for_each(|say| deliver(&say, false, outbox));
-    }
-
-    /// Reports that a line has lost its place. The member will report the next place too, wherever that is.
+    /// Reports that a line has lost its index, and makes sure that its next one is reported too.
     fn unconfirm(&mut self, id: MessageId, was: Index, outbox: &mut Outbox) {
-        self.waiting.insert(id);
+        self.awaiting_index.insert(id);
         outbox.emit(Event::Unconfirmed { id, was });
     }
 
-    /// Takes back the welcome's lines if the log that this newcomer learns has another history there. Each of them
-    /// waits again, unless the log has it at another place.
-    ///
-    /// The lines stood behind all that the log has learnt, so they go first. A line with another place up to `handled`
-    /// gets that one now.
-    fn unconfirm_welcome(&mut self, handled: u64, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+    /// Takes back the indexes of the welcome if the log turns out to have another history there. The application has
+    /// been told of the present log up to the index `reported`.
+    fn retract_welcome(&mut self, reported: u64, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
         let log = history.log();
         if !self.recent.is_refuted(log.lineage(), log.decided()) {
             return;
@@ -223,44 +263,48 @@ impl Delivery {
         for (was, say) in refuted.iter().filter(|(_, say)| Body::is_line(&say.body)) {
             self.unconfirm(say.id, *was, outbox);
         }
-        let known = Lookup::new(history, &self.recent).places(Index::FIRST);
-        let known = known.take_while(|(index, _)| index.number() <= handled);
-        for (index, say) in known.filter(|(_, say)| refuted.iter().any(|(_, refuted)| refuted.id == say.id)) {
-            if self.waiting.remove(&say.id) {
+        // The log may have passed such a line already, at another index. It will not report that again, so do it here.
+        let confirmed = Lookup::new(history, &self.recent).confirmed_from(Index::FIRST);
+        let passed = confirmed.take_while(|(index, _)| index.number() <= reported);
+        for (index, say) in passed.filter(|(_, say)| refuted.iter().any(|(_, line)| line.id == say.id)) {
+            let was_awaited = self.awaiting_index.remove(&say.id);
+            if was_awaited {
                 outbox.emit(Event::Confirmed { id: say.id, index });
             }
         }
-        self.take_back(refuted, history, outbox, now);
+        self.reoffer(refuted, history, outbox, now);
     }
 
-    /// Takes back the lines that this member had confirmed in a history that its log has left. The log had them no
-    /// longer in memory, and could not report them.
-    fn unconfirm_decided(&mut self, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+    /// Takes back the indexes of a history that the log has left in one jump, by installing a snapshot or beginning
+    /// anew. The log did not have those lines in memory any more, and so could not report them.
+    fn retract_after_install(&mut self, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
         let log = history.log();
-        let lost = self.recent.note_jump(log.lineage(), log.leaps(), log.first_in_memory() - 1);
-        for (was, say) in lost.iter().filter(|(_, say)| Body::is_line(&say.body)) {
-            if self.recent.was_shown(*was) {
+        let lost = self.recent.follow_log(log.lineage(), log.leaps(), log.first_in_memory() - 1);
+        for (was, say) in &lost {
+            if Body::is_line(&say.body) && self.recent.was_shown(*was) {
                 self.unconfirm(say.id, *was, outbox);
             }
         }
-        self.take_back(lost, history, outbox, now);
+        self.reoffer(lost, history, outbox, now);
     }
 
-    /// Offers the lines again that had a place in the abandoned history, as far as memory has them. With a disk, older
-    /// ones stay in the table `former`.
-    fn take_back(&mut self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+    /// Returns lines that have lost their indexes to the pool and the disk, so that they are confirmed again. These are
+    /// only the last ones. A member with a disk offers the older ones from there, through `history::Salvage`.
+    fn reoffer(&mut self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+        // With fixed voters, only chat may move to another history.
         let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
         history.take_back(lines.clone(), now);
-        Batch::gather(lines).into_iter().for_each(|lines| self.keep(lines, outbox));
+        Batch::gather(lines).into_iter().for_each(|batch| self.store(batch, outbox));
     }
 }
 
-/// Delivers a line to the application. `earlier` is true for a line from before this peer was a member.
-fn deliver(say: &Say, earlier: bool, outbox: &mut Outbox) {
-    if Body::is_line(&say.body) {
-        match message_of(say, earlier) {
-            Some(message) => outbox.emit(Event::Message(message)),
-            None => warn!(id = %say.id, "an invalid line"),
-        }
+/// Shows a line to the application if it is a chat message. Other lines have no event before they are confirmed.
+fn show(say: &Say, age: Age, outbox: &mut Outbox) {
+    if !Body::is_line(&say.body) {
+        return;
+    }
+    match message_of(say) {
+        Some(message) => outbox.emit(Event::Message(Message { earlier: age == Age::Earlier, ..message })),
+        None => warn!(id = %say.id, "an invalid line"),
     }
 }

@@ -1,13 +1,35 @@
-//! The history as the application gets it: each line as soon as somebody says it, and later its place.
+//! Drives the history of one member, and turns what happens in it into events for the application.
 //!
-//! The timeline handles the events of the history, and returns those that concern other parts. A decided entry goes to
-//! the proposals first, and then back to [`Timeline::confirm`].
+//! The `history` crate has two halves. Its *pool* spreads new entries to all members at once, and needs no quorum. Its
+//! *log* then *confirms* (or *decides*) each entry at an index, by consensus. So when Ana writes "hi", Ben first gets
+//! an [`Event::Message`], and a moment later an [`Event::Confirmed`] with the index. The code calls an entry that goes
+//! this way a *line*, whether it is a chat message, a vote or a program's own data.
+//!
+//! Two things complicate this:
+//!
+//! - A member that joins does not wait for its log. The leader's *welcome* brings it the last confirmed lines, which it
+//!   shows as *earlier* ones, and which it must not show again when its log reaches them.
+//! - Two histories can exist, for example after a *takeover*, in which some voters go on without the others. When they
+//!   meet, one side gives up its history. Its lines lose their indexes ([`Event::Unconfirmed`]), and return to the
+//!   pool. A log's *lineage* says to which history each of its indexes belongs.
+//!
+//! [`Timeline`] owns the history, and routes its outputs:
+//!
+//! | to | through |
+//! | --- | --- |
+//! | the application | `delivery` for lines, with its memory in `recent` and `tail`; `quorum` for the quorum |
+//! | other members | `crossing` for the pool, `coalescing` for the log, `activity` for a welcome |
+//! | the disk | the method `flush` for the log, and `stored` for unconfirmed lines; `restore` reads both back |
+//! | the rest of the group's state machine | `event` |
+//! | queries | `query`, `listing` and `hole` |
 
 mod activity;
 mod coalescing;
 mod crossing;
 mod delivery;
+mod event;
 mod hole;
+mod listing;
 mod query;
 mod quorum;
 mod recent;
@@ -21,20 +43,21 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
-    Alarm, Author, Ballot, Baseline, Batch, Earliest as _, History, HistoryEvent, Index, Lineage, LogConfig, LogEvent,
-    MessageId, Say, SayError, Session, To,
+    Alarm, Author, Ballot, Baseline, Batch, Earliest as _, History, HistoryEvent, Index, Lineage, LogEvent, MessageId,
+    Say, SayError, Session, To,
 };
 use overlay::PeerId;
 use tracing::error;
 
 use self::activity::Activity;
 use self::coalescing::Coalescing;
-pub(super) use self::delivery::Decided;
 use self::delivery::Delivery;
+pub(super) use self::event::{Decided, TimelineEvent};
 pub use self::hole::{Direction, Hole};
 pub(super) use self::query::Lookup;
 pub use self::query::{HistoryQuery, Searchable, Selection};
 use self::quorum::Quorum;
+use self::recent::Prefix;
 use super::outbox::Outbox;
 use super::output::Output;
 use super::peers::{Peers, run_of};
@@ -48,98 +71,63 @@ use crate::group::now::Now;
 use crate::message::Message;
 use crate::timestamp::Timestamp;
 
-/// More than the pool counts for an entry beside its body, in bytes.
+/// An upper bound on the bytes that the pool counts for an entry beside its body.
 const ENTRY_OVERHEAD: usize = 1024;
 
-/// The part of a newcomer's [`Welcome`](crate::message::Welcome) that concerns the history: `baseline`, `decided` and
-/// `recent`.
+/// The fields `baseline`, `decided` and `recent` of a [`Welcome`](crate::message::Welcome).
 type WelcomedHistory = (Baseline, (Lineage<PeerId>, u64), Vec<(Index, Say)>);
 
-/// An event of the history that concerns other parts.
-#[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "each event is handled at once and stored nowhere")]
-pub(super) enum TimelineEvent {
-    /// This peer is about to propose lines. Its notes on the present members go into the log before them.
-    Leads,
-    /// A peer sent a line in the name of another.
-    Forged(PeerId),
-    /// The group has decided some entries.
-    Decided(Decided),
-    /// The log has taken back the entry at this place.
-    Undecided(Index),
-    /// A snapshot replaces all entries up to this place.
-    Skipped { index: Index, state: Bytes },
-    /// The log needs the proposals' state at this place for a snapshot.
-    SnapshotDue(Index),
-    /// True if the group prefers no other history to that of this peer.
-    Stands(bool),
-    /// The group prefers another history: this member of it is to lead.
-    HandOver(PeerId),
-    /// The log can go on without this member, which wants to leave.
-    Left,
-}
-
-/// The history, and the application's knowledge of it.
+/// The history of one member, and what its application has been told of it.
 #[derive(Clone, Debug)]
 pub(super) struct Timeline {
-    /// This run of the peer, as the author of its lines.
+    /// This run of the member, as the author of its lines.
     run: Author,
     history: History<PeerId>,
     delivery: Delivery,
     quorum: Quorum,
     coalescing: Coalescing,
-    activity: Activity,
-    /// The feature bits in the hello of each reachable peer.
+    /// The feature bits of each reachable peer, which say what its release understands.
     features: BTreeMap<PeerId, u64>,
-    /// The entries after the welcome's that were decided along with some of those.
-    later: Option<Decided>,
-    /// The voters that are back under another id, so that nobody misses them.
+    activity: Activity,
+    /// The second part of a decision that was split at the end of the welcome. It is the next event.
+    rest_of_decision: Option<Decided>,
+    /// The former ids of voters that are back under new ones. They are not reported as missing.
     excused: Vec<PeerId>,
-    /// The index of the last snapshot that took the place of entries.
+    /// The index of the last snapshot that this run got instead of the entries.
     missed_through: Option<Index>,
 }
 
 impl Timeline {
-    /// Creates the history of a newcomer, or restores it from the disk. Also returns the proposals in it.
+    /// Creates an empty history, or restores one from the disk. Also returns the *fold*, the state that its entries add
+    /// up to, such as the open proposals.
     pub(super) fn new(settings: Settings, has_fixed_voters: bool, outbox: &mut Outbox, now: Instant) -> (Self, Fold) {
-        let Settings { me, heartbeat, seed, memory, disk, .. } = settings;
-        let (run, has_disk) = (run_of(&me), disk.is_some());
-        let config = LogConfig { heartbeat, ..memory.log(has_disk) };
-        let kept: Vec<_> = disk.iter().flat_map(|disk| &disk.pool).cloned().collect();
-        let (history, recent, fold) =
-            restore::restore((me.id, run.session()), config, (disk, has_fixed_voters), seed, now);
+        let run = run_of(&settings.me);
+        let has_disk = settings.disk.is_some();
+        let coalescing = Coalescing::new(run.session(), settings.heartbeat, now);
+        let stored_lines: Vec<_> = settings.disk.iter().flat_map(|disk| &disk.pool).cloned().collect();
+        // This decides the format of the fold's snapshots, and replaying the stored log may already make one. Without a
+        // disk there is nothing to replay, and the engine sets it when it applies the fixed voters.
+        let mut fold = Fold::default();
+        fold.has_fixed_voters = has_disk && has_fixed_voters;
+        let (history, recent) = restore::load(settings, run.session(), &mut fold, now);
         let mut delivery = Delivery::new(recent, has_disk);
-        let coalescing = Coalescing::new(run.session(), heartbeat, now);
-        // The last run may have ended before it removed confirmed lines from the disk.
-        let applied = history.log().applied();
-        for say in kept {
-            let MessageId { session, number } = say.id;
-            if number < applied.next(session) {
-                outbox.push(Output::Forget(session, number..number + 1));
-            } else {
-                delivery.stored.note_kept(&say.into());
-            }
-        }
-        // Lines that the log has accepted wait too. The disk keeps them apart, in case the log is cut.
-        history.log().undecided_lines().for_each(|lines| delivery.keep(lines.clone(), outbox));
-        (
-            Self {
-                run,
-                coalescing,
-                history,
-                delivery,
-                quorum: Quorum::default(),
-                features: BTreeMap::new(),
-                activity: Activity::new(now),
-                later: None,
-                excused: Vec::new(),
-                missed_through: None,
-            },
-            fold,
-        )
+        delivery.resume(stored_lines, &history, outbox);
+        let timeline = Self {
+            run,
+            history,
+            delivery,
+            quorum: Quorum::default(),
+            coalescing,
+            features: BTreeMap::new(),
+            activity: Activity::new(now),
+            rest_of_decision: None,
+            excused: Vec::new(),
+            missed_through: None,
+        };
+        (timeline, fold)
     }
 
-    /// Returns this run of the peer, as the author of its lines.
+    /// Returns this run of the member, as the author of its lines.
     pub(super) fn run(&self) -> Author {
         self.run
     }
@@ -148,44 +136,50 @@ impl Timeline {
         &self.history
     }
 
-    pub(crate) fn has_disk(&self) -> bool {
-        self.delivery.has_disk()
-    }
-
-    /// Returns the history for its inputs. The timeline alone takes its outputs.
+    /// Returns the history, to give it inputs. Only the timeline may take its outputs, or the application would miss
+    /// them.
     pub(super) fn history_mut(&mut self) -> &mut History<PeerId> {
         &mut self.history
     }
 
-    /// Returns the lines for queries.
+    pub(crate) fn has_disk(&self) -> bool {
+        self.delivery.has_disk()
+    }
+
+    /// Returns a view for queries about the lines in memory.
     pub(super) fn lookup(&self) -> Lookup<'_> {
         Lookup::new(&self.history, self.delivery.recent())
     }
 
-    /// Returns true if lines can be confirmed.
+    /// Returns the index of the last snapshot that this run got instead of the entries.
+    pub(super) fn missed_through(&self) -> Option<Index> {
+        self.missed_through
+    }
+
+    // The quorum.
+
+    /// Returns true if enough voters are present to confirm lines.
     pub(super) fn has_quorum(&self) -> bool {
         self.quorum.is_held()
     }
 
-    /// Returns the unconfirmed lines, except those that are merely on their way through a working group.
+    /// Returns the unconfirmed messages, except those that are merely on their way through a working group.
     pub(super) fn delayed_lines(&self, now: Timestamp) -> Vec<crate::reply::Line> {
         self.lookup().delayed(self.quorum.delayed_through(), now)
     }
 
-    /// Returns the fence of this leader, if there is a quorum. `meets_strangers` is as for the log's fence.
+    /// Returns this leader's fencing token, unless it has no quorum. `meets_strangers` is true while peers are about to
+    /// join, who may have seen a greater token.
     pub(super) fn fence(&self, meets_strangers: bool) -> Option<Ballot<PeerId>> {
-        self.history.log().fence(meets_strangers).filter(|_| self.has_quorum())
+        if self.has_quorum() { self.history.log().fence(meets_strangers) } else { None }
     }
 
-    /// Returns the other voters that are missing. After a takeover, the promise of this peer itself may not count for a
-    /// moment, but nobody misses it.
+    /// Returns the voters that are to be reported as missing.
     pub(super) fn missing_voters(&self) -> Vec<PeerId> {
-        let mut missing = self.history.log().missing_voters();
-        missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
-        missing
+        self.without_present(self.history.log().missing_voters())
     }
 
-    /// Stops reporting these voters as missing.
+    /// Sets the former ids of the voters that are back under new ones.
     pub(super) fn excuse(&mut self, voters: Vec<PeerId>, peers: &Peers, outbox: &mut Outbox) {
         if self.excused != voters {
             self.excused = voters;
@@ -193,32 +187,34 @@ impl Timeline {
         }
     }
 
-    /// Notes the lines that an earlier run has shown, and that may be confirmed again.
-    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
-        self.delivery.recent_mut().note_shown(lines);
+    /// Reports the missing voters if there is no quorum. Call it on admission, because events before that are dropped.
+    pub(super) fn report_quorum(&mut self, peers: &Peers, outbox: &mut Outbox) {
+        if !self.has_quorum() {
+            self.quorum.report(false, self.missing_voters(), peers, outbox);
+        }
     }
 
-    pub(super) fn missed_through(&self) -> Option<Index> {
-        self.missed_through
+    /// Repeats the last report of a missing quorum if it lacked names that have since become known.
+    pub(super) fn name_missing(&mut self, peers: &Peers, outbox: &mut Outbox) {
+        self.quorum.name_missing(peers, outbox);
     }
 
-    /// Returns true if a place of the log is from before this peer was a member, or from before its last end.
-    pub(super) fn is_earlier(&self, index: Index) -> bool {
-        self.delivery.recent().was_welcomed(index, self.history.log().lineage())
+    /// Removes those voters from a list that the log counts as missing although they are here: the excused ones, and
+    /// this member itself, whose promise may not count for a moment after a takeover.
+    fn without_present(&self, mut missing: Vec<PeerId>) -> Vec<PeerId> {
+        missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
+        missing
     }
 
-    /// Returns true if it is the last such place.
-    pub(super) fn is_last_earlier(&self, index: Index) -> bool {
-        self.is_earlier(index) && self.delivery.recent().last_welcomed() == index.number()
-    }
+    // New lines.
 
-    /// Puts an entry into the pool, from where it gets to everybody and into the log.
+    /// Puts a line into the pool, from where it reaches all members and the log. The caller has checked its length.
     pub(super) fn say(&mut self, author: Author, body: &Body, now: Now) -> Result<MessageId, BacklogFull> {
         let body = overlay::encode(body).expect("a body of checked length is far shorter than a message may be");
         self.say_encoded(author, body.into(), now)
     }
 
-    /// Puts an annotation and its message into the pool, both or neither: alone, it would annotate the next message.
+    /// Puts a message into the pool behind its *annotation*, a line with metadata such as what the message replies to.
     pub(super) fn say_annotated(
         &mut self,
         author: Author,
@@ -226,38 +222,42 @@ impl Timeline {
         body: &Body,
         now: Now,
     ) -> Result<MessageId, BacklogFull> {
-        let (lines, bytes) = self.history.room();
-        if lines < 2 || bytes <= annotation.len() + ENTRY_OVERHEAD {
+        // An annotation belongs to the next line of its session. If only the annotation fitted, it would attach itself
+        // to some later message. The pool takes a line as long as it has any bytes left, so the length of the message
+        // itself does not matter.
+        let (free_lines, free_bytes) = self.history.room();
+        if free_lines < 2 || free_bytes <= annotation.len() + ENTRY_OVERHEAD {
             return Err(BacklogFull);
         }
         self.say_encoded(author, annotation, now)?;
         self.say(author, body, now)
     }
 
-    pub(super) fn replay_annotations(&self, outbox: &mut Outbox) {
-        self.delivery.replay_annotations(&self.history, outbox);
+    /// Puts a line whose body is already encoded into the pool. The caller has checked its length.
+    pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
+        match self.history.say_at(Some(author), body, now.wall.as_millis(), now.instant) {
+            Ok(id) => Ok(id),
+            Err(SayError::BacklogFull(_)) => Err(BacklogFull),
+            Err(error) => unreachable!("a body of checked length fits the pool: {error}"),
+        }
     }
 
-    pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
-        self.history.say_at(Some(author), body, now.wall.as_millis(), now.instant).map_err(|error| match error {
-            SayError::BacklogFull(_) => BacklogFull,
-            error => unreachable!("a body of checked length fits the pool: {error}"),
-        })
-    }
+    // Welcomes and earlier lines.
 
     /// Returns the part of a newcomer's welcome that concerns the history.
     pub(super) fn welcome(&self, now: Instant) -> WelcomedHistory {
-        let decided = self.lookup().known_decided();
-        let mut recent = self.delivery.recent().lines_in(&decided);
-        // Messages that this member knows only from its own welcome may be back in the pool. A newcomer would pull
-        // the omitted ones from there, and show them after the later ones.
-        if self.delivery.recent().missing(self.history.log().decided()).next().is_none() {
+        let confirmed = self.lookup().confirmed_prefix();
+        let mut recent = self.delivery.recent().lines_in(&confirmed);
+        // Lines that this member knows only from its own welcome may be back in its pool. If a short welcome left them
+        // out, the newcomer would pull them from there, and show them after later ones of the same author.
+        if !self.lookup().is_catching_up() {
             self.activity.shorten(&mut recent, now);
         }
-        (self.history.pool().baseline(), decided, recent)
+        (self.history.pool().baseline(), (confirmed.lineage, confirmed.len), recent)
     }
 
-    /// Takes over the history of the leader's welcome.
+    /// Takes the leader's welcome. `baseline` says which lines of each author are confirmed, `decided` is the lineage
+    /// and length of the leader's confirmed history, and `recent` has its last lines.
     pub(super) fn handle_welcome(
         &mut self,
         baseline: Baseline,
@@ -266,56 +266,63 @@ impl Timeline {
         outbox: &mut Outbox,
         now: Instant,
     ) {
+        // These lines bypass the pool, where the author of every other line is checked.
         recent.retain(|(_, say)| say.is_authentic());
-        // A returning peer may have the log of another history. Until it gives that log up, nothing that is confirmed
-        // here counts for it. The same goes for a laptop that has missed a takeover: its log cannot follow without a
-        // quorum, so it has to pull those messages into its pool, which stores them.
-        let log = self.history.log();
-        let may_stay_behind = log.decided() > 0 && log.fixed_voters().is_none();
-        let compared = if may_stay_behind { decided.1 } else { log.decided().min(decided.1) };
-        if !log.lineage().agrees(&decided.0, compared) {
+        let welcomed = Prefix { lineage: decided.0, len: decided.1 };
+        if !self.is_of_own_history(&welcomed) {
             return;
         }
         self.history.adopt(baseline, now);
-        // The pool may deliver lines because of that. They are among the earlier lines.
+        // The baseline may release lines that were waiting in the pool for their predecessors. Handling them before the
+        // admission makes them earlier lines.
         while let Some(event) = self.history.poll_event() {
             if let HistoryEvent::Said(event) = event {
-                self.delivery.handle_said(event, outbox);
+                self.delivery.handle_pool_event(event, outbox);
             }
         }
-        self.delivery.recent_mut().adopt(decided, recent, now);
+        self.delivery.recent_mut().adopt(welcomed, recent, now);
     }
 
-    /// Delivers the lines from before this peer was a member, or from before its last end.
+    /// Returns true if a welcome is of the history that this member's log has, or can simply continue into. A returning
+    /// member may have another one. Until it gives that up, nothing that the leader has confirmed counts for it.
+    fn is_of_own_history(&self, welcomed: &Prefix) -> bool {
+        let log = self.history.log();
+        // A laptop may have missed a takeover that lies beyond the end of its log, and cannot follow into the new
+        // history without a quorum. If it took the welcome, it would have those messages only in memory, and lose them
+        // with a restart. By ignoring the welcome it pulls them into its pool, which stores them.
+        let may_stay_behind = log.decided() > 0 && log.fixed_voters().is_none();
+        let compared_at = if may_stay_behind { welcomed.len } else { log.decided().min(welcomed.len) };
+        log.lineage().agrees(&welcomed.lineage, compared_at)
+    }
+
+    /// Shows the earlier lines: those from before this member joined, or from before its restart.
     pub(super) fn deliver_earlier(&mut self, outbox: &mut Outbox) {
         self.delivery.deliver_earlier(&self.history, outbox);
     }
 
-    /// Delivers decided entries, or the places of their lines.
-    pub(super) fn confirm(&mut self, decided: &Decided, outbox: &mut Outbox) {
-        self.delivery.confirm(decided, self.history.log().lineage(), outbox);
+    /// Passes the annotations of the earlier lines to the layers above the group.
+    pub(super) fn replay_annotations(&self, outbox: &mut Outbox) {
+        self.delivery.replay_annotations(&self.history, outbox);
     }
 
-    /// Does the work of the history that is due. Also offers the welcome's lines that the log still lacks to the pool:
-    /// perhaps only this newcomer has them.
-    pub(super) fn handle_timeout(&mut self, now: Instant) {
-        self.history.handle_timeout(now);
-        let lacking = self.delivery.recent_mut().poll_offer(self.history.log().decided(), now);
-        self.history.take_back(lacking, now);
+    /// Notes lines that an earlier run has shown, and that have lost their indexes. They are not shown a second time.
+    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
+        self.delivery.recent_mut().note_shown(lines);
     }
 
-    /// Reports a missing quorum. The application heard no such news before this peer was a member.
-    pub(super) fn report_quorum(&mut self, peers: &Peers, outbox: &mut Outbox) {
-        if !self.has_quorum() {
-            self.quorum.handle_news(false, self.missing_voters(), peers, outbox);
-        }
+    /// Returns true if an index of the log was confirmed before this member joined, or before its restart.
+    pub(super) fn is_earlier(&self, index: Index) -> bool {
+        self.delivery.recent().is_earlier(index, self.history.log().lineage())
     }
 
-    /// Reports the quorum again once all missing voters have names.
-    pub(super) fn name_missing(&mut self, peers: &Peers, outbox: &mut Outbox) {
-        self.quorum.name_missing(peers, outbox);
+    /// Returns true for the last index that was confirmed before this member joined, or before its restart.
+    pub(super) fn is_last_earlier(&self, index: Index) -> bool {
+        self.is_earlier(index) && self.delivery.recent().welcomed().len == index.number()
     }
 
+    // The network, the disk and the clock.
+
+    /// Notes the feature bits of a peer that has become reachable.
     pub(super) fn note_features(&mut self, peer: PeerId, features: u64) {
         self.features.insert(peer, features);
     }
@@ -326,6 +333,7 @@ impl Timeline {
 
     pub(super) fn handle_pool_message(&mut self, from: PeerId, message: history::Message, now: Instant) {
         match message {
+            // An older release does not hold back the lines that must stay in its history, so that is done for it.
             history::Message::Lines(lines) if !supports(&self.features, from, PLACEHOLDERS) => {
                 crossing::receive_from_older(lines, from, &mut self.history, now);
             }
@@ -339,22 +347,26 @@ impl Timeline {
             let knows_placeholders = |peer| supports(&self.features, peer, PLACEHOLDERS);
             crossing::send(transmit, partners, knows_placeholders, &self.history, outbox);
         }
+        // By flow control, a member that is behind asks to be sent less. It is optional, so older releases get none.
         while let Some((to, message)) = self.history.poll_flow_transmit() {
-            let receivers = partners.iter().copied().filter(|peer| supports(&self.features, *peer, FLOW));
-            let receivers = receivers.filter(|peer| to == To::All || to == To::One(*peer));
+            let capable = partners.iter().copied().filter(|peer| supports(&self.features, *peer, FLOW));
+            let receivers = capable.filter(|peer| to == To::All || to == To::One(*peer));
             outbox.multicast(receivers.collect(), Message::Envelope(Envelope::Flow(message)));
         }
     }
 
-    /// Emits the writes, reads and messages of the log. Returns true if there was one to write or to send.
+    /// Emits the writes, reads and messages of the log. Returns true if the log had anything to write or to send.
     pub(super) fn flush(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
-        self.delivery.stored.review(&self.history, outbox);
-        let mut moved = false;
+        // This must precede the write with which the log changes its history. Otherwise a crash in between would leave
+        // the old history's unconfirmed commands on the disk, and the next run would propose them in the new one.
+        self.delivery.stored.withhold_after_switch(&self.history, outbox);
+        let mut had_output = false;
         while let Some(write) = self.history.poll_write() {
-            moved = true;
+            had_output = true;
             if self.delivery.has_disk() {
                 outbox.push(Output::Write(write));
             } else {
+                // The log waits for each write before it acts on it, even if there is nowhere to write to.
                 self.history.handle_written(write.ticket, now);
             }
         }
@@ -362,52 +374,58 @@ impl Timeline {
             outbox.push(Output::Read(read));
         }
         while let Some(transmit) = self.history.poll_log_transmit() {
-            moved = true;
+            had_output = true;
             self.coalescing.push(transmit, now);
         }
         while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
+            // Authors send their lines to everybody, so the log can usually send a compact message that only names
+            // them. Each `split_*` removes the receivers that it serves, and those that remain get the full message.
+            // Naming lines by the log's running hash saves hashing them again, but all receivers must understand it.
             let is_chained = transmit.to.iter().all(|peer| supports(&self.features, *peer, CHAINED_NAMES));
+            // An `Accept` to a voter may overtake a third member's line. Only a release with flow control waits for it.
             let can_wait = |peer| supports(&self.features, peer, FLOW);
             if let Some((to, accept)) = self.history.split_accept(&mut transmit, can_wait, is_chained, now) {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
             }
+            // Members without a vote get the lines once they are decided, in a `Learn`.
             let understands = |peer| supports(&self.features, peer, COMPACT_LEARN);
-            if let Some((to, lesson)) = self.history.split_lesson(&mut transmit, understands, is_chained, now) {
-                outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(lesson))));
+            if let Some((to, learn)) = self.history.split_lesson(&mut transmit, understands, is_chained, now) {
+                outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(learn))));
             }
             outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));
         }
-        moved
+        had_output
+    }
+
+    /// Does the work that is due.
+    pub(super) fn handle_timeout(&mut self, now: Instant) {
+        self.history.handle_timeout(now);
+        // If the log has not learnt the lines of the welcome in time, the leader may have died, and this member may be
+        // the last to have them. From its pool they reach the others, and are confirmed again.
+        let overdue = self.delivery.recent_mut().poll_offer(self.history.log().decided(), now);
+        self.history.take_back(overdue, now);
     }
 
     /// Returns the next moment at which work is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.history
-            .poll_timeout()
-            .earliest(self.delivery.recent().poll_timeout())
-            .earliest(self.coalescing.poll_timeout())
+        let offer_at = self.delivery.recent().poll_timeout();
+        self.history.poll_timeout().earliest(offer_at).earliest(self.coalescing.poll_timeout())
     }
 
-    /// Handles the events of the history, and returns the next one that concerns other parts.
+    // The events of the history.
+
+    /// Handles the events of the history, up to the next one that concerns other parts, and returns that.
     pub(super) fn poll_event(&mut self, peers: &Peers, outbox: &mut Outbox, now: Instant) -> Option<TimelineEvent> {
-        if let Some(later) = self.later.take() {
-            return Some(TimelineEvent::Decided(later));
+        if let Some(rest) = self.rest_of_decision.take() {
+            return Some(TimelineEvent::Decided(rest));
         }
         loop {
             match self.history.poll_event()? {
-                HistoryEvent::Said(event) => self.delivery.handle_said(event, outbox),
+                HistoryEvent::Said(event) => self.delivery.handle_pool_event(event, outbox),
                 HistoryEvent::Decided { index, piece, applies, unseen } => {
-                    self.activity.note(piece.lines().map_or(0, Batch::bytes), now);
-                    self.history.handle_quorum(self.quorum.is_held());
-                    let decided = Decided { index, piece, applies, unseen };
-                    self.delivery.review(index.number() - 1, &mut self.history, outbox, now);
-                    self.delivery.recent_mut().learn(index, decided.last());
-                    // Entries from before this peer was a member count as earlier ones, and those after them do not.
-                    let mut parts = decided.split_after(self.delivery.recent().last_welcomed());
-                    let first = parts.next()?;
-                    self.later = parts.next();
-                    return Some(TimelineEvent::Decided(first));
+                    return self.handle_decided(Decided { index, piece, applies, unseen }, outbox, now);
                 }
+                // A `LogEvent::Undecided` follows, which has the whole entry.
                 HistoryEvent::Unconfirmed { .. } => {}
                 HistoryEvent::Forged(peer) => return Some(TimelineEvent::Forged(peer)),
                 HistoryEvent::Leads => return Some(TimelineEvent::Leads),
@@ -420,6 +438,27 @@ impl Timeline {
         }
     }
 
+    /// Tells the application of the entries in a [`TimelineEvent::Decided`], after the other parts have applied them.
+    pub(super) fn confirm(&mut self, decided: &Decided, outbox: &mut Outbox) {
+        self.delivery.confirm(decided, self.history.log().lineage(), outbox);
+    }
+
+    fn handle_decided(&mut self, decided: Decided, outbox: &mut Outbox, now: Instant) -> Option<TimelineEvent> {
+        self.activity.note(decided.piece.lines().map_or(0, Batch::bytes), now);
+        // The pool keeps the extra room of an outage until the backlog has shrunk, which each decision may bring about.
+        self.history.handle_quorum(self.quorum.is_held());
+        // If these entries are of another history than the application knows, it must first hear that the old indexes
+        // are void. Otherwise it would have two lines at one index.
+        self.delivery.retract(decided.index.number() - 1, &mut self.history, outbox, now);
+        self.delivery.recent_mut().handle_decided(decided.index, decided.last());
+
+        // Whoever handles the event takes its first index for all, so it must not mix earlier entries with new ones.
+        let mut parts = decided.split_after(self.delivery.recent().welcomed().len);
+        let first = parts.next()?;
+        self.rest_of_decision = parts.next();
+        Some(TimelineEvent::Decided(first))
+    }
+
     fn handle_log_event(
         &mut self,
         event: LogEvent<PeerId>,
@@ -428,33 +467,26 @@ impl Timeline {
         now: Instant,
     ) -> Option<TimelineEvent> {
         match event {
-            // The history reports these in an event of its own.
+            // The history reports these as `HistoryEvent::Decided` instead.
             LogEvent::Decided { .. } => {}
             LogEvent::Undecided { index, entry } => {
-                self.delivery.undecide(index, &entry, &mut self.history, outbox, now);
+                self.delivery.handle_undecided(index, &entry, &mut self.history, outbox, now);
                 return Some(TimelineEvent::Undecided(index));
             }
-            // The disk had these lines only as a part of the log.
-            LogEvent::Dropped(lines) => {
-                let applied = self.history.log().applied();
-                let waiting = |lines: Batch| lines.numbered(applied.next(lines.session())..u64::MAX);
-                let waiting = lines.into_iter().filter_map(waiting);
-                waiting.for_each(|lines| self.delivery.keep(lines, outbox));
-            }
-            // A snapshot replaces single entries. The application gets `Skipped` for the lines that it missed, and no
-            // `Confirmed` for those that the snapshot covers.
+            LogEvent::Dropped(batches) => self.delivery.handle_dropped(batches, &self.history, outbox),
+            // The log has installed a snapshot. The lines that it covers get no `Confirmed`, and the pool reports those
+            // that the application never saw as skipped.
             LogEvent::Skipped { index, state } => {
                 self.missed_through = Some(index);
                 self.delivery.stored.forget_applied(self.history.log().applied(), outbox);
-                self.delivery.review(index.number(), &mut self.history, outbox, now);
+                self.delivery.retract(index.number(), &mut self.history, outbox, now);
                 return Some(TimelineEvent::Skipped { index, state });
             }
             LogEvent::SnapshotDue { index } => return Some(TimelineEvent::SnapshotDue(index)),
-            LogEvent::Quorum { held, mut missing } => {
-                missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
+            LogEvent::Quorum { held, missing } => {
                 self.quorum.note_backlog(self.history.pool());
                 self.history.handle_quorum(held);
-                self.quorum.handle_news(held, missing, peers, outbox);
+                self.quorum.report(held, self.without_present(missing), peers, outbox);
             }
             LogEvent::Alarm(alarm) => {
                 let detail = describe(alarm, peers);
@@ -469,6 +501,7 @@ impl Timeline {
     }
 }
 
+/// Describes a violated invariant of the log for the person who has to look into it.
 fn describe(alarm: Alarm<PeerId>, peers: &Peers) -> String {
     match alarm {
         Alarm::DecidedWouldChange { ballot, decided } => format!(

@@ -1,41 +1,57 @@
-//! Queries about the history.
+//! Answers queries about the part of the history that a member has in memory.
+//!
+//! That part has three sources, which [`Lookup`] joins into one list. Suppose that Ben has just joined:
+//!
+//! ```text
+//!   #1 ........ #500   #501 ........ #1400   #1401 ... #1500   without an index
+//!   in the log         not fetched yet       from the welcome  in the pool
+//! ```
+//!
+//! The *log* has the confirmed entries that Ben's member has fetched so far. The leader's *welcome*, with which it was
+//! admitted, has brought the latest confirmed ones in advance. The *pool* has the unconfirmed ones, which come last.
+//! Once the log has caught up, the welcome plays no part any more. Until then there may be a [`Hole`] between the two.
+//!
+//! The log drops old entries from memory. Several methods therefore return the first index in memory with their result,
+//! so that the caller can read what comes before it from the disk.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use history::{Batch, History, Index, Lineage, Log, MessageId, Pool, Say};
+use history::{Batch, History, Index, Log, MessageId, Pool, Say};
 use overlay::PeerId;
 
 use super::hole::Hole;
-use super::recent::Recent;
-use crate::body::{Body, own_entry};
+use super::listing::{first_page, indexed_reversible, last_page, line_of, message_of};
+use super::recent::{Prefix, Recent};
+use crate::body::own_entry;
 use crate::error::HistoryError;
 use crate::event;
 use crate::filter::TextFilter;
 use crate::pattern::Pattern;
 use crate::reply::{Line, Page};
-use crate::text;
 use crate::timestamp::Timestamp;
 
-/// The age from which a search finds an unconfirmed message even if no loss of the quorum has been reported yet.
+/// The age from which an unconfirmed message counts as delayed, even if no loss of the quorum has been reported yet. A
+/// working group confirms a message far sooner.
 const OVERDUE: Duration = Duration::from_secs(2);
 
-/// A query for lines of the history.
+/// A query for chat messages in the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum HistoryQuery {
-    /// The last lines, unconfirmed ones included.
+    /// The last messages, at most this many, unconfirmed ones included.
     Last(usize),
-    /// The lines from a place on, at most this many.
+    /// The messages from an index on, at most this many.
     From(Index, usize),
-    /// The last lines that have all these words, at most this many.
+    /// The last messages that have all these words, at most this many.
     Search(String, usize),
 }
 
-/// The lines of a member's history for queries.
+/// A view of a member's history in memory.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lookup<'a> {
     pool: &'a Pool<PeerId>,
     log: &'a Log<PeerId>,
+    /// The memory that has the entries of the welcome.
     recent: &'a Recent,
 }
 
@@ -44,195 +60,232 @@ impl<'a> Lookup<'a> {
         Self { pool: history.pool(), log: history.log(), recent }
     }
 
-    /// Returns the lineage and the number of confirmed places, by this peer's log or by the leader's welcome.
-    pub(super) fn known_decided(self) -> (Lineage<PeerId>, u64) {
-        // Until the log has the lines of the welcome, they stand at the welcome's places.
-        match self.is_catching_up() && !self.recent.is_refuted(self.log.lineage(), self.log.decided()) {
-            true => self.recent.welcomed(),
-            false => (self.log.lineage().clone(), self.log.decided()),
+    /// Returns how far this member knows the history to be confirmed. While its log is catching up, the welcome knows
+    /// more, unless the log has shown that the welcome was of a history which the group has given up.
+    pub(super) fn confirmed_prefix(self) -> Prefix {
+        if self.is_catching_up() && !self.recent.is_refuted(self.log.lineage(), self.log.decided()) {
+            self.recent.welcomed().clone()
+        } else {
+            Prefix { lineage: self.log.lineage().clone(), len: self.log.decided() }
         }
     }
 
-    /// Returns true if the log still lacks lines that the leader's welcome brought.
+    /// Returns true if the log still lacks entries that the welcome brought.
     pub(crate) fn is_catching_up(self) -> bool {
-        self.recent.missing(self.log.decided()).next().is_some()
+        self.recent.ahead_of_log(self.log.decided()).next().is_some()
     }
 
-    /// Returns the indexes between the end of the log and the lines of the welcome, if there are any.
+    /// Returns the indexes between the end of the log and the entries of the welcome, if there are any.
     pub(crate) fn hole(self) -> Option<Hole> {
         let start = self.log.decided() + 1;
-        let (first_welcomed, _) = self.recent.missing(self.log.decided()).next()?;
+        let (first_welcomed, _) = self.recent.ahead_of_log(self.log.decided()).next()?;
         let end = first_welcomed.number();
-        (start < end).then_some(Hole { start, end: Some(end) })
+        if start < end { Some(Hole { start, end: Some(end) }) } else { None }
     }
 
-    /// Returns true if a peer in reach has decided the next entry of the welcome's history, or has yet to say.
+    /// Returns true if a peer may be able to fill the start of the hole, so that a read has reason to wait for it.
     pub(crate) fn may_teach(self, peer: PeerId) -> bool {
-        let Some(standing) = self.log.standing_of(peer) else { return true };
+        // A peer that has not reported the status of its log yet gets the benefit of the doubt.
+        let Some(status) = self.log.standing_of(peer) else { return true };
         let next = self.log.decided() + 1;
-        let (welcomed_in, _) = self.recent.welcomed();
-        next <= standing.decided && standing.lineage.agrees(&welcomed_in, next)
+        // Having that index is not enough. The peer must have it in the same history as the welcome.
+        next <= status.decided && status.lineage.agrees(&self.recent.welcomed().lineage, next)
     }
 
-    /// Looks up lines in memory.
+    /// Answers a query from memory.
     pub(crate) fn lines(self, query: &HistoryQuery) -> Result<Page, HistoryError> {
-        Ok(match query {
-            HistoryQuery::Last(last) => {
-                let waiting = self.unconfirmed();
-                let room = last.saturating_sub(waiting.len());
-                let placed = self.places(Index::FIRST).rev().filter_map(|(index, say)| line(Some(index), &say));
-                let mut lines: Vec<_> = placed.take(room + 1).collect();
-                let more = lines.len() > room || waiting.len() > *last;
-                lines.truncate(room);
-                lines.reverse();
-                let skipped = waiting.len().saturating_sub(*last);
-                lines.extend(waiting.into_iter().skip(skipped));
-                Page { lines, more }
-            }
-            HistoryQuery::From(from, most) => {
-                let placed = self.places(*from).filter_map(|(index, say)| line(Some(index), &say));
-                let mut lines: Vec<_> = placed.take(most + 1).collect();
-                if lines.len() <= *most {
-                    lines.extend(self.unconfirmed());
-                }
-                let more = lines.len() > *most;
-                lines.truncate(*most);
-                Page { lines, more }
-            }
-            HistoryQuery::Search(words, last) => self.searchable().search(words, *last)?,
-        })
+        match query {
+            HistoryQuery::Last(most) => Ok(self.last_lines(*most)),
+            HistoryQuery::From(from, most) => Ok(self.lines_from(*from, *most)),
+            HistoryQuery::Search(words, most) => self.searchable().search(words, *most),
+        }
     }
 
-    /// Returns the last lines in memory before a place.
-    pub(crate) fn lines_before(self, before: Index, most: usize) -> Page {
-        let known =
-            self.log.lines().filter(|(index, _)| *index < before).flat_map(|(index, lines)| placed(index, lines));
-        let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
-        let earlier = known.chain(missing).filter(|(index, _)| *index < before);
-        last_page(earlier.filter_map(|(index, say)| line(Some(index), &say)), most)
-    }
-
-    pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
-        // The lines of the welcome do not count, because the message may be in the hole before them.
-        let mut in_log = self.places(from).take_while(|(index, _)| index.number() <= self.log.decided());
-        let found = in_log.find(|(_, say)| line(None, say).is_some_and(|line| time <= line.message.sent_at));
-        found.map(|(index, _)| index).or(Index::new(self.log.decided() + 1)).map_or(from, |index| index.max(from))
-    }
-
-    /// Returns a message, if memory has it.
-    pub(crate) fn find(self, id: MessageId, batches: usize) -> Option<(Line, bool)> {
-        let holds = |lines: &Batch| lines.session() == id.session && lines.numbers().contains(&id.number);
-        let known = self
-            .log
-            .lines()
-            .rev()
-            .take(batches)
-            .filter(|(_, lines)| holds(lines))
-            .flat_map(|(index, lines)| placed(index, lines));
-        let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
-        let mut all = known
-            .chain(missing)
-            .map(|(index, say)| (Some(index), say))
-            .chain(self.pool.line(id).map(|say| (None, say)));
-        let (index, say) = all.find(|(_, say)| say.id == id)?;
-        Some((line(index, &say)?, say.author.is_some_and(|author| author.is_user())))
-    }
-
-    /// Returns the first place in memory, and the part of a page from there on.
+    /// Returns the first index in memory, and the part of a query's answer from there on.
     pub(crate) fn lines_in_memory(self, query: &HistoryQuery) -> (u64, Page) {
-        let query = match query {
-            HistoryQuery::From(from, most) => HistoryQuery::From(self.first_from(*from), *most),
-            HistoryQuery::Last(_) | HistoryQuery::Search(..) => query.clone(),
+        let page = match query {
+            HistoryQuery::From(from, most) => self.lines_from(self.clamp_to_memory(*from), *most),
+            HistoryQuery::Last(_) | HistoryQuery::Search(..) => self.lines(query).unwrap_or_default(),
         };
-        (self.log.first_in_memory(), self.lines(&query).unwrap_or_default())
+        (self.log.first_in_memory(), page)
     }
 
-    /// Returns programs' own entries from a place on, at most this many. The error is the first place in memory, if
-    /// that comes later.
+    /// Returns the last messages in memory before an index.
+    pub(crate) fn lines_before(self, before: Index, most: usize) -> Page {
+        let batches = self.log.lines().filter(|(first, _)| *first < before);
+        let in_log = batches.flat_map(|(first, batch)| indexed_reversible(first, batch));
+        let earlier = in_log.chain(self.only_in_welcome()).filter(|(index, _)| *index < before);
+        last_page(earlier.filter_map(|(index, say)| line_of(Some(index), &say)), most)
+    }
+
+    /// Returns the first index from `from` on whose message was sent at or after a time. If the log has none, it
+    /// returns the index at which one could come next.
+    pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
+        // The entries of the welcome do not count, because the wanted message may be in the hole before them.
+        for (index, say) in self.in_log_from(from) {
+            if message_of(&say).is_some_and(|message| time <= message.sent_at) {
+                return index;
+            }
+        }
+        Index::new(self.log.decided() + 1).map_or(from, |index| index.max(from))
+    }
+
+    /// Looks for a message in the last `batches` of the log, in the welcome and in the pool. Also returns true if its
+    /// author is a user, who chats through a member without being one.
+    pub(crate) fn find(self, id: MessageId, batches: usize) -> Option<(Line, bool)> {
+        let has_it = |batch: &Batch| batch.session() == id.session && batch.numbers().contains(&id.number);
+        let candidates = self.log.lines().rev().take(batches).filter(|(_, batch)| has_it(batch));
+        let in_log = candidates.flat_map(|(first, batch)| indexed_reversible(first, batch));
+        // The pool comes last, because it may also have a message whose index is known from the welcome.
+        let confirmed = in_log.chain(self.only_in_welcome()).find(|(_, say)| say.id == id);
+        let (index, say) = match confirmed {
+            Some((index, say)) => (Some(index), say),
+            None => (None, self.pool.line(id)?),
+        };
+
+        let is_from_user = say.author.is_some_and(|author| author.is_user());
+        Some((line_of(index, &say)?, is_from_user))
+    }
+
+    /// Returns the entries that programs have appended, from an index on and at most `most`. If that index has left
+    /// memory, the error is the first one that has not.
     pub(crate) fn entries(self, from: Index, most: usize) -> Result<Vec<event::Entry>, u64> {
         let first = self.log.first_in_memory();
         if from.number() < first {
             return Err(first);
         }
-        let decided = self.places(from).take_while(|(index, _)| index.number() <= self.log.decided());
-        Ok(decided.filter_map(|(index, say)| own_entry(index, &say)).take(most).collect())
+        // The welcome is left out, so that a program never gets entries from beyond a hole.
+        Ok(self.in_log_from(from).filter_map(|(index, say)| own_entry(index, &say)).take(most).collect())
     }
 
-    /// Returns the first place in memory, and programs' own entries from there on.
+    /// Returns the first index in memory, and those of the programs' entries from `from` on that memory has.
     pub(crate) fn entries_in_memory(self, from: Index, most: usize) -> (u64, Vec<event::Entry>) {
-        (self.log.first_in_memory(), self.entries(self.first_from(from), most).unwrap_or_default())
+        (self.log.first_in_memory(), self.entries(self.clamp_to_memory(from), most).unwrap_or_default())
     }
 
-    /// Returns a copy of the history in memory, for a search elsewhere.
+    /// Returns a copy of the confirmed history in memory, for a search on another thread.
     pub(crate) fn searchable(self) -> Searchable {
-        let known = self.log.lines().map(|(index, lines)| (index, lines.clone()));
-        let welcomed = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone().into()));
-        Searchable { first: self.log.first_in_memory(), lines: known.chain(welcomed).collect() }
+        let in_log = self.log.lines().map(|(first, batch)| (first, batch.clone()));
+        let welcomed = self.only_in_welcome().map(|(index, say)| (index, Batch::from(say)));
+        Searchable { first: self.log.first_in_memory(), batches: in_log.chain(welcomed).collect() }
     }
 
+    /// Returns a copy of all messages in memory, in which another thread can page through those that a filter accepts.
     pub(crate) fn select(self, filter: TextFilter) -> Selection {
         Selection { confirmed: self.searchable(), unconfirmed: self.unconfirmed(), filter }
     }
 
-    /// Returns the entries of members from a place on that are in memory, the oldest first.
-    pub(super) fn places(self, from: Index) -> impl DoubleEndedIterator<Item = (Index, Say)> {
-        let known = self.log.lines().filter(move |(index, lines)| from.number() < index.number() + lines.count());
-        let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
-        known.flat_map(|(index, lines)| placed(index, lines)).chain(missing).filter(move |(index, _)| from <= *index)
+    /// Returns the confirmed entries of authors from an index on, the oldest first: the log's, and then the welcome's.
+    pub(super) fn confirmed_from(self, from: Index) -> impl DoubleEndedIterator<Item = (Index, Say)> {
+        // Splitting a batch is costly, so those that end before `from` are dropped whole.
+        let batches = self.log.lines().filter(move |(first, batch)| from.number() < first.number() + batch.count());
+        let in_log = batches.flat_map(|(first, batch)| indexed_reversible(first, batch));
+        in_log.chain(self.only_in_welcome()).filter(move |(index, _)| from <= *index)
     }
 
-    /// Returns the lines that are not confirmed, in the order in which the group is to confirm them.
+    /// Returns the unconfirmed messages, in the order in which the group is to confirm them.
     pub(crate) fn unconfirmed(self) -> Vec<Line> {
-        self.pooled().filter_map(|say| line(None, &say)).collect()
+        self.only_in_pool().filter_map(|say| line_of(None, &say)).collect()
     }
 
-    /// Returns the unconfirmed lines up to a Lamport time, and any others that the group is slow to confirm.
+    /// Returns the unconfirmed messages that are delayed: those that are overdue, and those that have waited for a
+    /// quorum. The latter have a Lamport time, by which the pool orders its messages, of at most `through`.
     pub(super) fn delayed(self, through: u64, now: Timestamp) -> Vec<Line> {
-        let is_overdue = |line: &Line| {
-            Duration::from_millis(now.as_millis().saturating_sub(line.message.sent_at.as_millis())) > OVERDUE
-        };
-        self.pooled()
-            .filter_map(|say| line(None, &say).filter(|line| say.lamport <= through || is_overdue(line)))
-            .collect()
+        let mut delayed = Vec::new();
+        for say in self.only_in_pool() {
+            let Some(line) = line_of(None, &say) else { continue };
+            let age = Duration::from_millis(now.as_millis().saturating_sub(line.message.sent_at.as_millis()));
+            if say.lamport <= through || age > OVERDUE {
+                delayed.push(line);
+            }
+        }
+        delayed
     }
 
-    /// Returns the pool without the lines to which the leader's welcome has given an index.
-    fn pooled(self) -> impl Iterator<Item = Say> {
-        let welcomed: BTreeSet<_> = self.recent.missing(self.log.decided()).map(|(_, say)| say.id).collect();
+    /// Returns the last `most` messages. The unconfirmed ones are the latest, and confirmed ones fill the remaining
+    /// room.
+    fn last_lines(self, most: usize) -> Page {
+        let unconfirmed = self.unconfirmed();
+        let room = most.saturating_sub(unconfirmed.len());
+        let latest_first =
+            self.confirmed_from(Index::FIRST).rev().filter_map(|(index, say)| line_of(Some(index), &say));
+        // One message beyond the page shows whether there are more.
+        let mut lines: Vec<_> = latest_first.take(room + 1).collect();
+        let more = lines.len() > room || unconfirmed.len() > most;
+        lines.truncate(room);
+        lines.reverse();
+        let excess = unconfirmed.len().saturating_sub(most);
+        lines.extend(unconfirmed.into_iter().skip(excess));
+        Page { lines, more }
+    }
+
+    /// Returns the messages from an index on, and then the unconfirmed ones, at most `most` in all.
+    fn lines_from(self, from: Index, most: usize) -> Page {
+        let confirmed = self.confirmed_from(from).filter_map(|(index, say)| line_of(Some(index), &say));
+        // One message beyond the page shows whether there are more.
+        let mut lines: Vec<_> = confirmed.take(most + 1).collect();
+        if lines.len() <= most {
+            lines.extend(self.unconfirmed());
+        }
+        let more = lines.len() > most;
+        lines.truncate(most);
+        Page { lines, more }
+    }
+
+    /// Returns the confirmed entries of authors from an index on, up to the end of the log.
+    fn in_log_from(self, from: Index) -> impl Iterator<Item = (Index, Say)> {
+        self.confirmed_from(from).take_while(move |(index, _)| index.number() <= self.log.decided())
+    }
+
+    /// Returns the entries of the welcome that the log does not have yet.
+    fn only_in_welcome(self) -> impl DoubleEndedIterator<Item = (Index, Say)> {
+        self.recent.ahead_of_log(self.log.decided()).map(|(index, say)| (index, say.clone()))
+    }
+
+    /// Returns the pool without the entries to which the welcome has given an index, which would be listed twice.
+    fn only_in_pool(self) -> impl Iterator<Item = Say> {
+        let welcomed: BTreeSet<_> = self.recent.ahead_of_log(self.log.decided()).map(|(_, say)| say.id).collect();
         self.pool.lines().filter(move |say| !welcomed.contains(&say.id))
     }
 
-    /// Returns a place, or the first one in memory if that comes later.
-    fn first_from(self, from: Index) -> Index {
+    /// Returns an index, or the first one in memory if that comes later.
+    fn clamp_to_memory(self, from: Index) -> Index {
         Index::new(self.log.first_in_memory()).map_or(from, |first| first.max(from))
     }
 }
 
 /// A copy of the confirmed history at some moment, as far as it was in memory.
+///
+/// A search for a rare word decodes every message, and the member must not stop for that. Making the copy is cheap,
+/// because it shares the bytes of the messages, and another thread can then do the reading.
 pub struct Searchable {
+    /// The first index that was in memory.
     first: u64,
-    /// The lines, each batch with the place of its first one.
-    lines: Vec<(Index, Batch)>,
+    /// The batches in the order of their indexes, each with the index of its first entry.
+    batches: Vec<(Index, Batch)>,
 }
 
 impl Searchable {
-    /// Returns the first place of the copy: from there on it has all.
+    /// Returns the first index of the copy. Earlier messages can only be found on a disk.
     pub fn first(&self) -> u64 {
         self.first
     }
 
-    /// Returns the part of the copy before a place.
+    /// Returns the part of the copy before an index.
     #[must_use]
     pub fn before(mut self, before: Index) -> Self {
-        let cut = |(index, lines): (Index, Batch)| {
-            let start = lines.numbers().start;
-            Some((index, lines.numbered(start..start.saturating_add(before.number().checked_sub(index.number())?))?))
+        let cut = |(first, batch): (Index, Batch)| {
+            // A batch that begins at `before` or later is dropped, and one that reaches across it is shortened.
+            let most = before.number().checked_sub(first.number())?;
+            let start = batch.numbers().start;
+            let kept = batch.numbered(start..start.saturating_add(most))?;
+            Some((first, kept))
         };
-        self.lines = self.lines.into_iter().filter_map(cut).collect();
+        self.batches = self.batches.into_iter().filter_map(cut).collect();
         self
     }
 
-    /// Returns the last lines that have all these words, at most `last`.
+    /// Returns the last messages that have all these words, at most `last`.
     ///
     /// # Errors
     ///
@@ -241,15 +294,17 @@ impl Searchable {
         Ok(self.find(&Pattern::words(wanted_text)?, last))
     }
 
-    /// Returns the last lines that match a pattern, at most `last`.
+    /// Returns the last messages that match a pattern, at most `last`.
     pub fn find(&self, pattern: &Pattern, last: usize) -> Page {
-        last_page(self.lines_from(Index::FIRST).filter(|line| pattern.matches(&line.message)), last)
+        last_page(self.messages_from(Index::FIRST).filter(|line| pattern.matches(&line.message)), last)
     }
 
-    fn lines_from(&self, from: Index) -> impl DoubleEndedIterator<Item = Line> {
-        let start = self.lines.partition_point(|(index, lines)| index.number() + lines.count() <= from.number());
-        let places = self.lines[start..].iter().flat_map(|(index, lines)| placed(*index, lines));
-        places.filter(move |(index, _)| from <= *index).filter_map(|(index, say)| line(Some(index), &say))
+    /// Returns the chat messages from an index on. Each is decoded only when it is read.
+    fn messages_from(&self, from: Index) -> impl DoubleEndedIterator<Item = Line> {
+        let start = self.batches.partition_point(|(first, batch)| first.number() + batch.count() <= from.number());
+        let entries = self.batches[start..].iter().flat_map(|(first, batch)| indexed_reversible(*first, batch));
+        // The first of these batches may begin before `from`.
+        entries.filter(move |(index, _)| from <= *index).filter_map(|(index, say)| line_of(Some(index), &say))
     }
 }
 
@@ -267,54 +322,20 @@ impl Selection {
         self.confirmed.first
     }
 
-    /// Returns the messages from an index on, and then the unconfirmed ones.
+    /// Returns the messages from an index on, and then the unconfirmed ones, at most `most` in all.
     pub fn from(self, from: Index, most: usize) -> Page {
-        let lines = self.confirmed.lines_from(from).chain(self.unconfirmed);
+        let lines = self.confirmed.messages_from(from).chain(self.unconfirmed);
         first_page(lines.filter(|line| self.filter.accepts(&line.message.text)), most)
     }
 
-    /// Returns the last messages before an index, or else the last of all, unconfirmed ones included.
+    /// Returns the last `most` messages before an index, or else the last of all, unconfirmed ones included.
     pub fn last(mut self, before: Option<Index>, most: usize) -> Page {
         if let Some(before) = before {
             self.confirmed = self.confirmed.before(before);
+            // Unconfirmed messages count as coming after every index.
             self.unconfirmed.clear();
         }
-        let lines = self.confirmed.lines_from(Index::FIRST).chain(self.unconfirmed);
+        let lines = self.confirmed.messages_from(Index::FIRST).chain(self.unconfirmed);
         last_page(lines.filter(|line| self.filter.accepts(&line.message.text)), most)
-    }
-}
-
-fn first_page(mut lines: impl Iterator<Item = Line>, most: usize) -> Page {
-    Page { lines: lines.by_ref().take(most).collect(), more: lines.next().is_some() }
-}
-
-fn last_page(lines: impl DoubleEndedIterator<Item = Line>, most: usize) -> Page {
-    let mut page = first_page(lines.rev(), most);
-    page.lines.reverse();
-    page
-}
-
-/// Returns the lines of a batch with their places. The first one stands at `first`.
-fn placed(first: Index, lines: &Batch) -> impl DoubleEndedIterator<Item = (Index, Say)> + use<> {
-    let placed: Vec<_> = (first.number()..).filter_map(Index::new).zip(lines.lines()).collect();
-    placed.into_iter()
-}
-
-fn line(index: Option<Index>, say: &Say) -> Option<Line> {
-    Some(Line { index, message: message_of(say, false)? })
-}
-
-/// Returns the message in an entry, if it is a line.
-pub(super) fn message_of(say: &Say, earlier: bool) -> Option<event::Message> {
-    match Body::read(say) {
-        Some((from_id, Body::Line(line))) if text::check(&line.text).is_ok() => Some(event::Message {
-            id: say.id,
-            from: line.name,
-            from_id,
-            text: line.text,
-            sent_at: line.sent_at,
-            earlier,
-        }),
-        _ => None,
     }
 }

@@ -1,6 +1,17 @@
-//! The memory of the confirmed history beside the log.
+//! Remembers the last confirmed lines, where that knowledge came from, and which of them the application has seen.
 //!
-//! It holds the last lines. A newcomer gets them with the leader's welcome, before its own log has learnt them.
+//! A *line* is an entry that an author has sent, such as a chat message. Suppose that Ben joins a group with 1,500
+//! confirmed entries. The leader admits him with a *welcome* that has #1401 to #1500, and he is shown those at once, as
+//! *earlier* lines (`docs/decisions/007-welcome-lines.md`). Only then does his own log fetch the entries, from #1 on. A
+//! member that restarts begins likewise with the last lines on its disk. This memory answers three questions:
+//!
+//! 1. **Has Ben seen this line?** When his log reaches #1401, he must not be shown it again.
+//! 2. **Is its index still true?** A group can give up its history for another, in which the same index has another
+//!    line. A *lineage* says to which history each index of a log belongs, so two logs have the same entry at an index
+//!    if their lineages *agree* there. If the lineage of Ben's log contradicts the welcome's, the welcome is *refuted*.
+//! 3. **What goes into the next welcome,** if Ben becomes the leader?
+//!
+//! This module only keeps the facts. `delivery.rs` tells the application what follows from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,76 +20,158 @@ use std::time::{Duration, Instant};
 use history::{Batch, Index, Lineage, MessageId, Say, Session};
 use overlay::PeerId;
 
-use super::tail::{Confirmed, Tail};
+use super::tail::{Confirmed, Source, Tail};
 
-/// The time that a newcomer's log has to learn the lines of the welcome.
+/// How long a newcomer's log has to learn the lines of the welcome. After that, the members that had them may be gone,
+/// so the newcomer offers them to the others, to be confirmed again.
 const OFFER_AFTER: Duration = Duration::from_secs(2);
 
-/// The memory of the confirmed history beside the log.
+/// The confirmed part of a history: its first `len` entries.
+#[derive(Clone, Debug)]
+pub(super) struct Prefix {
+    pub(super) lineage: Lineage<PeerId>,
+    pub(super) len: u64,
+}
+
+/// What a member knows of the end of the confirmed history, apart from its log.
 #[derive(Clone, Debug)]
 pub(super) struct Recent {
+    /// The last confirmed lines, each marked as coming from the log or only from the welcome.
     tail: Tail,
-    /// The last place whose lines count as earlier ones, in a log that shares the lineage `welcomed_in` there.
-    welcomed_to: u64,
-    welcomed_in: Lineage<PeerId>,
-    /// The lineage of the log when it taught the learnt lines, and the number of its jumps over places without an
-    /// event.
-    decided_in: Lineage<PeerId>,
-    jumps: u64,
-    /// The lines that the application got as earlier ones before the log had them. It does not get them again from
-    /// anywhere. The group may have given up their places before this member learnt them.
-    delivered: BTreeSet<MessageId>,
-    /// The lines that an earlier run showed before they were displaced.
-    shown_before: BTreeMap<Session, Range<u64>>,
-    /// The time at which the lines that the log still lacks go to the pool. The others get them from there.
+    /// The part of the history whose lines count as earlier ones. It is what the welcome covered, or else the disk.
+    welcomed: Prefix,
+    /// The lineage that the log had when it reported the lines in `tail`. The log itself may be a step ahead.
+    log_lineage: Lineage<PeerId>,
+    /// The number of the log's installs that `follow_log` has handled.
+    installs: u64,
+    /// The lines of the welcome. These are ids and not indexes, because a line stays shown when it loses its index.
+    welcome_ids: BTreeSet<MessageId>,
+    /// The numbers of each author's lines that an earlier run has shown, and that have since lost their indexes.
+    shown_by_earlier_run: BTreeMap<Session, Range<u64>>,
+    /// The time at which to offer those lines of the welcome that the log still lacks.
     offer_at: Option<Instant>,
-    /// The number of places that the log had decided before this run. Of these, the application knows those from
-    /// `shown_from` on, if any.
+    /// The number of entries at the start of the log that were decided before this run.
     restored: u64,
-    shown_from: Option<Index>,
+    /// The first of the restored entries that the application was shown, if any.
+    restored_shown_from: Option<Index>,
 }
 
 impl Recent {
-    /// Creates the memory of a member whose log has decided this before, with its last lines.
-    pub(super) fn new((lineage, decided): (Lineage<PeerId>, u64), lines: Vec<(Index, Say)>) -> Self {
-        let mut recent = Self {
-            tail: Tail::default(),
-            welcomed_to: decided,
-            welcomed_in: lineage.clone(),
-            decided_in: lineage,
-            jumps: 0,
-            delivered: BTreeSet::new(),
-            shown_before: BTreeMap::new(),
+    /// Creates the memory of a member whose log starts with a confirmed prefix, of which `lines` are the last.
+    pub(super) fn new(restored: Prefix, lines: Vec<(Index, Say)>) -> Self {
+        let mut tail = Tail::default();
+        for (index, say) in lines {
+            tail.push(Confirmed { index, say, source: Source::Log });
+        }
+        Self {
+            tail,
+            log_lineage: restored.lineage.clone(),
+            installs: 0,
+            welcome_ids: BTreeSet::new(),
+            shown_by_earlier_run: BTreeMap::new(),
             offer_at: None,
-            restored: decided,
-            shown_from: None,
-        };
-        let tail = lines.into_iter().map(|(index, say)| Confirmed { index, say, decided_here: true });
-        tail.for_each(|line| recent.tail.push(line));
-        recent
-    }
-
-    /// Takes over the confirmed lines of the leader's welcome. This newcomer's log will learn those after its own end.
-    pub(super) fn adopt(&mut self, decided: (Lineage<PeerId>, u64), lines: Vec<(Index, Say)>, now: Instant) {
-        if decided.1 >= self.welcomed_to {
-            (self.welcomed_in, self.welcomed_to) = decided;
-            self.tail = Tail::default();
-            self.offer_at = Some(now + OFFER_AFTER);
-            self.delivered = lines.iter().map(|(_, say)| say.id).collect();
-            for (index, say) in lines {
-                self.tail.push(Confirmed { index, say, decided_here: index.number() <= self.restored });
-            }
+            restored: restored.len,
+            restored_shown_from: None,
+            welcomed: restored,
         }
     }
 
-    /// Returns the last confirmed lines that a history of this lineage and length has too, for a newcomer. The log may
-    /// have switched histories before its events have reached this memory.
-    pub(super) fn lines_in(&self, (lineage, decided): &(Lineage<PeerId>, u64)) -> Vec<(Index, Say)> {
-        let is_shared = |line: &&Confirmed| {
-            let origin = if line.decided_here { &self.decided_in } else { &self.welcomed_in };
-            line.index.number() <= *decided && origin.agrees(lineage, line.index.number())
-        };
-        self.tail.iter().filter(is_shared).map(|line| (line.index, line.say.clone())).collect()
+    /// Replaces the last lines by those of the leader's welcome, unless this member already knows of later ones.
+    pub(super) fn adopt(&mut self, welcomed: Prefix, lines: Vec<(Index, Say)>, now: Instant) {
+        if welcomed.len < self.welcomed.len {
+            return;
+        }
+        self.welcomed = welcomed;
+        self.offer_at = Some(now + OFFER_AFTER);
+        self.welcome_ids = lines.iter().map(|(_, say)| say.id).collect();
+        self.tail = Tail::default();
+        for (index, say) in lines {
+            // After a short absence, the log on the disk already has the start of the welcome.
+            let source = if index.number() <= self.restored { Source::Log } else { Source::Welcome };
+            self.tail.push(Confirmed { index, say, source });
+        }
+    }
+
+    /// Notes the lines that an earlier run has shown, and that have since lost their indexes.
+    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
+        self.shown_by_earlier_run = lines;
+    }
+
+    /// Returns the last confirmed lines, and notes that the application is being shown them as earlier ones.
+    pub(super) fn deliver(&mut self) -> Vec<(Index, Say)> {
+        let is_restored = |line: &&Confirmed| line.source == Source::Log && line.index.number() <= self.restored;
+        self.restored_shown_from = self.tail.iter().find(is_restored).map(|line| line.index);
+        self.lines()
+    }
+
+    /// Adds lines that the log has decided, the first of them at `index`.
+    pub(super) fn remember(&mut self, index: Index, lines: &Batch) {
+        self.tail.extend(index, lines);
+    }
+
+    /// Notes that the log has decided the entries from `first` to `last`, and so has all before them too.
+    pub(super) fn handle_decided(&mut self, first: Index, last: Index) {
+        // After a switch of history, the log decides indexes anew that it had restored. They then belong to this run.
+        self.restored = self.restored.min(first.number() - 1);
+        self.tail.mark_decided(last);
+    }
+
+    /// Forgets the log's lines from an index on, because it has taken them back. That says nothing about the lines that
+    /// came only with the welcome, which may well be of the history that the log is switching to.
+    pub(super) fn handle_undecided(&mut self, index: Index) {
+        self.tail.remove(|line| line.source == Source::Log && line.index >= index);
+    }
+
+    /// Catches up with the state of the log. Returns the lines that have lost their indexes without any event of the
+    /// log, the last first.
+    ///
+    /// The log normally reports each index that it decides or takes back. An *install* is a jump without such events:
+    /// the log goes on from a snapshot, or begins anew in another history. `installs` counts those, and `skipped` is
+    /// the number of entries before the first one that the log has in memory.
+    pub(super) fn follow_log(&mut self, lineage: &Lineage<PeerId>, installs: u64, skipped: u64) -> Vec<(Index, Say)> {
+        if self.installs >= installs {
+            // This runs for every decision, and comparing is cheaper than cloning.
+            if self.log_lineage != *lineage {
+                self.log_lineage = lineage.clone();
+            }
+            return Vec::new();
+        }
+        self.installs = installs;
+        let former_lineage = std::mem::replace(&mut self.log_lineage, lineage.clone());
+
+        // A gap would follow the lines from before the jump, and a newcomer would be shown them as the latest. The same
+        // goes for the lines of the welcome if the jump leads beyond its end.
+        let mut forgotten = self.tail.remove(|line| line.source == Source::Log);
+        if self.welcomed.len < skipped {
+            self.tail.remove(|line| line.index.number() <= skipped);
+        }
+        // Where the history is still the same, a forgotten line keeps its index.
+        forgotten.retain(|(index, _)| !former_lineage.agrees(lineage, index.number()));
+        forgotten
+    }
+
+    /// Forgets the part of a refuted welcome that a log of this lineage does not share. Returns the forgotten lines,
+    /// the last first.
+    pub(super) fn forget_welcome(&mut self, lineage: &Lineage<PeerId>) -> Vec<(Index, Say)> {
+        let welcomed = &mut self.welcomed;
+        // From the fork on, the log's lines are not those that the application has seen, so they count as new.
+        welcomed.len = welcomed.len.min(welcomed.lineage.shared(lineage));
+        let is_shared = |line: &Confirmed| welcomed.lineage.agrees(lineage, line.index.number());
+        self.tail.remove(|line| line.source == Source::Welcome && !is_shared(line))
+    }
+
+    /// Returns the lines of the welcome that a log of `decided` entries still lacks when its time is up, the last
+    /// first. They are returned only once.
+    pub(super) fn poll_offer(&mut self, decided: u64, now: Instant) -> Vec<Say> {
+        if self.offer_at.is_none_or(|at| now < at) {
+            return Vec::new();
+        }
+        self.offer_at = None;
+        self.ahead_of_log(decided).rev().map(|(_, say)| say.clone()).collect()
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.offer_at
     }
 
     /// Returns the last confirmed lines.
@@ -86,121 +179,60 @@ impl Recent {
         self.tail.iter().map(|line| (line.index, line.say.clone())).collect()
     }
 
-    /// Returns the last confirmed lines, and notes that the application gets them now.
-    pub(super) fn deliver(&mut self) -> Vec<(Index, Say)> {
-        let is_restored = |line: &&Confirmed| line.decided_here && line.index.number() <= self.restored;
-        self.shown_from = self.tail.iter().find(is_restored).map(|line| line.index);
-        self.lines()
-    }
-
-    /// Adds lines that the log has decided, from the place `index` on.
-    pub(super) fn remember(&mut self, index: Index, lines: &Batch) {
-        self.tail.extend(index, lines);
-    }
-
-    /// Notes that the log has learnt the places from `first` to `last`, and all before them. The application knows
-    /// these places, whichever run of the member confirmed them.
-    pub(super) fn learn(&mut self, first: Index, last: Index) {
-        self.restored = self.restored.min(first.number() - 1);
-        self.tail.learn(last);
-    }
-
-    /// Forgets the learnt lines from this place on: the log has taken them back.
-    pub(super) fn unlearn(&mut self, index: Index) {
-        self.tail.remove(|line| line.decided_here && line.index >= index);
-    }
-
-    /// Returns the last place up to which a log of this lineage has the learnt lines too.
-    pub(super) fn kept(&self, lineage: &Lineage<PeerId>) -> u64 {
-        self.decided_in.shared(lineage)
-    }
-
-    /// Notes the lineage of the log. After a jump, returns the learnt lines that have no place any more, the last
-    /// first.
+    /// Returns those of the last confirmed lines that lie within a prefix, for a welcome that describes that prefix.
     ///
-    /// The log jumps if it goes on from a snapshot of the first `skipped` places. The lines from before would end in a
-    /// gap, so this forgets them. The log also jumps if it gives up its history for another, and no longer has all of
-    /// it in memory.
-    pub(super) fn note_jump(&mut self, lineage: &Lineage<PeerId>, jumps: u64, skipped: u64) -> Vec<(Index, Say)> {
-        if self.jumps >= jumps {
-            // Usually this copies nothing.
-            if self.decided_in != *lineage {
-                self.decided_in = lineage.clone();
-            }
-            return Vec::new();
-        }
-        self.jumps = jumps;
-        let decided_in = std::mem::replace(&mut self.decided_in, lineage.clone());
-        // The lines of the welcome end at the leader's place of that time.
-        let ends_early = self.welcomed_to < skipped;
-        let mut forgotten = self.tail.remove(|line| line.decided_here);
-        self.tail.remove(|line| ends_early && line.index.number() <= skipped);
-        forgotten.retain(|(index, _)| !decided_in.agrees(lineage, index.number()));
-        forgotten
+    /// The log may have just switched histories, and its events may not have reached this memory yet. A newcomer that
+    /// got the old lines under the new lineage would never find them refuted, and would confirm them at two indexes.
+    pub(super) fn lines_in(&self, prefix: &Prefix) -> Vec<(Index, Say)> {
+        let is_within = |line: &&Confirmed| {
+            let lineage = match line.source {
+                Source::Log => &self.log_lineage,
+                Source::Welcome => &self.welcomed.lineage,
+            };
+            line.index.number() <= prefix.len && lineage.agrees(&prefix.lineage, line.index.number())
+        };
+        self.tail.iter().filter(is_within).map(|line| (line.index, line.say.clone())).collect()
     }
 
-    /// Returns true if the log contradicts the welcome: at a place that both have reached, it is of another history.
+    /// Returns the lines of the welcome that a log of `decided` entries does not have yet.
+    pub(super) fn ahead_of_log(&self, decided: u64) -> impl DoubleEndedIterator<Item = (Index, &Say)> {
+        let is_ahead = move |line: &&Confirmed| line.source == Source::Welcome && line.index.number() > decided;
+        self.tail.iter().filter(is_ahead).map(|line| (line.index, &line.say))
+    }
+
+    /// Returns the part of the history that was confirmed before this member joined, or before its restart.
+    pub(super) fn welcomed(&self) -> &Prefix {
+        &self.welcomed
+    }
+
+    /// Returns the last index up to which a log of this lineage has the same entries as the log has reported so far.
+    pub(super) fn shared_with(&self, lineage: &Lineage<PeerId>) -> u64 {
+        self.log_lineage.shared(lineage)
+    }
+
+    /// Returns true if a log of this lineage and length contradicts the welcome, at an index that both have reached.
     pub(super) fn is_refuted(&self, lineage: &Lineage<PeerId>, decided: u64) -> bool {
-        let seen = decided.min(self.welcomed_to);
-        seen > 0 && !self.welcomed_in.agrees(lineage, seen)
+        let common_len = decided.min(self.welcomed.len);
+        common_len > 0 && !self.welcomed.lineage.agrees(lineage, common_len)
     }
 
-    /// Forgets the lines of the welcome, except those in a history that the log shares. Returns the forgotten ones, the
-    /// last first.
-    pub(super) fn forget_welcome(&mut self, lineage: &Lineage<PeerId>) -> Vec<(Index, Say)> {
-        self.welcomed_to = self.welcomed_to.min(self.welcomed_in.shared(lineage));
-        self.tail.remove(|line| !line.decided_here && !self.welcomed_in.agrees(lineage, line.index.number()))
+    /// Returns true if the line at an index, in a log of this lineage, counts as an earlier one. The index alone does
+    /// not tell, because the group may have given up the welcome's history before this member's log got there.
+    pub(super) fn is_earlier(&self, index: Index, lineage: &Lineage<PeerId>) -> bool {
+        index.number() <= self.welcomed.len && self.welcomed.lineage.agrees(lineage, index.number())
     }
 
-    /// Returns true if the application got this line as an earlier one. It does not get the line again from a pool.
+    /// Returns true if a line was shown with the welcome or by an earlier run. It is then not shown as a new one when
+    /// it arrives in some other way.
     pub(super) fn was_delivered(&self, id: MessageId) -> bool {
-        self.delivered.contains(&id)
-            || self.shown_before.get(&id.session).is_some_and(|shown| shown.contains(&id.number))
+        self.welcome_ids.contains(&id)
+            || self.shown_by_earlier_run.get(&id.session).is_some_and(|numbers| numbers.contains(&id.number))
     }
 
-    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
-        self.shown_before = lines;
-    }
-
-    /// Returns the lines of the welcome that the log still lacks when its time is over: the peers that had them may be
-    /// gone. They come once, the last first.
-    pub(super) fn poll_offer(&mut self, decided: u64, now: Instant) -> Vec<Say> {
-        if self.offer_at.is_none_or(|at| now < at) {
-            return Vec::new();
-        }
-        self.offer_at = None;
-        self.missing(decided).rev().map(|(_, say)| say.clone()).collect()
-    }
-
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.offer_at
-    }
-
-    /// Returns the lines of the welcome that the log does not have yet.
-    pub(super) fn missing(&self, decided: u64) -> impl DoubleEndedIterator<Item = (Index, &Say)> {
-        let missing = self.tail.iter().filter(move |line| !line.decided_here && line.index.number() > decided);
-        missing.map(|line| (line.index, &line.say))
-    }
-
-    /// Returns the place and the lineage up to which the leader's welcome knew the history.
-    pub(super) fn welcomed(&self) -> (Lineage<PeerId>, u64) {
-        (self.welcomed_in.clone(), self.welcomed_to)
-    }
-
-    /// Returns true if a line at this place, in a log of this lineage, counts as an earlier one. The lineage matters:
-    /// the group may have given up the welcome's history before this newcomer learnt it.
-    pub(super) fn was_welcomed(&self, index: Index, lineage: &Lineage<PeerId>) -> bool {
-        index.number() <= self.welcomed_to && self.welcomed_in.agrees(lineage, index.number())
-    }
-
-    /// Returns the last place whose lines count as earlier ones, or 0.
-    pub(super) fn last_welcomed(&self) -> u64 {
-        self.welcomed_to
-    }
-
-    /// Returns true if the application knows the log's line at this place, from this run or the one before.
+    /// Returns true if the application must hear when the log takes back an index: this run has decided that index, or
+    /// has shown its line from the disk.
     pub(super) fn was_shown(&self, index: Index) -> bool {
-        index.number() > self.restored || self.shown_from.is_some_and(|from| from <= index)
+        index.number() > self.restored || self.restored_shown_from.is_some_and(|first| first <= index)
     }
 }
 
@@ -209,6 +241,10 @@ mod tests {
     use super::*;
     use crate::body::Body;
     use crate::clock;
+
+    fn prefix(lineage: Lineage<PeerId>, len: u64) -> Prefix {
+        Prefix { lineage, len }
+    }
 
     fn said(place: u64) -> (Index, Say) {
         let line = crate::body::Line {
@@ -223,7 +259,7 @@ mod tests {
 
     #[test]
     fn the_last_hundred_lines_are_remembered_in_order_and_once() {
-        let mut recent = Recent::new((Lineage::default(), 0), Vec::new());
+        let mut recent = Recent::new(prefix(Lineage::default(), 0), Vec::new());
         for place in (1..=150).chain(100..=150) {
             let (index, say) = said(place);
             recent.remember(index, &say.into());
@@ -243,60 +279,60 @@ mod tests {
 
     #[test]
     fn a_newcomer_gets_no_line_of_a_history_that_the_log_has_just_left() {
-        let recent = Recent::new((founded(1), 9), (1..=9).map(said).collect());
-        let logs = [(founded(1), 9), (founded(1), 3), (founded(2), 9)];
+        let recent = Recent::new(prefix(founded(1), 9), (1..=9).map(said).collect());
+        let logs = [prefix(founded(1), 9), prefix(founded(1), 3), prefix(founded(2), 9)];
         assert_eq!(logs.map(|log| recent.lines_in(&log).len()), [9, 3, 0]);
     }
 
     #[test]
     fn what_lost_its_place_is_no_longer_remembered() {
-        let mut recent = Recent::new((Lineage::default(), 9), (1..=9).map(said).collect());
-        recent.unlearn(Index::new(7).unwrap());
+        let mut recent = Recent::new(prefix(Lineage::default(), 9), (1..=9).map(said).collect());
+        recent.handle_undecided(Index::new(7).unwrap());
         assert_eq!(places(&recent), [1, 2, 3, 4, 5, 6]);
     }
 
     #[test]
     fn what_was_learnt_of_another_history_is_forgotten_where_the_log_gave_way_beyond_its_memory() {
-        let mut recent = Recent::new((founded(1), 9), (1..=9).map(said).collect());
-        assert!(recent.note_jump(&founded(1), 0, 0).is_empty());
-        assert!(recent.note_jump(&founded(2), 0, 0).is_empty(), "told place by place");
-        let lost = recent.note_jump(&founded(3), 1, 20);
+        let mut recent = Recent::new(prefix(founded(1), 9), (1..=9).map(said).collect());
+        assert!(recent.follow_log(&founded(1), 0, 0).is_empty());
+        assert!(recent.follow_log(&founded(2), 0, 0).is_empty(), "told place by place");
+        let lost = recent.follow_log(&founded(3), 1, 20);
         assert_eq!(lost.iter().map(|(index, _)| index.number()).collect::<Vec<_>>(), (1..=9).rev().collect::<Vec<_>>());
         assert!(places(&recent).is_empty());
     }
 
     #[test]
     fn what_stands_before_a_snapshot_is_forgotten_for_newcomers_and_keeps_its_place() {
-        let mut recent = Recent::new((founded(1), 9), (1..=9).map(said).collect());
-        assert!(recent.note_jump(&founded(1), 1, 20).is_empty(), "nothing waits again");
+        let mut recent = Recent::new(prefix(founded(1), 9), (1..=9).map(said).collect());
+        assert!(recent.follow_log(&founded(1), 1, 20).is_empty(), "nothing waits again");
         assert!(places(&recent).is_empty(), "and nothing is shown that a gap follows");
     }
 
     #[test]
     fn what_a_newcomer_was_told_is_forgotten_if_its_log_goes_on_from_a_later_snapshot() {
         for (skipped, kept) in [(9, 9), (10, 0)] {
-            let mut recent = Recent::new((Lineage::default(), 0), Vec::new());
-            recent.adopt((founded(1), 9), (1..=9).map(said).collect(), clock::start());
-            assert!(recent.note_jump(&founded(1), 1, skipped).is_empty());
+            let mut recent = Recent::new(prefix(Lineage::default(), 0), Vec::new());
+            recent.adopt(prefix(founded(1), 9), (1..=9).map(said).collect(), clock::start());
+            assert!(recent.follow_log(&founded(1), 1, skipped).is_empty());
             assert_eq!(places(&recent).len(), kept);
         }
     }
 
     #[test]
     fn what_was_told_of_another_history_counts_for_nothing_once_the_log_shows_which_it_has() {
-        let mut recent = Recent::new((Lineage::default(), 0), Vec::new());
+        let mut recent = Recent::new(prefix(Lineage::default(), 0), Vec::new());
         let index = |place| Index::new(place).unwrap();
-        recent.adopt((founded(1), 9), (1..=9).map(said).collect(), clock::start());
-        assert!(recent.was_welcomed(index(3), &founded(1)));
-        assert!(!recent.was_welcomed(index(3), &founded(2)));
-        recent.unlearn(index(2));
+        recent.adopt(prefix(founded(1), 9), (1..=9).map(said).collect(), clock::start());
+        assert!(recent.is_earlier(index(3), &founded(1)));
+        assert!(!recent.is_earlier(index(3), &founded(2)));
+        recent.handle_undecided(index(2));
         assert_eq!(places(&recent).len(), 9, "these are not the log's");
-        recent.learn(index(1), index(7));
+        recent.handle_decided(index(1), index(7));
         assert!(!recent.is_refuted(&founded(1), 7) && recent.is_refuted(&founded(2), 7));
         let told = recent.forget_welcome(&founded(2));
         assert_eq!(told.iter().map(|(index, _)| index.number()).collect::<Vec<_>>(), [9, 8]);
         assert_eq!(places(&recent), [1, 2, 3, 4, 5, 6, 7]);
-        assert!(!recent.was_welcomed(index(3), &founded(1)));
+        assert!(!recent.is_earlier(index(3), &founded(1)));
         assert!(recent.was_delivered(said(9).1.id), "it was shown, whatever became of its place");
     }
 }

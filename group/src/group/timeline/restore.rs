@@ -1,49 +1,52 @@
-//! The state that a returning member restores from its disk.
+//! Builds the history with which a member starts: an empty one, or the one on its disk.
+//!
+//! Suppose that Ana's member restarts. Its disk has the *log* of confirmed entries from the last snapshot on, the
+//! *pool* of unconfirmed ones, and a list of the last confirmed *lines*, which are the entries that authors have sent.
+//! A restored log reports its entries again, as if they had just been decided. Ana must not get those events a second
+//! time, so they are consumed here. They only rebuild the *fold*, the state that the entries add up to, such as the
+//! open proposals.
 
 use std::time::Instant;
 
-use history::{Batch, History, HistoryEvent, Index, Limits, Lineage, LogConfig, LogEvent, Session};
+use history::{History, HistoryEvent, Limits, Lineage, LogConfig, LogEvent, Session};
 use overlay::PeerId;
 
-use super::recent::Recent;
+use super::listing::indexed;
+use super::recent::{Prefix, Recent};
 use crate::fold::Fold;
-use crate::group::settings::Restored;
+use crate::group::settings::{Restored, Settings};
 
-/// Returns the history that a member begins with, its last confirmed lines, and its proposals.
-pub(super) fn restore(
-    (me, session): (PeerId, Session),
-    config: LogConfig,
-    (disk, has_fixed_voters): (Option<Restored>, bool),
-    seed: u64,
-    now: Instant,
-) -> (History<PeerId>, Recent, Fold) {
-    let limits = Limits::default();
+/// Returns the history with which a run starts and its last confirmed lines, and applies the stored entries to `fold`.
+/// `session` is the one in which the new run numbers its own lines.
+pub(super) fn load(settings: Settings, session: Session, fold: &mut Fold, now: Instant) -> (History<PeerId>, Recent) {
+    let Settings { me, heartbeat, seed, memory, disk, .. } = settings;
+    let config = LogConfig { heartbeat, ..memory.log(disk.is_some()) };
     let Some(Restored { log, pool, mut recent, .. }) = disk else {
-        let history = History::join(me, session, limits, config, seed, now);
-        return (history, Recent::new((Lineage::default(), 0), Vec::new()), Fold::default());
+        let history = History::join(me.id, session, Limits::default(), config, seed, now);
+        return (history, Recent::new(Prefix { lineage: Lineage::default(), len: 0 }, Vec::new()));
     };
-    let mut history = History::restore((me, session), limits, config, log, seed, now);
-    // The last run may have had no quorum, and everything that it stored has to fit.
+    let mut history = History::restore((me.id, session), Limits::default(), config, log, seed, now);
+    // A pool has extra room while there is no quorum, and the last run may have used that. With the usual limits, some
+    // of its stored lines would not fit.
     history.handle_quorum(false);
     history.resume(pool, now);
-    // The application got all of this before, or will get it as earlier lines.
-    let mut fold = Fold::default();
-    fold.has_fixed_voters = has_fixed_voters;
+
     while let Some(event) = history.poll_event() {
         match event {
             HistoryEvent::Decided { index, piece, applies, .. } => {
                 fold.decide(index, &piece, applies);
-                // Perhaps only the last run knew that these entries were decided.
-                let known = recent.last().map(|(last, _)| *last);
-                let lines = piece.lines().filter(|_| applies).into_iter().flat_map(Batch::lines);
-                let placed = (index.number()..).filter_map(Index::new).zip(lines);
-                recent.extend(placed.filter(|(index, _)| known < Some(*index)));
+                if applies && let Some(lines) = piece.lines() {
+                    // The disk's list of the last lines may end before the entries that the log finds to be decided.
+                    let last_listed = recent.last().map(|(last, _)| *last);
+                    recent.extend(indexed(index, lines).filter(|(index, _)| last_listed < Some(*index)));
+                }
             }
             HistoryEvent::Log(LogEvent::Skipped { index, state }) => _ = fold.restore(index.number(), &state),
             HistoryEvent::Log(LogEvent::SnapshotDue { index }) => _ = history.keep_state(index, fold.kept()),
+            // The pool's lines are not lost by this: the application gets them when the member has joined.
             _ => {}
         }
     }
-    let recent = Recent::new((history.log().lineage().clone(), history.log().decided()), recent);
-    (history, recent, fold)
+    let confirmed = Prefix { lineage: history.log().lineage().clone(), len: history.log().decided() };
+    (history, Recent::new(confirmed, recent))
 }

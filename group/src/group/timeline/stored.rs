@@ -1,7 +1,16 @@
-//! The unconfirmed writes on the disk, which a restart would put back into the pool.
+//! Tracks the unconfirmed writes on the disk, so that a restart cannot carry them into another history.
 //!
-//! They must become placeholders before the disk has the log of another history. The pool cannot say which they are,
-//! because it also lets go of lines that only the leader knows to be confirmed.
+//! A member stores its unconfirmed entries, or *lines*, and proposes them again after a restart. Suppose that host a
+//! has stored `put x 1`, and then gives up its history for one in which x has since become 2. If a restarted, the old
+//! `put` would overwrite the newer value. So in a group with fixed voters, every line but chat counts as a *write*, and
+//! when the log switches histories, each stored write is replaced by a *placeholder*: its number without its body
+//! (`docs/decisions/036-placeholders.md`).
+//!
+//! That needs a list of the stored writes, which this module keeps in memory. The pool of unconfirmed lines cannot
+//! supply it, because the pool also drops lines that only the leader knows to be confirmed, while they are still
+//! stored.
+//!
+//! A line is identified by its *session*, which is one run of its author, and its number in that session.
 
 use std::collections::BTreeMap;
 
@@ -12,15 +21,17 @@ use crate::extension::is_chat;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 
+/// A copy of the unconfirmed batches on the disk that have anything but chat.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoredWrites {
-    /// The batches with writes or placeholders. They may overlap, and share their bytes with the pool.
+    /// The batches may overlap. They share their bytes with the pool, so the copy costs little.
     batches: BTreeMap<Span, Batch>,
-    /// The number of changes of history that the disk knows of.
-    changes: u64,
+    /// The number of switches of history after which the stored writes were replaced.
+    handled_switches: u64,
 }
 
-/// The numbers of a batch, in the order in which the log passes them.
+/// The numbers `start..end` of a batch. `end` comes first, so that batches sort in the order in which the log finishes
+/// with them, and the finished ones of a session form one range of keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Span {
     session: Session,
@@ -29,6 +40,7 @@ struct Span {
 }
 
 impl StoredWrites {
+    /// Notes that the disk has these unconfirmed lines.
     pub(super) fn note_kept(&mut self, lines: &Batch) {
         if !lines.bodies().all(is_chat) {
             let span = Span { session: lines.session(), end: lines.numbers().end, start: lines.numbers().start };
@@ -36,12 +48,13 @@ impl StoredWrites {
         }
     }
 
-    /// Notes that the disk has been told to forget these lines.
+    /// Notes that these lines are confirmed. The caller deletes them from the disk.
     pub(super) fn note_confirmed(&mut self, lines: &Batch) {
         self.remove_below(lines.session(), lines.numbers().end);
     }
 
-    /// Deletes the lines that a skip has passed.
+    /// Deletes the lines of a session below `next` from the disk, because the log has skipped them. They will never be
+    /// confirmed, which is what deletes other lines.
     pub(super) fn forget_below(&mut self, session: Session, next: u64, outbox: &mut Outbox) {
         let spans = self.batches.range(Span { session, end: 0, start: 0 }..).map(|(span, _)| span);
         for span in spans.take_while(|span| span.session == session).filter(|span| span.start < next) {
@@ -50,34 +63,43 @@ impl StoredWrites {
         self.remove_below(session, next);
     }
 
-    /// Deletes the batches that a snapshot covers.
+    /// Deletes the batches that a newly installed snapshot covers, since no confirmation will come for them. `applied`
+    /// has the number of the next line that the log expects of each session.
     pub(super) fn forget_applied(&mut self, applied: &Applied, outbox: &mut Outbox) {
         self.batches.retain(|span, _| {
-            let is_waiting = applied.next(span.session) < span.end;
-            if !is_waiting {
+            let is_covered = span.end <= applied.next(span.session);
+            if is_covered {
                 outbox.push(Output::Forget(span.session, span.start..span.end));
             }
-            is_waiting
+            !is_covered
         });
     }
 
-    /// Replaces the writes by placeholders if the log has left their history. Call it before the log's next write.
-    pub(super) fn review(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
-        let withholding = history.withholding();
-        if self.changes == withholding.changes() {
+    /// Replaces the stored writes by placeholders if the log has switched histories since the last call.
+    ///
+    /// Call it before taking the log's next write. Otherwise a crash could leave the old writes beside the new log.
+    pub(super) fn withhold_after_switch(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
+        let switches = history.withholding().changes();
+        if self.handled_switches == switches {
             return;
         }
-        self.changes = withholding.changes();
+        self.handled_switches = switches;
+        let filter = history.withholding().filter();
         let applied = history.log().applied();
-        let waiting = self.batches.values().filter_map(|lines| lines.numbered(applied.next(lines.session())..u64::MAX));
-        for lines in waiting.filter(|lines| withholding.filter().has_writes(lines)) {
-            withholding.filter().withhold(&lines).into_iter().for_each(|lines| outbox.push(Output::Keep(lines)));
+        for batch in self.batches.values() {
+            // A line that the new log has already passed cannot take effect again.
+            let Some(waiting) = batch.numbered(applied.next(batch.session())..u64::MAX) else { continue };
+            if filter.has_writes(&waiting) {
+                // Storing a line replaces the one with the same id.
+                filter.withhold(&waiting).into_iter().for_each(|lines| outbox.push(Output::Keep(lines)));
+            }
         }
     }
 
+    /// Stops tracking the batches of a session that lie wholly below `next`.
     fn remove_below(&mut self, session: Session, next: u64) {
-        let passed = Span { session, end: 0, start: 0 }..=Span { session, end: next, start: u64::MAX };
-        while let Some((&span, _)) = self.batches.range(passed.clone()).next() {
+        let finished = Span { session, end: 0, start: 0 }..=Span { session, end: next, start: u64::MAX };
+        while let Some((&span, _)) = self.batches.range(finished.clone()).next() {
             self.batches.remove(&span);
         }
     }

@@ -1,37 +1,52 @@
-//! The last confirmed entries of the history, within bounds.
+//! A bounded list of the last confirmed entries, which a newcomer is shown when it joins.
+//!
+//! When Ben joins, fetching the log may take seconds, and his chat should not look empty meanwhile. So the leader
+//! admits him with a *welcome* that carries this list (`docs/decisions/007-welcome-lines.md`). Every member keeps one,
+//! since any may become the leader. Ben's own list starts as a copy of the welcome, and so has entries that his log
+//! still lacks. Each entry therefore records its [`Source`].
 
 use std::collections::VecDeque;
 
 use history::{Batch, Index, Say};
 
+use super::listing::indexed;
 use crate::body::Body;
 
-/// The most confirmed lines that a newcomer gets.
+/// The most chat messages in the list, which is how many a newcomer is shown.
 const RECENT: usize = 100;
 
-/// The most confirmed entries among them, lines and others. A newcomer may learn another log than the welcome's. Then
-/// it needs all the entries that its lines follow.
+/// The most entries of all kinds. Votes and the like are kept along with the chat, because a newcomer may have to get
+/// the messages confirmed again in another history, and each of them waits for the entries that it follows.
 const RECENT_OF_ALL: usize = 400;
 
-/// The most bytes of these entries.
+/// The most bytes in the entries' bodies. The list travels in a single message, which must arrive in time for the join.
 const RECENT_BYTES: usize = 256 * 1024;
+
+/// How a member knows that an entry is confirmed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    /// Its own log has decided that index.
+    Log,
+    /// The leader's welcome said so, and its log has not got that far.
+    Welcome,
+}
 
 /// A confirmed entry.
 #[derive(Clone, Debug)]
 pub(super) struct Confirmed {
     pub(super) index: Index,
     pub(super) say: Say,
-    /// True if the log has it too; false if only the leader's welcome brought it.
-    pub(super) decided_here: bool,
+    pub(super) source: Source,
 }
 
-/// The last confirmed entries, in their order.
+/// The last confirmed entries, in the order of their indexes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
     entries: VecDeque<Confirmed>,
+    /// The total length of their bodies.
     bytes: usize,
-    /// The number of lines of chat among them.
-    lines: usize,
+    /// The number of chat messages among them.
+    messages: usize,
 }
 
 impl Tail {
@@ -39,48 +54,53 @@ impl Tail {
         self.entries.iter()
     }
 
-    /// Adds an entry, unless it stands before the last one. The oldest entries leave if there are too many.
+    /// Appends an entry, and drops the oldest ones if the list exceeds a bound.
     pub(super) fn push(&mut self, entry: Confirmed) {
+        // A newcomer's log decides the entries of its welcome, and older ones, while the list is already further on.
         if self.entries.back().is_some_and(|last| last.index >= entry.index) {
             return;
         }
         self.bytes += entry.say.body.len();
-        self.lines += usize::from(Body::is_line(&entry.say.body));
+        self.messages += usize::from(Body::is_line(&entry.say.body));
         self.entries.push_back(entry);
-        while self.lines > RECENT || self.entries.len() > RECENT_OF_ALL || self.bytes > RECENT_BYTES {
-            let Some(Confirmed { say, .. }) = self.entries.pop_front() else { return };
-            self.discount(&say);
+        while self.messages > RECENT || self.entries.len() > RECENT_OF_ALL || self.bytes > RECENT_BYTES {
+            let Some(oldest) = self.entries.pop_front() else { return };
+            self.subtract_from_totals(&oldest.say);
         }
     }
 
-    /// Adds decided lines, the first at the place `index`. Those that would leave at once are left out.
-    pub(super) fn extend(&mut self, index: Index, lines: &Batch) {
-        let most = if lines.bodies().all(Body::is_line) { RECENT } else { RECENT_OF_ALL };
-        let skipped = lines.count().saturating_sub(most as u64);
-        let kept = lines.numbered(lines.numbers().start + skipped..u64::MAX);
-        let kept = kept.iter().flat_map(Batch::lines);
-        let placed = (index.number() + skipped..).filter_map(Index::new).zip(kept);
-        placed.for_each(|(index, say)| self.push(Confirmed { index, say, decided_here: true }));
+    /// Appends a batch that the log has decided, whose first entry has the index `first`.
+    pub(super) fn extend(&mut self, first: Index, batch: &Batch) {
+        // In a flood a batch can be far longer than the list. Copying its start, only to drop it again, would be waste.
+        let capacity = if batch.bodies().all(Body::is_line) { RECENT } else { RECENT_OF_ALL };
+        let skipped = batch.count().saturating_sub(capacity as u64);
+        let Some(kept) = batch.numbered(batch.numbers().start + skipped..u64::MAX) else { return };
+        let Some(first_kept) = Index::new(first.number() + skipped) else { return };
+        for (index, say) in indexed(first_kept, &kept) {
+            self.push(Confirmed { index, say, source: Source::Log });
+        }
     }
 
-    /// Notes that the log has all entries up to this place.
-    pub(super) fn learn(&mut self, index: Index) {
-        // The log learns the entries in order, so those that it lacks come last.
-        let known = self.entries.partition_point(|entry| entry.index <= index);
-        let unlearnt = self.entries.range_mut(..known).rev().take_while(|entry| !entry.decided_here);
-        unlearnt.for_each(|entry| entry.decided_here = true);
+    /// Notes that the log has decided all entries up to an index.
+    pub(super) fn mark_decided(&mut self, last: Index) {
+        let end = self.entries.partition_point(|entry| entry.index <= last);
+        // The log decides in order, so the entries that are not marked yet come last.
+        for entry in self.entries.range_mut(..end).rev().take_while(|entry| entry.source == Source::Welcome) {
+            entry.source = Source::Log;
+        }
     }
 
-    /// Removes some entries, and returns them, the last first.
-    pub(super) fn remove(&mut self, is_wrong: impl Fn(&Confirmed) -> bool) -> Vec<(Index, Say)> {
-        let wrong: Vec<_> = self.entries.iter().rev().filter(|entry| is_wrong(entry)).cloned().collect();
-        self.entries.retain(|entry| !is_wrong(entry));
-        wrong.iter().for_each(|entry| self.discount(&entry.say));
-        wrong.into_iter().map(|entry| (entry.index, entry.say)).collect()
+    /// Removes the entries that match, and returns them, the last first.
+    pub(super) fn remove(&mut self, matches: impl Fn(&Confirmed) -> bool) -> Vec<(Index, Say)> {
+        let matching = self.entries.iter().rev().filter(|entry| matches(entry));
+        let removed: Vec<_> = matching.map(|entry| (entry.index, entry.say.clone())).collect();
+        self.entries.retain(|entry| !matches(entry));
+        removed.iter().for_each(|(_, say)| self.subtract_from_totals(say));
+        removed
     }
 
-    fn discount(&mut self, say: &Say) {
+    fn subtract_from_totals(&mut self, say: &Say) {
         self.bytes -= say.body.len();
-        self.lines -= usize::from(Body::is_line(&say.body));
+        self.messages -= usize::from(Body::is_line(&say.body));
     }
 }
