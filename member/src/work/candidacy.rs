@@ -1,4 +1,15 @@
-//! What members tell each other about their work. The order of variants and fields is part of the protocol.
+//! The messages in which members tell each other whether they can do the group's work.
+//!
+//! *Work* is what only the leader may do, such as running a job. To give the lead to a member that can do it, everybody
+//! must know how the others are. So each member announces a [`Candidacy`]. Host a may say "I am resting, because my job
+//! ended with 1", and host b "I am ready". Then a hands the lead to b, and `status` can show the reason at every
+//! member.
+//!
+//! A *setback* is a failure of a member's work, or its giving up the lead by its own doing. Its [`Record`] counts
+//! these, and after repeated failures the member *rests*, which means that it lets others go first for a while. A *host
+//! check* is the operator's test of whether a machine is fit to work, and a *job check* tests the running work.
+//!
+//! The order of variants and fields is part of the protocol (`docs/internals/protocol.md`), and must not change.
 
 use std::time::Duration;
 
@@ -8,64 +19,82 @@ use serde::{Deserialize, Serialize};
 
 use super::record::Record;
 
-/// The most characters of a reason or of a program's name.
+/// The most characters of a reason or of a program's name. Every member stores these texts, and gets them again with
+/// each announcement, so they must stay short.
 const MAX_TEXT_CHARS: usize = 200;
 
-/// The reason of a member that [may not lead](may_lead).
+/// The reason that is shown for a member for which [`may_lead`] is false.
 pub(super) const LACKS_LOCKS: &str = "it runs without --locks";
 
+/// A message about work. The time of a setback travels as an age, which means the same on every member's clock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
-    /// The sender's candidacy and the age of its last setback: to each new contact, at each change, and now and then.
+    /// The sender's candidacy, and the age of its last setback. It goes to each new contact, and to all contacts at
+    /// each change and every few seconds.
     Candidacy(Candidacy, Duration),
-    /// In answer to the first candidacy of a run: the record that an earlier run under its name had, and its age.
+    /// The answer to the first candidacy of a member that has restarted: the record that its earlier process had, and
+    /// the age of that one's last setback. Without it, a member could shed its failures by restarting.
     Recall(Record, Duration),
-    /// To the leader: a person wants this member to lead.
+    /// Asks the leader to hand over to the member with this name, because a person wants that.
     StepDown(Name),
 }
 
-/// A member's fitness for the work, the least first.
+/// A member's fitness for the work, the least first. A greater tier is preferred as the leader.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(super) enum Tier {
-    /// It must not work.
+    /// It must not work, for example because its host check fails.
     Barred,
-    /// It is behind, its disk hangs or fails, a voter has removed it, or it is leaving.
+    /// It is behind, its disk hangs or fails, its state machine is blocked, a voter has removed it, or it is leaving.
     Unfit,
+    /// Its work has failed, and it may not try again yet.
     Resting,
     /// It has neither work nor a host check.
     Idle,
-    /// It has only a host check, which passes.
+    /// It has no work, but a host check, which passes.
     Checked,
-    /// It rests, but has paused long enough to take a turn.
+    /// It rests, but has paused long enough to take a turn if nobody is ready. It comes before the members without
+    /// work, because another attempt is better than none.
     Due,
+    /// It has work, and nothing keeps it from doing it.
     Ready,
 }
 
+/// Whether a member is doing the work at the moment. The times are by that member's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Activity {
     None,
-    /// The work began at this time, but has not passed its check, or has failed before and not lasted yet.
+    /// The work began at this time, but has not passed its job check, or has failed before and has not lasted yet.
     Starting(Timestamp),
+    /// The work began at this time, and runs well as far as anybody can tell.
     Running(Timestamp),
 }
 
+/// What a member announces about itself and its work.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct Candidacy {
     pub(super) name: Name,
-    /// A random number that tells this run from others under the name.
+    /// A random number that tells this process from earlier and later ones with the same name.
     pub(super) run: u64,
     pub(super) tier: Tier,
     /// Why it does not work although it should, as a clause such as "its host check fails".
     pub(super) reason: Option<String>,
     pub(super) activity: Activity,
-    /// True if it has work, or had some until that failed.
+    /// True if it has work, or had some until that failed. The others then report a stall if no work runs.
     pub(super) expects_work: bool,
-    /// The file name of its job. The arguments may hold secrets.
+    /// The file name of its job. The arguments are left out, because they may hold secrets.
     pub(super) program: Option<String>,
     pub(super) record: Record,
+    /// The kind of replicated state machine that it runs, if any.
     pub(super) machine: Option<Machine>,
-    /// True while it leads and waits for its work to stop.
+    /// True while it leads and waits for its work to stop, in order to hand over.
     pub(super) is_releasing: bool,
+}
+
+impl Tier {
+    /// Returns true during a rest, whether or not the member is due for a turn.
+    pub(super) fn is_resting(self) -> bool {
+        matches!(self, Self::Resting | Self::Due)
+    }
 }
 
 impl Candidacy {
@@ -73,22 +102,25 @@ impl Candidacy {
         matches!(self.activity, Activity::Running(_))
     }
 
-    /// Returns when its work began. Work that has failed before counts only once it has proved itself.
+    /// Returns when its work began, if that counts as working.
     pub(super) fn working_since(&self) -> Option<Timestamp> {
         match self.activity {
             Activity::Running(since) => Some(since),
-            Activity::Starting(since) => Some(since).filter(|_| self.record.failures == 0),
-            Activity::None => None,
+            // A first attempt counts at once, so that a slow start is not reported as a stall. After a failure the work
+            // must prove itself first, or a crash loop would look like work.
+            Activity::Starting(since) if self.record.failures == 0 => Some(since),
+            Activity::Starting(_) | Activity::None => None,
         }
     }
 }
 
 impl Message {
-    /// Cuts a peer's texts to their limit.
+    /// Cuts the texts of a received message to their limit, since a peer cannot be relied on to have done that.
     pub(super) fn bounded(mut self) -> Self {
         match &mut self {
-            Self::Candidacy(Candidacy { reason, program, record, .. }, _) => {
-                reason.iter_mut().chain(program).chain([&mut record.reason]).for_each(shorten);
+            Self::Candidacy(candidacy, _) => {
+                candidacy.reason.iter_mut().chain(&mut candidacy.program).for_each(shorten);
+                shorten(&mut candidacy.record.reason);
             }
             Self::Recall(record, _) => shorten(&mut record.reason),
             Self::StepDown(_) => {}
@@ -97,13 +129,16 @@ impl Message {
     }
 }
 
-/// Returns false if the group has a keyspace, whose timers a member with this machine could not run.
+/// Returns false if the group has a *keyspace*, the replicated keys and locks of `--locks`, and a member with this
+/// machine does not run it. The leader runs the timers of the keyspace, and such a member could not.
 pub(super) fn may_lead(machine: Option<Machine>, group: &Group) -> bool {
     group.keyspace_origin().is_none() || machine == Some(Machine::Keyspace)
 }
 
+/// Cuts a text to at most `MAX_TEXT_CHARS` characters.
 pub(crate) fn shorten(text: &mut String) {
     if let Some((end, _)) = text.char_indices().nth(MAX_TEXT_CHARS) {
+        // Unlike `truncate`, a copy also frees the memory of the long text.
         *text = text[..end].into();
     }
 }

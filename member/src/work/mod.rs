@@ -1,8 +1,19 @@
-//! Work that runs on one healthy member, or else a reason that every member knows.
+//! Keeps the group's work running on one healthy member, or else lets every member know why it does not run.
 //!
-//! *Work* is a job, or a program that holds or waits for a guard of the lease. Each member judges its own fitness for it
-//! from its checks and its record of failures, and announces that as its *candidacy*. With fixed voters the lead follows
-//! the candidacies. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
+//! *Work* is what only the leader may do: a job under `run --on-leader`, or a program that holds or waits for a
+//! *guard*, which is its handle on the leader's lease. The election knows only ranks. Suppose that host a ranks highest
+//! but has no job, that the job of b keeps failing, and that c is healthy. By rank alone a would lead for good, and
+//! nothing would run. So the members do the following:
+//!
+//! 1. Each judges its own fitness for the work from its checks and its record of failures (`own`, `record`).
+//! 2. It announces the result as its *candidacy* (`candidacy`), and keeps those of the others (`peers`).
+//! 3. It tells its election how much it wants the lead, and a leader that cannot work hands over to an *heir* that can
+//!    (`succession`, `steering`). Here a hands over to c. A person can ask for a handover too (`step_down`).
+//! 4. It watches whether the work runs (`watch`, `status`), keeps failing (`streak`) or slows its host down (`strain`).
+//!
+//! The lead follows the work only in a group with fixed voters, which is one that has a *charter*. Only the lease keeps
+//! work exclusive, so a lost or stale announcement costs time and nothing else. `docs/decisions/023-candidates.md` has
+//! the reasons for this design, and `docs/reference/work.md` the rules.
 
 mod candidacy;
 mod own;
@@ -10,6 +21,7 @@ mod peers;
 mod record;
 mod status;
 mod steering;
+mod step_down;
 mod strain;
 mod streak;
 mod succession;
@@ -24,7 +36,7 @@ use overlay::{Incarnation, PeerId};
 use tracing::warn;
 
 pub(crate) use self::candidacy::shorten;
-use self::candidacy::{Candidacy, Message, Tier};
+use self::candidacy::{Candidacy, Message};
 use self::own::Own;
 pub use self::own::WorkSetup;
 use self::peers::{Heard, Peers, ago};
@@ -37,7 +49,7 @@ use crate::envelope::{self, TAG_WORK};
 use crate::guards::Guards;
 use crate::output::{Outbox, Output};
 
-/// The time after which an unchanged candidacy is sent again, because a relay may lose it.
+/// The time after which an unchanged candidacy is sent again, because a member that relays it may lose it.
 const REFRESH: Duration = Duration::from_secs(5);
 
 /// Reads any bytes as a peer's message, for a fuzzer.
@@ -49,51 +61,63 @@ pub fn fuzz(bytes: &[u8]) {
     }
 }
 
+/// All that one member knows and decides about the group's work.
 #[derive(Clone, Debug)]
 pub(crate) struct Work {
     own: Own,
     peers: Peers,
-    /// The candidacy as it was last announced, and when.
-    announced: Option<(Candidacy, Instant)>,
-    /// The contacts that have not got it since they came into reach.
-    unaware: Vec<PeerId>,
-    /// The successor that a person has named at another member.
-    wished_heir: Option<Name>,
+    announced: Option<Announcement>,
+    /// The peers that have come into reach since the last announcement, and so still need it.
+    new_contacts: Vec<PeerId>,
+    /// The successor that a person has named at another member. The next poll acts on it.
+    requested_heir: Option<Name>,
+    /// The last leader that the steering has seen, by which it notices a change of leader.
     last_leader: Option<PeerId>,
     /// The time before which a handover that has failed is not tried again.
     retry_at: Option<Instant>,
-    /// True while this member's keyspace is behind. As the leader it could renew no lock, so it displaces none.
+    /// True while this member's copy of the keys and locks is behind. As the leader it could renew no lock, so it
+    /// displaces no leader.
     pub(crate) is_loading: bool,
     watch: Watch,
     streak: Streak,
     wake_at: Option<Instant>,
 }
 
+/// This member's candidacy as it was last sent to everybody.
+#[derive(Clone, Debug)]
+struct Announcement {
+    candidacy: Candidacy,
+    sent_at: Instant,
+}
+
 impl Work {
+    /// `seed` is a random number that identifies this process, and `stopping` is the time that its work may take to
+    /// stop.
     pub(crate) fn new(setup: WorkSetup, seed: u64, machine: Option<Machine>, stopping: Duration, now: Instant) -> Self {
-        let own = Own::new(setup, seed, machine, stopping, now);
-        let (peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at) = Default::default();
         Self {
-            own,
-            peers,
-            announced,
-            unaware,
-            wished_heir,
-            last_leader,
-            retry_at,
+            own: Own::new(setup, seed, machine, stopping, now),
+            peers: Peers::default(),
+            announced: None,
+            new_contacts: Vec::new(),
+            requested_heir: None,
+            last_leader: None,
+            retry_at: None,
             is_loading: false,
-            watch,
+            watch: Watch::default(),
             streak: Streak::default(),
-            wake_at,
+            wake_at: None,
         }
     }
 
-    /// Returns true if the input concerns nobody else.
+    /// Takes a peer's arrival, loss or message. Returns true if it was a message about work, which no other part needs.
     pub(crate) fn handle_extension(&mut self, extension: &Extension, outbox: &mut Outbox, now: Instant) -> bool {
         match extension {
             Extension::Contact(peer) => {
                 self.peers.handle_contact(*peer);
-                self.unaware.extend(self.announced.is_some().then_some(*peer));
+                // The first announcement goes to all contacts anyway.
+                if self.announced.is_some() {
+                    self.new_contacts.push(*peer);
+                }
             }
             Extension::Lost(peer) => self.peers.handle_lost(*peer, now),
             _ => {}
@@ -106,26 +130,33 @@ impl Work {
                     envelope::send(vec![from], TAG_WORK, &recall, outbox);
                 }
             }
+            // A member that restarts long after its last setback begins with a clean record.
             Message::Recall(_, age) if age >= record::FORGET_AFTER => {}
             Message::Recall(record, age) => self.own.recall(record, ago(age, now)),
-            Message::StepDown(heir) => self.wished_heir = Some(heir),
+            Message::StepDown(heir) => self.requested_heir = Some(heir),
         }
         true
     }
 
+    /// Notes that the application has dropped a guard. `is_current` is true if the guard's lease still holds.
     pub(crate) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
         self.own.handle_guard_dropped(is_current, failure, now);
     }
 
+    /// Takes the result of one run of the host check or the job check.
     pub(crate) fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
-        self.own.handle_check(run, result, now);
+        match run.kind {
+            CheckKind::Host => self.own.handle_host_check(run, result, now),
+            CheckKind::Job => self.own.handle_job_check(run, result, now),
+        }
     }
 
+    /// Bars this member from work for a reason that no check shows, such as a job that cannot be killed, or lifts that.
     pub(crate) fn set_obstruction(&mut self, reason: Option<String>) {
-        self.own.set_obstruction(reason);
+        self.own.obstruction = reason;
     }
 
-    /// Announces the last candidacy, ahead of the goodbye.
+    /// Announces a last candidacy ahead of the goodbye, so that the others remember this member's final record.
     pub(crate) fn leave(&mut self, guards: &Guards, group: &Group, outbox: &mut Outbox, now: Instant) {
         self.own.leave(now);
         if self.announced.is_some() {
@@ -133,21 +164,31 @@ impl Work {
         }
     }
 
-    /// Judges this member, tells the others, and steers the lead. Returns true if that has changed anything.
+    /// Judges this member, steers the lead, and tells the others. Returns true if that has changed anything.
+    ///
+    /// It returns as soon as the steering has acted, because the candidacy may then be out of date. The caller polls
+    /// again.
     pub(crate) fn poll(&mut self, guards: &Guards, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         self.own.review(guards, group, now);
         outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
         self.wake_at = self.own.next_change(now.instant);
-        if group.charter().is_none() && self.steer_by_fitness(group, now) {
+
+        let has_fixed_voters = group.charter().is_some();
+        let has_acted = !has_fixed_voters && self.steer_by_fitness(group, now);
+        if has_acted {
             return true;
         }
         if group.is_observer(group.me().id) {
-            if self.observe(group, now) {
+            let has_acted = self.steer_as_observer(group, now);
+            if has_acted {
                 return true;
             }
-        } else if group.charter().is_some() || self.own.has_ever_worked() {
+        } else if has_fixed_voters || self.own.has_ever_worked() {
+            // Without fixed voters a candidacy is only a report, so the members of a plain chat send none.
             let candidacy = self.own.candidacy(guards, group, now.instant);
-            if group.charter().is_some() && self.steer(&candidacy, guards, group, outbox, now) {
+            let has_acted = has_fixed_voters
+                && (self.serve_step_down(group, outbox, now) || self.steer(&candidacy, guards, group, now));
+            if has_acted {
                 return true;
             }
             self.announce(candidacy, group, outbox, now.instant);
@@ -165,6 +206,7 @@ impl Work {
         group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
     }
 
+    /// Returns the work's failures in a row, on whichever hosts.
     pub(crate) fn streak(&self) -> &Streak {
         &self.streak
     }
@@ -174,6 +216,7 @@ impl Work {
         self.own.host_objection()
     }
 
+    /// Returns the kind of state machine that a member has announced, if any.
     pub(crate) fn machine_of(&self, peer: PeerId, group: &Group) -> Option<Machine> {
         self.candidacy_of(peer, group)?.machine
     }
@@ -185,47 +228,58 @@ impl Work {
 
     /// Returns the members with a data directory whose candidacy is known.
     pub(crate) fn with_disks(&self, group: &Group) -> impl Iterator<Item = PeerId> {
+        // A member that stores its identity nowhere has a single incarnation, which follows from its id.
         let with_disks = group.roster().filter(|member| member.incarnation != Incarnation::only(member.rank.peer));
         with_disks.map(|member| member.rank.peer).filter(|peer| self.candidacy_of(*peer, group).is_some())
     }
 
+    /// Returns who does the work, or why nobody does.
     pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
         let candidacies = group.roster().filter_map(|member| self.candidacy_of(member.rank.peer, group));
         self.watch.status(candidacies, self.peers.absent_workers(), self.leaders_candidacy(group), group, now)
     }
 
+    /// Sends the candidacy to all contacts if it has changed or is due again, and otherwise only to the new ones.
     fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
-        let interval = overlay::stretch(REFRESH, self.peers.contacts().len());
-        let is_due = self.announced.as_ref().is_none_or(|(last, at)| *last != candidacy || *at + interval <= now);
-        let mut to = std::mem::take(&mut self.unaware);
-        let is_resting = |it: &Candidacy| matches!(it.tier, Tier::Resting | Tier::Due);
-        if is_resting(&candidacy) && !self.announced.as_ref().is_some_and(|(last, _)| is_resting(last)) {
+        if candidacy.tier.is_resting() && !self.own_candidacy().is_some_and(|last| last.tier.is_resting()) {
             warn!("{}", text::escape(&MemberWork::from(&candidacy).to_string()));
         }
+
+        // Everybody sends to everybody, so the interval grows with the group to keep each member's traffic flat.
+        let interval = overlay::stretch(REFRESH, self.peers.contacts().len());
+        let is_due = self.announced.as_ref().is_none_or(|it| it.candidacy != candidacy || it.sent_at + interval <= now);
+        let mut recipients = std::mem::take(&mut self.new_contacts);
         if is_due {
             self.peers.expire(&group.history().log().voters(), now);
-            to = self.peers.contacts().iter().copied().collect();
-            self.announced = Some((candidacy.clone(), now));
+            recipients = self.peers.contacts().iter().copied().collect();
+            self.announced = Some(Announcement { candidacy: candidacy.clone(), sent_at: now });
         }
-        envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
+        envelope::send(recipients, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
     }
 
+    /// Shows the latest candidacies to the parts that follow whether the work runs.
     fn review_watch(&mut self, group: &Group, now: Instant) {
-        let own = self.announced.as_ref().map(|(own, _)| own);
-        let theirs = |id| self.peers.get(id).map(|heard| &heard.candidacy);
-        let leader = group.leader().and_then(|leader| if leader.me { own } else { theirs(leader.id) });
-        let is_expected = own.into_iter().chain(self.peers.candidacies()).any(|it| it.expects_work)
-            || self.peers.absent_workers().next().is_some();
+        let own = self.announced.as_ref().map(|announced| &announced.candidacy);
+        let of_peer = |id| self.peers.get(id).map(|heard| &heard.candidacy);
+        let leader = group.leader().and_then(|leader| if leader.me { own } else { of_peer(leader.id) });
+        let everybody = || own.into_iter().chain(self.peers.candidacies());
+        // Absent members count too, or the loss of the only host with a job would not show as a stall.
+        let is_expected = everybody().any(|member| member.expects_work) || self.peers.absent_workers().next().is_some();
         self.watch.review(leader, is_expected, group, now);
-        self.streak.review(leader, own.into_iter().chain(self.peers.candidacies()), now);
+        self.streak.review(leader, everybody(), now);
         if leader.is_some_and(Candidacy::is_running) {
             self.own.handle_work_seen();
         }
     }
 
+    /// Returns this member's candidacy as the others know it.
+    fn own_candidacy(&self) -> Option<&Candidacy> {
+        self.announced.as_ref().map(|announced| &announced.candidacy)
+    }
+
     fn candidacy_of(&self, peer: PeerId, group: &Group) -> Option<&Candidacy> {
         if peer == group.me().id {
-            return self.announced.as_ref().map(|(own, _)| own);
+            return self.own_candidacy();
         }
         self.peers.get(peer).map(|heard| &heard.candidacy)
     }

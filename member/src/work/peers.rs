@@ -1,6 +1,12 @@
-//! The candidacies of the other members, and the last ones of those that are gone.
+//! Remembers what the other members have announced about their work, even after they are gone.
 //!
-//! A process cannot count its own failures, because it may end with them. So the others remember them by name.
+//! A *candidacy* is a member's announcement of whether it can do the work that only the leader may do. It includes the
+//! member's *record*, which counts its *setbacks*: failures of its work, and times when it gave up the lead.
+//!
+//! A process cannot keep that count alone, because it may end with its failure. Suppose that the job on host a crashes,
+//! its member exits, and systemd starts it again. With a clean record, a would take the work back from b and fail
+//! again, for ever. So b and c keep a's last candidacy under its name, since a new process may have another id. When a
+//! is back, they answer its first candidacy with a [`Message::Recall`] of that record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -11,24 +17,35 @@ use overlay::PeerId;
 use super::candidacy::{Candidacy, Message};
 use super::record::{FORGET_AFTER, Record};
 
-/// The most absent members on record. Further ones are not remembered.
+/// The most absent members on record, which bounds the memory if ever new names come and go. Further ones are not
+/// remembered.
 const MAX_ABSENT: usize = 1_024;
 
-/// A candidacy, with the time of its last setback on this member's clock.
+/// A peer's candidacy, with the time of its last setback on this member's clock.
 #[derive(Clone, Debug)]
 pub(super) struct Heard {
     pub(super) candidacy: Candidacy,
     pub(super) setback_at: Instant,
 }
 
+/// A member that has gone out of reach.
+#[derive(Clone, Debug)]
+struct Absent {
+    id: PeerId,
+    last_heard: Heard,
+    lost_at: Instant,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Peers {
-    /// The reachable peers that can get envelopes.
+    /// The reachable peers to which messages about work can be sent.
     contacts: BTreeSet<PeerId>,
+    /// The latest candidacy of each contact that has sent one.
     heard: BTreeMap<PeerId, Heard>,
-    /// By name: the id, the last candidacy, and the time at which the member was lost.
-    absent: BTreeMap<String, (PeerId, Heard, Instant)>,
-    /// The members of version 0.1.1 that have given up the lead, probably because their job failed.
+    /// The absent members, by the keys of their names.
+    absent: BTreeMap<String, Absent>,
+    /// The contacts of version 0.1.1 that have given up the lead, probably because their job failed. That version sends
+    /// no candidacy, so there is no better sign.
     stepped_down: BTreeSet<PeerId>,
 }
 
@@ -37,35 +54,46 @@ impl Peers {
         self.contacts.insert(peer);
     }
 
+    /// Notes that a peer is out of reach, and keeps its last candidacy if that can still be of use.
     pub(super) fn handle_lost(&mut self, peer: PeerId, now: Instant) {
         self.contacts.remove(&peer);
         self.stepped_down.remove(&peer);
-        let matters = |it: &Heard| it.candidacy.expects_work || it.candidacy.record != Record::default();
-        if let Some(heard) = self.heard.remove(&peer).filter(|it| matters(it) && self.absent.len() < MAX_ABSENT) {
-            self.absent.insert(heard.candidacy.name.key(), (peer, heard, now));
+        let Some(last_heard) = self.heard.remove(&peer) else { return };
+        // Its work may have to be reported as missing, and its record may have to be recalled.
+        let candidacy = &last_heard.candidacy;
+        let is_worth_keeping = candidacy.expects_work || candidacy.record != Record::default();
+        if is_worth_keeping && self.absent.len() < MAX_ABSENT {
+            self.absent.insert(candidacy.name.key(), Absent { id: peer, last_heard, lost_at: now });
         }
     }
 
-    /// Takes a peer's candidacy. Returns what it should know about an earlier run under its name.
+    /// Takes a peer's candidacy. If the peer has restarted, returns the message that tells it its earlier record.
     pub(super) fn handle_candidacy(&mut self, from: PeerId, heard: Heard, now: Instant) -> Option<Message> {
-        let earlier = self.absent.remove(&heard.candidacy.name.key()).map(|(_, earlier, _)| earlier);
-        let earlier = earlier.filter(|earlier| earlier.candidacy.run != heard.candidacy.run);
+        let absent = self.absent.remove(&heard.candidacy.name.key());
+        let process = heard.candidacy.run;
         self.contacts.insert(from);
         self.heard.insert(from, heard);
-        earlier.map(|earlier| Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
+
+        // A process that was only cut off still has its record.
+        let earlier = absent.filter(|absent| absent.last_heard.candidacy.run != process)?.last_heard;
+        Some(Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
     }
 
-    pub(super) fn note_stepped_down(&mut self, peer: PeerId, has_stepped_down: bool) {
-        if has_stepped_down && self.contacts.contains(&peer) {
+    /// Notes that a member of version 0.1.1 has given up the lead by itself.
+    pub(super) fn mark_stepped_down(&mut self, peer: PeerId) {
+        // One that is out of reach has lost the lead for that reason, and gets a fresh chance when it is back.
+        if self.contacts.contains(&peer) {
             self.stepped_down.insert(peer);
-        } else {
-            self.stepped_down.remove(&peer);
         }
+    }
+
+    pub(super) fn clear_stepped_down(&mut self, peer: PeerId) {
+        self.stepped_down.remove(&peer);
     }
 
     /// Forgets those who have been gone for long, unless they are voters and so expected back.
     pub(super) fn expire(&mut self, voters: &[PeerId], now: Instant) {
-        self.absent.retain(|_, (peer, _, lost)| now < *lost + FORGET_AFTER || voters.contains(peer));
+        self.absent.retain(|_, absent| now < absent.lost_at + FORGET_AFTER || voters.contains(&absent.id));
     }
 
     pub(super) fn contacts(&self) -> &BTreeSet<PeerId> {
@@ -76,6 +104,7 @@ impl Peers {
         self.heard.get(&peer)
     }
 
+    /// Returns the candidacies of the peers in reach.
     pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> + Clone {
         self.heard.values().map(|heard| &heard.candidacy)
     }
@@ -84,14 +113,16 @@ impl Peers {
         self.stepped_down.contains(&peer)
     }
 
-    /// Returns the absent members that had work.
+    /// Returns the names of the absent members that had work.
     pub(super) fn absent_workers(&self) -> impl Iterator<Item = &Name> {
-        let candidacies = self.absent.values().map(|(_, heard, _)| &heard.candidacy);
+        let candidacies = self.absent.values().map(|absent| &absent.last_heard.candidacy);
         candidacies.filter(|candidacy| candidacy.expects_work).map(|candidacy| &candidacy.name)
     }
 }
 
-/// Returns the moment that lies `age` before `now`. Older setbacks no longer matter.
+/// Turns the age of a setback, as a peer has sent it, into a time on this member's clock.
 pub(super) fn ago(age: Duration, now: Instant) -> Instant {
+    // Every wait after a setback is over by `FORGET_AFTER`, and a much greater age could lie before the clock's
+    // beginning.
     now.checked_sub(age.min(FORGET_AFTER)).unwrap_or(now)
 }

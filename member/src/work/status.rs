@@ -1,4 +1,12 @@
-//! The state of the group's work as one member sees it, for people and their monitoring.
+//! The report on the group's work that one member gives to people and their monitoring.
+//!
+//! *Work* is what only the leader may do: a job, or a program that holds a *guard* of the leader's lease. When Ana runs
+//! `folkmoot status`, a [`WorkStatus`] tells her that the job runs at host b, and a [`MemberWork`] for each member
+//! tells her that a is *resting*, which means backing off after failures, because its job ended with 1.
+//!
+//! The report is made from *candidacies*, in which members announce whether they can work. The finer tiers by which
+//! they choose a leader are reduced here to four states, and `docs/reference/work.md` describes those. A *host check*
+//! is the operator's test of whether a machine is fit to work, and a *job check* tests the running work.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,9 +23,10 @@ pub const STALL_AFTER: Duration = Duration::from_secs(15);
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct WorkStatus {
-    /// The member whose job runs, or whose program holds a guard. A new attempt after a failure counts once it has lasted.
+    /// The member whose job runs, or whose program holds a guard. A new attempt after a failure counts once it has
+    /// lasted.
     pub at: Option<Name>,
-    /// When that began, by that member's clock.
+    /// When the running work began, by the clock of the member that does it.
     #[serde(serialize_with = "text_or_null")]
     pub since: Option<Timestamp>,
     /// True if some member has work, or had some until it failed or became unreachable.
@@ -26,12 +35,12 @@ pub struct WorkStatus {
     pub stalled: bool,
     /// The whole seconds for which this member has seen no expected work run.
     pub down_s: u64,
-    /// The reason for that, or why this member cannot vouch for the work: it has not passed its job check yet, or the leader
-    /// runs version 0.1.1.
+    /// Why expected work does not run, or why this member cannot vouch for it: it has not passed its job check yet, or
+    /// the leader runs version 0.1.1, which does not report its work.
     pub why: Option<String>,
-    /// True if there has been such a doubt for [`STALL_AFTER`].
+    /// True if the work may be running, but this member has been unable to vouch for it for [`STALL_AFTER`].
     pub unproved: bool,
-    /// The reachable members that report their state, by name.
+    /// The reachable members that report their state, sorted by name.
     pub members: Vec<MemberWork>,
 }
 
@@ -39,7 +48,7 @@ pub struct WorkStatus {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
 pub struct MemberWork {
-    /// Its name.
+    /// The member's name.
     pub name: Name,
     /// Whether it may be given the work.
     pub state: WorkState,
@@ -49,8 +58,8 @@ pub struct MemberWork {
     pub restarts: u32,
     /// The file name of its job.
     pub program: Option<String>,
-    /// True if it is barred or resting for a reason that will not pass by itself, unlike catching up or leaving,
-    /// or if it has stopped retrying its work.
+    /// True if a person should look at it: it rests, has stopped retrying its work, or is barred by something like its
+    /// host check. Merely being unfit, as while it catches up or leaves, does not count.
     #[serde(skip)]
     pub is_faulty: bool,
 }
@@ -93,16 +102,12 @@ impl From<&Candidacy> for MemberWork {
             Tier::Barred | Tier::Unfit => WorkState::Barred,
             Tier::Resting | Tier::Due => WorkState::Resting,
         };
+        // A member that has failed even after its longest rest is ready, but takes the work from nobody. Unless it is
+        // reported, such a broken standby would count as healthy for good.
         let has_given_up = *tier == Tier::Ready && *activity == Activity::None && record.is_exhausted();
         let is_faulty = has_given_up || matches!(tier, Tier::Barred | Tier::Resting | Tier::Due);
-        Self {
-            name: name.clone(),
-            state,
-            reason: reason.clone(),
-            restarts: record.restarts,
-            program: program.clone(),
-            is_faulty,
-        }
+        let restarts = record.restarts;
+        Self { name: name.clone(), state, reason: reason.clone(), restarts, program: program.clone(), is_faulty }
     }
 }
 
@@ -110,10 +115,11 @@ impl From<&Candidacy> for MemberWork {
 impl fmt::Display for MemberWork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is {}", self.name, self.state.as_str())?;
-        self.reason.iter().try_for_each(|reason| write!(f, ": {reason}"))
+        if let Some(reason) = &self.reason { write!(f, ": {reason}") } else { Ok(()) }
     }
 }
 
+/// Serialises a time in its readable form.
 fn text_or_null<S: Serializer>(time: &Option<Timestamp>, serializer: S) -> Result<S::Ok, S::Error> {
     time.map(|time| time.to_string()).serialize(serializer)
 }

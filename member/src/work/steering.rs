@@ -1,138 +1,85 @@
 //! Moves the lead to a member that can do the work, and says why one of higher rank waits.
+//!
+//! *Work* is what only the leader may do, such as running a job. Each member announces in its *candidacy* how fit it is
+//! for that, as a [`Tier`]. The rules that compare members are in [`succession`]. This file gathers their inputs, and
+//! passes their results on to the group: whether to hand the lead to an *heir*, how much this member wants the lead
+//! (its [`Willingness`]), and whether it may hold the lease, without which no work starts.
+//!
+//! Suppose that host a leads, and its job fails three times. It then *rests* (backs off), so [`Work::steer`] hands over
+//! to b, and keeps a from asking for the lead again, although it ranks higher. If Ana asks why a does not lead,
+//! [`Work::delay_of`] answers "it rests, because its job ended with 1".
+//!
+//! That holds in a group with fixed voters, which is one that has a *charter*. Other groups steer by speed alone. An
+//! *observer*, such as a laptop that only keeps the history, avoids the lead altogether.
 
 use std::time::Instant;
 
 use group::delay::Delay;
 use group::fitness::Fitness;
-use group::service::{Machine, StepDownError, Willingness};
-use group::{Group, Listed, Name, Now};
+use group::service::{Machine, Willingness};
+use group::{Group, Listed, Now};
 use overlay::PeerId;
 use tracing::{info, warn};
 
-use super::candidacy::{Candidacy, LACKS_LOCKS, Message, Tier, may_lead};
+use super::candidacy::{Candidacy, LACKS_LOCKS, Tier, may_lead};
 use super::succession::{self, Candidate, Move};
 use super::{Work, own};
-use crate::envelope::{self, TAG_WORK};
 use crate::guards::Guards;
-use crate::output::Outbox;
 
-/// Why an observer is no heir.
-const OBSERVES: &str = "it is only an observer";
-
-/// Why a member does not displace a leader that has joined later.
+/// The reason that is shown when a member does not displace a working leader that has joined later.
 const LEADER_WORKS: &str = "the work is running at the leader, and only a higher --priority would move it";
 
 impl Work {
-    /// Begins to move the lead to the member called `heir`, or from this leader to the best other one.
-    pub(crate) fn step_down(
-        &mut self,
-        heir: Option<&str>,
-        group: &mut Group,
-        outbox: &mut Outbox,
-        now: Now,
-    ) -> Result<(), StepDownError> {
-        let leader = group.leader().filter(|leader| !group.is_older(leader.id)).map(|leader| leader.id);
-        let Some(leader) = leader.filter(|_| group.charter().is_some()) else { return group.step_down(heir, now) };
-        let Some(name) = heir else { return self.step_aside(group, now) };
-        let is_present = |peer| peer == group.me().id || self.peers.contacts().contains(&peer);
-        let heir = group.roster().find(|it| it.name.key() == Name::key_of(name) && is_present(it.rank.peer));
-        let Some((id, heir)) = heir.map(|heir| (heir.rank.peer, heir.name.clone())) else {
-            return Err(StepDownError::Unknown(name.into()));
-        };
-        let has_job = |peer| self.candidacy_of(peer, group).is_some_and(|it| it.program.is_some());
-        match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
-            _ if group.is_observer(id) => return Err(StepDownError::Barred(heir, OBSERVES.into())),
-            Some(_) if !may_lead(self.machine_of(id, group), group) => {
-                return Err(StepDownError::Barred(heir, LACKS_LOCKS.into()));
-            }
-            // A program may be about to ask for a guard, but a job would only stop and come back.
-            Some((Tier::Idle | Tier::Checked, _)) if has_job(leader) => {
-                return Err(StepDownError::Barred(heir, "it has no job".into()));
-            }
-            Some((Tier::Barred, reason)) => return Err(StepDownError::Barred(heir, reason.unwrap_or_default())),
-            Some((Tier::Resting | Tier::Due, _)) if id == leader && id == group.me().id => self.own.end_rest(),
-            Some((tier, _)) if id == leader && !matches!(tier, Tier::Resting | Tier::Due) => {
-                return Err(StepDownError::Oneself(heir));
-            }
-            _ if leader == group.me().id => return group.step_down(Some(name), now),
-            _ => envelope::send(vec![leader], TAG_WORK, &Message::StepDown(heir), outbox),
-        }
-        Ok(())
-    }
-
-    /// Returns the longest of all the delays for a member that this one knows of.
-    pub(crate) fn delay_of(&self, peer: PeerId, group: &Group, now: Instant) -> Option<Delay> {
-        let is_steered = peer == group.me().id && group.charter().is_some();
-        let Some(own) = self.candidacy_of(peer, group).filter(|_| is_steered) else { return group.delay_of(peer, now) };
-        let reason = own.reason.clone().unwrap_or_default();
-        let standing = match own.tier {
-            _ if !may_lead(own.machine, group) => Delay::as_long_as(true, LACKS_LOCKS),
-            Tier::Barred | Tier::Unfit => Delay::as_long_as(true, reason),
-            Tier::Resting | Tier::Due => {
-                Delay::until(own.record.waits(self.own.setback_at()).rest, format!("it rests, because {reason}"), now)
-            }
-            Tier::Idle | Tier::Checked => {
-                let is_outdone = |other: &Candidate| other.tier != Tier::Idle && other.tier != own.tier;
-                Delay::as_long_as(self.others(group, now).iter().any(is_outdone), "it has no work, and others do")
-            }
-            Tier::Ready => Delay::as_long_as(self.leaves_work_to_leader(group, now), LEADER_WORKS),
-        };
-        let superseded =
-            Delay::as_long_as(group.history().log().is_superseded(), "a takeover has given up its history");
-        // Without a quorum, a member cannot know whether its keys are current.
-        let why_loading = if group.has_quorum() { "it is loading its keys and locks" } else { "there is no quorum" };
-        let loading = Delay::as_long_as(self.is_loading, why_loading);
-        Delay::longest([superseded, standing, loading, self.penalty(group, now), group.delay_of(peer, now)])
-    }
-
-    /// Returns true if this has given the group something to do, or has changed the candidacy.
-    pub(super) fn steer(
-        &mut self,
-        candidacy: &Candidacy,
-        guards: &Guards,
-        group: &mut Group,
-        outbox: &mut Outbox,
-        now: Now,
-    ) -> bool {
-        if let Some(heir) = self.wished_heir.take().filter(|_| group.believes_to_lead()) {
-            // The member that asked has checked the same, and reports if nothing comes of it.
-            let _ = self.step_down(Some(heir.as_str()), group, outbox, now);
-            return true;
-        }
+    /// Steers the lead in a group with fixed voters. Returns true if this has given the group something to do, or has
+    /// changed this member's candidacy.
+    pub(super) fn steer(&mut self, candidacy: &Candidacy, guards: &Guards, group: &mut Group, now: Now) -> bool {
+        // If others run a program's state machine and this member runs none, it must not take a voter's seat.
         let is_stateless = candidacy.machine.is_none() && self.machines().any(|machine| machine == Machine::Program);
-        if is_stateless && group.expect_state(now) {
+        let is_news = is_stateless && group.expect_state(now);
+        if is_news {
             return true;
         }
+
+        // A member has no rank until the group has admitted it.
         let Some(rank) = group.rank() else { return false };
         self.follow_older_leader(group);
         let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
         let others = self.others(group, now.instant);
-        // A person who names a member has probably repaired it.
+        // With a standby, a job that has failed before gets less time to start. A person who has named this member has
+        // probably repaired it, so then it gets the full time.
         self.own.has_standby = !group.is_appointed() && others.iter().any(|other| other.tier == Tier::Ready);
-        let may_move = self.may_move(group, now.instant);
-        match succession::lead(&me, &others) {
-            Move::TakeTurn if may_move => {
-                self.own.end_rest();
-                return true;
-            }
-            Move::HandOver(_)
-                if me.may_lead
-                    && matches!(me.tier, Tier::Idle | Tier::Checked)
-                    && self.own.is_new_leader(now.instant) => {}
-            Move::HandOver(heir) if may_move => {
-                info!(heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
-                if matches!(me.tier, Tier::Idle | Tier::Checked) {
-                    self.own.lapse(now.instant);
+
+        if self.may_move(group, now.instant) {
+            let has_no_work = matches!(me.tier, Tier::Idle | Tier::Checked);
+            // A new leader without work waits a moment, in case its program is about to ask for some.
+            let awaits_work = has_no_work && me.may_lead && self.own.is_new_leader(now.instant);
+            match succession::lead(&me, &others) {
+                Move::TakeTurn => {
+                    self.own.end_rest();
+                    return true;
                 }
-                self.hand_over(heir, group, now);
-                return true;
+                Move::HandOver(heir) if !awaits_work => {
+                    info!(heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
+                    // A program that comes and goes causes no rests. Counting its lapses keeps it from moving the lead
+                    // each time.
+                    if has_no_work {
+                        self.own.lapse(now.instant);
+                    }
+                    self.hand_over(heir, group, now);
+                    return true;
+                }
+                Move::HandOver(_) | Move::Stay => {}
             }
-            _ => {}
         }
+
         let leader = group.leader().map(|leader| leader.id);
-        let is_held_back = self.penalty(group, now.instant).is_some();
-        let willingness = succession::willingness(&me, is_held_back, leader, &others);
-        let willingness = if self.is_loading { willingness.min(Willingness::FillsVacancy) } else { willingness };
+        let penalty = self.penalty(group, now.instant);
+        let mut willingness = succession::willingness(&me, penalty.as_ref(), leader, &others);
+        // A leader that is still loading the keys and locks can renew none, so their holders would lose them.
+        if self.is_loading {
+            willingness = willingness.min(Willingness::FillsVacancy);
+        }
+        // The chat and the log need a leader even if nobody can work. Such a leader just goes without the lease.
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
             // Work that runs already goes on until the handover.
@@ -142,14 +89,17 @@ impl Work {
         group.steer(willingness, may_work, now)
     }
 
-    /// Without fixed voters the lead ignores the work, but a slow member still makes way for a better one.
+    /// Steers the lead in a group without fixed voters. It ignores the work there, but a slow member still makes way
+    /// for a faster one. Returns true if this has given the group something to do.
     pub(super) fn steer_by_fitness(&mut self, group: &mut Group, now: Now) -> bool {
+        let may_work = true;
         let Some(rank) = group.rank().filter(|rank| group.fitness_of(rank.peer) == Fitness::Slow) else {
-            return group.steer(Willingness::Preempts, true, now);
+            return group.steer(Willingness::Preempts, may_work, now);
         };
+        // Everybody counts as idle, so that the rules do not tell members apart by their work.
         let me = Candidate::idle(rank, group, now.instant);
-        let partners = group.partners();
-        let ranks = group.roster().map(|member| member.rank).filter(|rank| partners.contains(&rank.peer));
+        let reachable = group.partners();
+        let ranks = group.roster().map(|member| member.rank).filter(|rank| reachable.contains(&rank.peer));
         let others: Vec<_> = ranks.map(|rank| Candidate::idle(rank, group, now.instant)).collect();
         if self.may_move(group, now.instant)
             && let Move::HandOver(heir) = succession::lead(&me, &others)
@@ -157,29 +107,57 @@ impl Work {
             self.hand_over(heir, group, now);
             return true;
         }
-        group.steer(succession::willingness(&me, false, group.leader().map(|it| it.id), &others), true, now)
+        let leader = group.leader().map(|leader| leader.id);
+        group.steer(succession::willingness(&me, None, leader, &others), may_work, now)
     }
 
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
     ///
-    /// It announces no candidacy, or version 0.1.2 would report it as a spare that lacks `--locks`.
-    pub(super) fn observe(&mut self, group: &mut Group, now: Now) -> bool {
+    /// An observer announces no candidacy, or version 0.1.2 would report it as a spare voter that lacks `--locks`.
+    pub(super) fn steer_as_observer(&mut self, group: &mut Group, now: Now) -> bool {
+        // Other members do this whenever they announce their candidacy.
         self.peers.expire(&group.history().log().voters(), now.instant);
-        // It comes to lead when it is alone, or when everybody has passed.
+        // An observer still comes to lead when it is alone, or when everybody has passed their turn.
         if self.may_move(group, now.instant)
             && let Some(heir) = succession::best_heir(&self.others(group, now.instant))
         {
             self.hand_over(heir.rank.peer, group, now);
             return true;
         }
-        group.steer(Willingness::Passes, false, now)
+        let may_work = false;
+        group.steer(Willingness::Passes, may_work, now)
     }
 
+    /// Returns why a member does not take the lead from one of lower rank. Of several reasons, the longest-lasting is
+    /// given.
+    pub(crate) fn delay_of(&self, peer: PeerId, group: &Group, now: Instant) -> Option<Delay> {
+        // Only the member itself knows how its work holds it back, and only with fixed voters does it.
+        let own = match self.own_candidacy() {
+            Some(own) if peer == group.me().id && group.charter().is_some() => own,
+            _ => return group.delay_of(peer, now),
+        };
+        let by_tier = self.delay_by_tier(own, group, now);
+        let is_superseded = group.history().log().is_superseded();
+        let superseded = Delay::as_long_as(is_superseded, "a takeover has given up its history");
+        // Without a quorum, a member cannot know whether its keys are current.
+        let why_loading = if group.has_quorum() { "it is loading its keys and locks" } else { "there is no quorum" };
+        let loading = Delay::as_long_as(self.is_loading, why_loading);
+        Delay::longest([superseded, by_tier, loading, self.penalty(group, now), group.delay_of(peer, now)])
+    }
+
+    /// Returns the other members that could take the lead.
+    pub(super) fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
+        let members = group.roster().filter(|member| self.is_candidate(member.rank.peer, group));
+        members.map(|member| self.as_candidate(member, group, now)).collect()
+    }
+
+    /// Returns true if this member leads, and may begin a handover or cut its rest short.
     fn may_move(&self, group: &Group, now: Instant) -> bool {
-        group.believes_to_lead() && !group.is_releasing() && self.retry_at <= Some(now)
+        group.believes_to_lead() && !group.is_releasing() && self.retry_at.is_none_or(|at| at <= now)
     }
 
     fn hand_over(&mut self, heir: PeerId, group: &mut Group, now: Now) {
+        // If the handover comes to nothing, its reason is still there. Without a wait, every poll would begin another.
         self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
         if group.should_yield_to(heir, now.instant) {
             warn!("this member's disk or link stays slow, so it hands the lead to {}", group.name_of(heir));
@@ -187,41 +165,30 @@ impl Work {
         group.hand_over(heir, now);
     }
 
-    /// Steps down without a named heir. A job is not stopped for a successor that could only hand it back.
-    fn step_aside(&mut self, group: &mut Group, now: Now) -> Result<(), StepDownError> {
-        let others = self.others(group, now.instant);
-        let Some(heir) = succession::best_heir(&others).filter(|_| group.believes_to_lead()) else {
-            return match self.peers.contacts().iter().find(|peer| group.believes_to_lead() && group.is_observer(**peer))
-            {
-                Some(observer) => Err(StepDownError::Barred(group.name_of(*observer), OBSERVES.into())),
-                None => group.step_down(None, now),
-            };
-        };
-        let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
-        match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
-            Some(Candidacy { name, machine, .. }) if !may_lead(*machine, group) => {
-                Err(StepDownError::Barred(name.clone(), LACKS_LOCKS.into()))
+    /// Puts into words how this member's own tier keeps it from the lead.
+    fn delay_by_tier(&self, own: &Candidacy, group: &Group, now: Instant) -> Option<Delay> {
+        if !may_lead(own.machine, group) {
+            return Delay::as_long_as(true, LACKS_LOCKS);
+        }
+        let reason = own.reason.clone().unwrap_or_default();
+        match own.tier {
+            Tier::Barred | Tier::Unfit => Delay::as_long_as(true, reason),
+            Tier::Resting | Tier::Due => {
+                Delay::until(own.record.waits(self.own.setback_at()).rest, format!("it rests, because {reason}"), now)
             }
-            Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
-                Err(StepDownError::Barred(name.clone(), reason.clone().unwrap_or_default()))
+            Tier::Idle | Tier::Checked => {
+                let has_work = |other: &Candidate| other.tier != Tier::Idle && other.tier != own.tier;
+                Delay::as_long_as(self.others(group, now).iter().any(has_work), "it has no work, and others do")
             }
-            Some(Candidacy { name, tier: Tier::Idle | Tier::Checked, .. })
-                if has_job && others.iter().all(|other| other.tier != Tier::Unfit) =>
-            {
-                Err(StepDownError::Barred(name.clone(), "it has no job, and no other member can run it".into()))
-            }
-            _ => {
-                group.step_aside(heir.rank.peer, now);
-                Ok(())
-            }
+            Tier::Ready => Delay::as_long_as(self.leaves_work_to_leader(group, now), LEADER_WORKS),
         }
     }
 
     /// Returns true if this member leaves the lead where it is, only because the work is running there.
     fn leaves_work_to_leader(&self, group: &Group, now: Instant) -> bool {
-        let Some((rank, leader)) = group.rank().zip(group.leader()) else { return false };
-        let others = self.others(group, now);
-        others.iter().any(|other| other.rank.peer == leader.id && other.keeps_work_from(rank))
+        let Some(rank) = group.rank() else { return false };
+        let Some(leader) = group.leader() else { return false };
+        self.others(group, now).iter().any(|other| other.rank.peer == leader.id && other.keeps_work_from(rank))
     }
 
     /// Returns why this member should displace no leader, even if it could work.
@@ -231,35 +198,46 @@ impl Work {
         Delay::longest([self.own.penalty(now), pinned])
     }
 
-    /// A member of version 0.1.1 announces nothing. It counts as ready until it gives up the lead, unless it had to.
+    /// Judges a leader of version 0.1.1, called *older*, by the way in which it loses the lead.
+    ///
+    /// That version announces nothing, but it steps down if its job keeps failing. So it counts as ready until it gives
+    /// up the lead by itself, and again once it leads.
     fn follow_older_leader(&mut self, group: &Group) {
-        let Some(leader) = group.leader().map(|leader| leader.id).filter(|id| Some(*id) != self.last_leader) else {
+        let Some(leader) = group.leader().map(|leader| leader.id) else { return };
+        let former = self.last_leader.replace(leader);
+        if former == Some(leader) {
             return;
-        };
-        self.peers.note_stepped_down(leader, false);
-        if let Some(former) = self.last_leader.replace(leader).filter(|former| group.is_older(*former)) {
-            let rank = |peer| group.roster().map(|member| member.rank).find(|rank| rank.peer == peer);
-            let can_work = self.candidacy_of(leader, group).is_none_or(|it| it.tier == Tier::Ready);
-            self.peers.note_stepped_down(former, !can_work || rank(leader) < rank(former));
+        }
+        self.peers.clear_stepped_down(leader);
+        let Some(former) = former.filter(|former| group.is_older(*former)) else { return };
+
+        // A successor that can work and ranks higher may have demanded the lead, which says nothing against the former.
+        let rank_of = |peer| group.roster().map(|member| member.rank).find(|rank| rank.peer == peer);
+        let can_leader_work = self.candidacy_of(leader, group).is_none_or(|leader| leader.tier == Tier::Ready);
+        if !can_leader_work || rank_of(leader) < rank_of(former) {
+            self.peers.mark_stepped_down(former);
         }
     }
 
-    fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
-        let other = |Listed { rank, .. }: Listed<'_>| {
-            let idle = Candidate::idle(rank, group, now);
-            let mut other = match self.peers.get(rank.peer) {
-                Some(heard) => idle.with(&heard.candidacy, heard.setback_at, group),
-                None => {
-                    let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
-                    let tier = if is_ready { Tier::Ready } else { Tier::Idle };
-                    Candidate { tier, may_lead: idle.may_lead && may_lead(None, group), ..idle }
-                }
-            };
-            other.is_faster &= !self.watch.strain.excuses(group.me().id);
-            other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
-            other
+    /// Returns all that this member knows of another one's fitness to lead.
+    fn as_candidate(&self, Listed { rank, .. }: Listed<'_>, group: &Group, now: Instant) -> Candidate {
+        let idle = Candidate::idle(rank, group, now);
+        let mut other = match self.peers.get(rank.peer) {
+            Some(heard) => idle.with(&heard.candidacy, heard.setback_at, group),
+            None => {
+                // A member of version 0.1.1 never announces anything, so it gets the benefit of the doubt.
+                let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
+                let tier = if is_ready { Tier::Ready } else { Tier::Idle };
+                Candidate { tier, may_lead: idle.may_lead && may_lead(None, group), ..idle }
+            }
         };
-        group.roster().filter(|member| self.is_candidate(member.rank.peer, group)).map(other).collect()
+        // If it is the work that slows this member down, the other one is only faster until it gets that work.
+        other.is_faster &= !self.watch.strain.excuses(group.me().id);
+        // A member that crashes cannot report that as a setback, so the group's count of its crashes stands in.
+        if other.suspect_since.is_none() && group.is_crash_looping(rank.peer, now) {
+            other.suspect_since = Some(now);
+        }
+        other
     }
 
     /// Returns true if another member could take the lead.

@@ -1,33 +1,49 @@
-//! Who should lead, given everybody's fitness for the work.
+//! Decides who should lead, given everybody's fitness for the work.
 //!
-//! The election still goes by rank. Each member only tells it how far it wants the lead, and a leader that cannot work hands
-//! over. Members act on their own views, which may be stale, so a wrong leader is possible; it soon hands over in turn.
+//! *Work* is what only the leader may do, such as running a job. The election goes by rank alone: priority first, then
+//! the order of joining. Ranks are part of the frozen protocol, so fitness cannot be put into them. Instead, each
+//! member announces its [`Tier`] of fitness, and everybody applies two rules to what they have heard:
+//!
+//! - [`lead`] tells a leader whether to hand over to a better member, its *heir*.
+//! - [`willingness`] tells a member's own election how much that member wants the lead.
+//!
+//! Suppose that hosts a, b and c rank in this order. The job keeps failing at a, which therefore *rests* (backs off),
+//! and b has no job. Then a hands over to c, and neither a nor b asks for the lead, although both outrank c. After its
+//! rest, a is still a *suspect*: a member whose work has not succeeded since it rested, or that keeps giving up the
+//! lead.
+//!
+//! Members act on their own views, which may be stale, so the wrong one may win. It then soon hands over in turn. See
+//! `docs/decisions/023-candidates.md`.
 
 use std::cmp::Reverse;
 use std::time::Instant;
 
 use election::{Rank, Willingness};
 use group::Group;
+use group::delay::Delay;
 use group::fitness::Fitness;
 use overlay::PeerId;
 
 use super::candidacy::{Activity, Candidacy, Tier, may_lead};
 
-/// A reachable member, or this one.
+/// What the rules need to know about a reachable member, or about this one.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate {
     pub(super) rank: Rank<PeerId>,
     pub(super) tier: Tier,
-    /// False if it is broken or suspended, or lacks the group's keyspace. Any other member leads better, even one that cannot work.
+    /// False if its disk or state machine is broken, a voter has removed it, or it lacks the group's keys and locks.
+    /// Any other member leads better, even one that cannot work.
     pub(super) may_lead: bool,
-    /// The time of its last setback, unless its work has succeeded since.
+    /// The time of its last setback, if it is a suspect.
     pub(super) suspect_since: Option<Instant>,
-    /// True if its work is known to run, or will never say.
+    /// True if its work is known to run well. It is also true if it announces nothing, since nobody can wait for its
+    /// proof.
     pub(super) is_running: bool,
-    /// True if it has said that its job or guard is starting or running.
+    /// True if it has said that its work is starting or running.
     pub(super) has_begun_work: bool,
+    /// True if its disk or its link stays slow, or worse.
     pub(super) is_slow: bool,
-    /// True if this member is slow, and that one has shown that it is clearly better.
+    /// True if the member that applies the rules is slow, and this candidate has shown that it is clearly faster.
     pub(super) is_faster: bool,
 }
 
@@ -52,25 +68,26 @@ impl Candidate {
             suspect_since: None,
             is_running: true,
             has_begun_work: false,
-            // While histories meet, a member must take the lead that it is given for the sake of its history.
+            // While members of different histories merge, the history that stays decides who leads. So a member must
+            // take the lead that it is given then, however slow it is.
             is_slow: fitness <= Fitness::Slow && !group.history().log().meets_others(),
             is_faster: group.should_yield_to(rank.peer, now),
         }
     }
 
-    /// Adds what the member has announced.
+    /// Adds what the member has announced about its work.
     pub(super) fn with(self, candidacy: &Candidacy, setback_at: Instant, group: &Group) -> Self {
         Self {
             tier: candidacy.tier,
             may_lead: self.may_lead && may_lead(candidacy.machine, group),
-            suspect_since: candidacy.record.is_suspect().then_some(setback_at),
+            suspect_since: if candidacy.record.is_suspect() { Some(setback_at) } else { None },
             is_running: candidacy.is_running(),
             has_begun_work: candidacy.activity != Activity::None,
             ..self
         }
     }
 
-    /// Returns true if it works, and a member of this rank has no higher priority.
+    /// Returns true if this candidate works, and a member of the given rank has no higher priority.
     ///
     /// Having joined earlier is no reason to move healthy work. Otherwise a host that was cut off for a moment would
     /// interrupt the job twice: when it goes, and when it comes back.
@@ -78,69 +95,95 @@ impl Candidate {
         self.has_begun_work && rank.priority <= self.rank.priority
     }
 
-    /// Orders heirs. Untried members come before suspects, or two broken ones could take turns for ever.
+    /// Returns a key that orders heirs, the best last. They are compared by whether they may lead, then by tier, by
+    /// their setbacks, by speed, and only then by rank.
     fn preference(&self) -> impl Ord + use<> {
+        // Members that are no suspects come first, and then the one whose setback is the oldest. Otherwise two broken
+        // members could take turns for ever, while a healthy one of lower rank waits.
         (self.may_lead, self.tier, Reverse(self.suspect_since), !self.is_slow, self.rank)
     }
 
-    /// Returns true if it would do the work as surely as `other`. Slow work is better than none.
+    /// Returns true if this candidate would do the work as surely as `other`. Only then does its speed matter, because
+    /// slow work is better than none.
     fn can_replace(&self, other: &Self) -> bool {
         self.may_lead && self.tier >= other.tier && self.suspect_since.is_none()
     }
+
+    /// Returns true if this candidate is so much fitter than `leader` that it is worth a handover.
+    fn is_fitter_than(&self, leader: &Self) -> bool {
+        if !self.may_lead || !leader.may_lead {
+            return self.may_lead;
+        }
+        // Resting members that are due for another attempt take turns, and the one that failed longest ago goes first.
+        if self.tier == Tier::Due && leader.tier == Tier::Due {
+            return Reverse(self.suspect_since) > Reverse(leader.suspect_since);
+        }
+        // An heir that is idle or worse would not do the work either.
+        self.tier > leader.tier && self.tier > Tier::Idle
+    }
+
+    /// Returns true if `other` should let this candidate have the lead, whatever their ranks.
+    fn goes_before(&self, other: &Self) -> bool {
+        let is_fitter = (self.may_lead, self.tier) > (other.may_lead, other.tier);
+        is_fitter || (other.is_slow && !self.is_slow && self.can_replace(other))
+    }
 }
 
+/// Returns the member that should lead if the leader goes.
 pub(super) fn best_heir(others: &[Candidate]) -> Option<&Candidate> {
     others.iter().max_by_key(|other| other.preference())
 }
 
-/// Returns the move of a leader. It never hands over for rank alone: a member that outranks it asks.
+/// Returns what `me` should do as the leader. It never hands over for rank alone: a member that outranks it asks for
+/// that.
 pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
-    let is_better = |heir: &&Candidate| match me.tier {
-        _ if !me.may_lead || !heir.may_lead => heir.may_lead,
-        Tier::Due => (heir.tier, Reverse(heir.suspect_since)) > (me.tier, Reverse(me.suspect_since)),
-        tier => heir.tier > tier.max(Tier::Idle),
-    };
+    if let Some(heir) = best_heir(others).filter(|heir| heir.is_fitter_than(me)) {
+        return Move::HandOver(heir.rank.peer);
+    }
     let faster = others.iter().filter(|other| other.is_faster && other.can_replace(me));
-    match best_heir(others).filter(is_better).or_else(|| faster.max_by_key(|other| other.preference())) {
+    match faster.max_by_key(|other| other.preference()) {
         Some(heir) => Move::HandOver(heir.rank.peer),
         None if me.tier == Tier::Due => Move::TakeTurn,
         None => Move::Stay,
     }
 }
 
-/// Returns how far a member wants the lead. `is_held_back` is true if it should displace no leader.
+/// Returns how much `me` wants the lead: it passes its turn in an election, takes only a vacant lead, or also asks a
+/// leader of lower rank to yield. `penalty` is a reason why it should displace no leader, if it has one.
+///
+/// No member refuses the lead outright, because the chat and the log need a leader even if nobody can work.
 pub(super) fn willingness(
     me: &Candidate,
-    is_held_back: bool,
+    penalty: Option<&Delay>,
     leader: Option<PeerId>,
     others: &[Candidate],
 ) -> Willingness {
-    let is_leader = |other: &&Candidate| Some(other.rank.peer) == leader;
-    let goes_first = |other: &Candidate| {
-        (me.may_lead, me.tier) < (other.may_lead, other.tier) || me.is_slow && !other.is_slow && other.can_replace(me)
-    };
-    if others.iter().any(|other| goes_first(other) && !is_leader(&other)) {
+    // Passing decides who succeeds the leader, so the leader itself is no reason to pass.
+    let is_leader = |other: &Candidate| Some(other.rank.peer) == leader;
+    if others.iter().any(|other| other.goes_before(me) && !is_leader(other)) {
         return Willingness::Passes;
     }
     let preempts = match me.tier {
-        _ if !me.may_lead => false,
+        // While nobody has work, rank alone decides.
         Tier::Idle => others.iter().all(|other| other.tier == Tier::Idle),
         Tier::Checked | Tier::Ready => {
-            others.iter().find(is_leader).is_none_or(|leader| may_displace(me, is_held_back, leader))
+            let leader = others.iter().find(|other| is_leader(other));
+            leader.is_none_or(|leader| penalty.is_none() && may_displace(me, leader))
         }
         Tier::Barred | Tier::Unfit | Tier::Resting | Tier::Due => false,
     };
-    if preempts { Willingness::Preempts } else { Willingness::FillsVacancy }
+    if preempts && me.may_lead { Willingness::Preempts } else { Willingness::FillsVacancy }
 }
 
 /// Returns true if a member that can work may take the lead from `leader`, provided that it outranks it.
-fn may_displace(me: &Candidate, is_held_back: bool, leader: &Candidate) -> bool {
-    if is_held_back || me.tier < leader.tier || leader.keeps_work_from(me.rank) {
+fn may_displace(me: &Candidate, leader: &Candidate) -> bool {
+    if me.tier < leader.tier || leader.keeps_work_from(me.rank) {
         return false;
     }
-    // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
-    let is_proved = leader.is_running || leader.tier < Tier::Ready;
-    me.suspect_since.is_none() || is_proved
+    // A suspect waits until the leader's work has proved itself. Otherwise it could interrupt each attempt of a leader
+    // whose work fails slowly, and that failure would never be counted.
+    let is_leader_on_trial = leader.tier == Tier::Ready && !leader.is_running;
+    me.suspect_since.is_none() || !is_leader_on_trial
 }
 
 #[cfg(test)]
@@ -197,7 +240,7 @@ mod tests {
             let mut all = members([(Ready, None), (Ready, None)]);
             all[0].rank.priority = priority;
             all[1].has_begun_work = has_begun_work;
-            willingness(&all[0], false, Some(id(1)), &all[1..])
+            willingness(&all[0], None, Some(id(1)), &all[1..])
         };
         assert_eq!([wants(0, false), wants(0, true), wants(1, true)], [Preempts, FillsVacancy, Preempts]);
     }
@@ -207,7 +250,7 @@ mod tests {
         let wants = |me, leader, is_running| {
             let mut all = members([me, leader, (Idle, None)]);
             all[1].is_running = is_running;
-            willingness(&all[0], false, Some(id(1)), &all[1..])
+            willingness(&all[0], None, Some(id(1)), &all[1..])
         };
         assert_eq!(wants((Idle, None), (Idle, None), false), Preempts);
         assert_eq!(wants((Idle, None), (Ready, None), true), FillsVacancy);

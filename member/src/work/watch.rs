@@ -1,4 +1,16 @@
-//! Whether the group's work runs, since when it has not, and why.
+//! Follows whether the group's work runs, and if not, since when and why.
+//!
+//! *Work* is what only the leader may do, such as running a job. If the job fails on hosts a and b, the group still has
+//! a leader and looks healthy, although nothing runs. So every member, even host c without a job, watches the leader's
+//! *candidacy*, which is what a member announces about its work. After [`STALL_AFTER`], Ana's `status` at c says that
+//! the work has stalled, with a reason such as "a is resting: its job ended with 1; b had work and is absent".
+//!
+//! A member reports only what it knows, so there are two degrees of trouble:
+//!
+//! - Work is *doubted* while it is expected but not known to run well. A job that is still starting is only doubted,
+//!   and so is one under a leader of version 0.1.1, which announces nothing. If that lasts, the work is called
+//!   *unproved*.
+//! - Doubted work is also *down* if nothing suggests that it runs. If that lasts, the work has *stalled*.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +24,7 @@ use super::strain::Strain;
 /// The time after which a leader of version 0.1.1 would have stepped down if its job kept failing.
 const OLDER_PROBATION: Duration = Duration::from_secs(10);
 
-/// The most members whose reasons an explanation lists.
+/// The most members whose reasons an explanation lists, so that it stays short in a large group.
 const MAX_REASONS: usize = 7;
 
 #[derive(Clone, Debug, Default)]
@@ -21,25 +33,39 @@ pub(super) struct Watch {
     down_since: Option<Instant>,
     /// The time since which expected work has not been known to run well.
     doubted_since: Option<Instant>,
-    /// The leader, and the time since which this member has known it.
-    leader: Option<(PeerId, Instant)>,
+    leader: Option<KnownLeader>,
+    /// Whether the work itself slows down its hosts.
     pub(super) strain: Strain,
 }
 
+/// The leader, and the time since which this member has known it to lead.
+#[derive(Clone, Copy, Debug)]
+struct KnownLeader {
+    id: PeerId,
+    since: Instant,
+}
+
 impl Watch {
-    /// Takes the leader's candidacy, and whether any member has or had work.
+    /// Takes the leader's candidacy, and whether work is expected because some member has or had any.
     pub(super) fn review(&mut self, leader: Option<&Candidacy>, is_expected: bool, group: &Group, now: Instant) {
-        let id = group.leader().map(|leader| leader.id);
-        self.leader = id.map(|id| self.leader.filter(|(known, _)| *known == id).unwrap_or((id, now)));
-        self.strain.review(id.filter(|_| leader.is_some_and(|leader| leader.activity != Activity::None)), group, now);
-        let is_older = |(id, since): (PeerId, Instant)| group.is_older(id) && since + OLDER_PROBATION <= now;
-        let may_run = leader.is_some_and(|leader| leader.working_since().is_some())
-            || self.leader.is_some_and(is_older) && group.has_quorum() && group.lease_has_stopping_time();
+        let leader_id = group.leader().map(|leader| leader.id);
+        if self.leader.map(|known| known.id) != leader_id {
+            self.leader = leader_id.map(|id| KnownLeader { id, since: now });
+        }
+        let has_begun_work = leader.is_some_and(|leader| leader.activity != Activity::None);
+        if has_begun_work && let Some(host) = leader_id {
+            self.strain.review(host, group, now);
+        }
+
         let is_doubted = is_expected && group.is_member() && !leader.is_some_and(Candidacy::is_running);
-        self.doubted_since = is_doubted.then(|| self.doubted_since.unwrap_or(now));
-        self.down_since = (is_doubted && !may_run).then(|| self.down_since.unwrap_or(now));
+        let is_starting = leader.is_some_and(|leader| leader.working_since().is_some());
+        let is_down = is_doubted && !is_starting && !self.may_older_leader_work(group, now);
+        self.doubted_since = if is_doubted { self.doubted_since.or(Some(now)) } else { None };
+        self.down_since = if is_down { self.down_since.or(Some(now)) } else { None };
     }
 
+    /// Returns the report, given the candidacies of the members in reach and the names of the absent ones that had
+    /// work.
     pub(super) fn status<'a>(
         &self,
         candidacies: impl Iterator<Item = &'a Candidacy>,
@@ -50,43 +76,53 @@ impl Watch {
     ) -> WorkStatus {
         let mut members: Vec<_> = candidacies.map(MemberWork::from).collect();
         members.sort_by(|a, b| a.name.cmp(&b.name));
-        let (at, since) = leader.and_then(|leader| Some((leader.name.clone(), leader.working_since()?))).unzip();
-        let [down_for, doubted_for] =
-            [self.down_since, self.doubted_since].map(|since| since.map(|since| now.saturating_duration_since(since)));
+        let worker = leader.filter(|leader| leader.working_since().is_some());
+        let down_for = self.down_since.map(|since| now.saturating_duration_since(since));
+        let doubted_for = self.doubted_since.map(|since| now.saturating_duration_since(since));
         WorkStatus {
-            expected: at.is_some() || doubted_for.is_some(),
-            at,
-            since,
-            stalled: down_for >= Some(STALL_AFTER),
+            expected: worker.is_some() || doubted_for.is_some(),
+            at: worker.map(|worker| worker.name.clone()),
+            since: worker.and_then(Candidacy::working_since),
+            stalled: down_for.is_some_and(|time| time >= STALL_AFTER),
             down_s: down_for.unwrap_or_default().as_secs(),
-            why: doubted_for.map(|_| explain(&members, absent, leader, group)),
-            unproved: down_for.is_none() && doubted_for >= Some(STALL_AFTER),
+            why: if doubted_for.is_some() { Some(explain(&members, absent, leader, group)) } else { None },
+            unproved: down_for.is_none() && doubted_for.is_some_and(|time| time >= STALL_AFTER),
             members,
         }
     }
+
+    /// Returns true if the leader runs version 0.1.1, and shows the only signs of work that this version gives: it
+    /// stays in the lead, and its lease includes time for a job to stop.
+    fn may_older_leader_work(&self, group: &Group, now: Instant) -> bool {
+        let Some(leader) = self.leader else { return false };
+        let has_stayed = group.is_older(leader.id) && leader.since + OLDER_PROBATION <= now;
+        has_stayed && group.has_quorum() && group.lease_has_stopping_time()
+    }
 }
 
+/// Says why the work is not known to run: first what the leader does, and then what ails the members.
 fn explain<'a>(
     members: &[MemberWork],
     absent: impl Iterator<Item = &'a Name>,
-    candidacy: Option<&Candidacy>,
+    leaders_candidacy: Option<&Candidacy>,
     group: &Group,
 ) -> String {
-    let leader = match group.leader() {
-        _ if !group.has_quorum() => return "there is no quorum".into(),
-        None => return "there is no leader".into(),
-        Some(leader) => leader,
-    };
-    let of_leader = match candidacy {
+    // Without a quorum nobody gets the lease, so the members' own troubles are beside the point.
+    if !group.has_quorum() {
+        return "there is no quorum".into();
+    }
+    let Some(leader) = group.leader() else { return "there is no leader".into() };
+    let leaders_state = match leaders_candidacy {
         None if group.is_older(leader.id) => Some("leads, and its version 0.1.1 does not report its work"),
         None => Some("leads, and has not reported its work"),
         Some(Candidacy { is_releasing: true, .. }) => Some("is handing the lead over"),
+        // A leader that gives a reason is listed among the troubled members below.
         Some(Candidacy { reason: Some(_), .. }) => None,
         Some(Candidacy { activity: Activity::Starting(_), .. }) => Some("has just started again"),
         Some(Candidacy { tier: Tier::Ready, .. }) => Some("leads, and waits for the lease or between two runs"),
         Some(_) => Some("leads and has no work"),
     };
-    let of_leader = of_leader.map(|what| format!("{} {what}", leader.name));
+    let of_leader = leaders_state.map(|state| format!("{} {state}", leader.name));
     let troubled = members.iter().filter(|member| member.reason.is_some()).map(MemberWork::to_string);
     let absent = absent.map(|name| format!("{name} had work and is absent"));
     of_leader.into_iter().chain(troubled).chain(absent).take(MAX_REASONS).collect::<Vec<_>>().join("; ")
