@@ -1,4 +1,8 @@
-//! Takeovers: a person declares that the missing voters are dead.
+//! Checks and begins a *takeover*: a person's decision that the group goes on without its missing voters.
+//!
+//! Suppose that a, b and c are the voters, and the hosts a and b are destroyed. Then c has no quorum, and confirms
+//! nothing. It cannot tell this from a partition, behind which a and b might still be working, so Ana has to declare
+//! them dead. The log then begins a new history with the reachable members, and whatever only a and b had is lost.
 
 use super::context::Context;
 use super::members::Members;
@@ -10,21 +14,29 @@ pub(super) fn take_over(lost: &[String], members: &Members, cx: &mut Context) ->
     if cx.timeline.has_quorum() {
         return Err(TakeoverError::Held);
     }
+    // Only the elected leader can collect the promises for the new history. The election needs no quorum.
     if !members.election().is_leader() {
         return Err(TakeoverError::NotLeader(members.leader().map(|leader| leader.name.clone())));
     }
-    let folded = |names: &mut dyn Iterator<Item = &str>| {
-        let mut names: Vec<_> = names.map(Name::key_of).collect();
-        names.sort_unstable();
-        names
-    };
-    let missing = cx.timeline.history().log().missing_voters();
-    let names = cx.timeline.missing_voters().into_iter().map(|voter| members.peers().name_of(voter));
-    let names: Vec<_> = names.collect();
-    let is_exact = folded(&mut lost.iter().map(String::as_str)) == folded(&mut names.iter().map(Name::as_str));
-    if is_exact && cx.timeline.history_mut().takeover(&missing, cx.now.instant) {
-        Ok(())
-    } else {
-        Err(TakeoverError::Others(names))
+
+    // The person has to name every missing voter. Otherwise one could be given up that they believe to be present, and
+    // that is alive behind a partition.
+    let missing = cx.timeline.missing_voters();
+    let missing_names: Vec<_> = missing.into_iter().map(|voter| members.peers().name_of(voter)).collect();
+    if sorted_keys(lost.iter().map(String::as_str)) != sorted_keys(missing_names.iter().map(Name::as_str)) {
+        return Err(TakeoverError::Others(missing_names));
     }
+
+    // The log wants its own list. That may be longer than the one for people, which leaves out this member itself, and
+    // voters that are back under another id.
+    let given_up = cx.timeline.history().log().missing_voters();
+    let has_begun = cx.timeline.history_mut().takeover(&given_up, cx.now.instant);
+    if has_begun { Ok(()) } else { Err(TakeoverError::Others(missing_names)) }
+}
+
+/// Returns names in a form that compares equal whatever their order and their case.
+fn sorted_keys<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let mut keys: Vec<_> = names.map(Name::key_of).collect();
+    keys.sort_unstable();
+    keys
 }

@@ -1,8 +1,13 @@
 //! What a member knows about the voters of its group, and above all about the missing ones.
 //!
-//! Nothing is confirmed while half of the voters or more are away. The layers above the group use this view to tell a person
-//! who is missing, and to check a command that gives up those votes. For example, if ada and bob of three voters are down,
+//! The *voters* are the members that count towards confirming an entry, and nothing is confirmed while half of them or
+//! more are away. The layers above the group use this view to tell a person who is missing, and to check a *takeover*,
+//! the command that gives up those votes and begins a new history. For example, if a and b of three voters are down,
 //! [`VoterView::awaited`] names both, and says that one of them is needed.
+//!
+//! A group with *fixed voters* was founded with `--voters`, and so has a *charter*, the list of its founders. Each
+//! voter has a *seat* there. An *observer* is a member that never takes one, such as a laptop, whose closing could
+//! otherwise stop the group.
 
 use std::time::Instant;
 
@@ -37,7 +42,9 @@ impl VoterView<'_> {
         let mut voters: Vec<_> = missing.map(|id| self.describe(id, self.group.name_of(id))).collect();
         voters.sort_by_key(|voter| voter.name.key());
         let seats = self.group.history().log().config().map_or(0, |(_, config)| config.voters.len());
+        // A majority can do without one voter of three, or two of five.
         let dispensable = seats.saturating_sub(1) / 2;
+        // There is no quorum, so the answer is never that nobody is needed.
         Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
     }
 
@@ -55,15 +62,18 @@ impl VoterView<'_> {
     /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
     pub fn voters_ahead(self, peer: PeerId) -> Vec<AwaitedVoter> {
         let log = self.group.history().log();
+        // A regime identifies a history, and each takeover begins a greater one.
         let later = log.standing_of(peer).filter(|theirs| log.regime() < theirs.lineage.regime());
-        let voters = later.and_then(|theirs| theirs.config.as_ref()).into_iter().flat_map(|config| &config.voters);
-        voters.map(|&id| self.describe(id, self.group.name_of(id))).collect()
+        let Some(config) = later.and_then(|theirs| theirs.config.as_ref()) else { return Vec::new() };
+        config.voters.iter().map(|&id| self.describe(id, self.group.name_of(id))).collect()
     }
 
     /// Returns what this member knows about a missing voter.
     pub fn describe(self, id: PeerId, name: Name) -> AwaitedVoter {
         let members = &self.group.engine.members;
         let is_here = |peer: PeerId| peer == self.group.me().id || members.peers().reaches(peer);
+        // A member that restarts without its data directory comes back under its name, but with another id. The person
+        // would see that name both as present and as missing, unless the two are told apart.
         let mut others = self.group.roster().filter(|listed| listed.rank.peer != id && is_here(listed.rank.peer));
         let has_namesake = others.any(|listed| listed.name.key() == name.key());
         AwaitedVoter {
@@ -80,12 +90,13 @@ impl VoterView<'_> {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()
     }
 
-    /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those.
+    /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those voters.
     pub fn is_observing_laptop(self) -> bool {
         self.group.engine.gate.is_laptop && self.group.is_observer(self.group.me().id)
     }
 
-    /// Returns true if this member was started as an observer, but still has the seat that it had before.
+    /// Returns true if this member was started as an observer, but still has the seat that it had before. It stays a
+    /// voter until it has handed that over, or the group could lose its quorum.
     pub fn is_seated_observer(self) -> bool {
         let wants_no_seat = self.group.engine.layers.versions.is_observer && self.group.charter().is_some();
         wants_no_seat && !self.group.is_observer(self.group.me().id)
@@ -98,6 +109,7 @@ impl VoterView<'_> {
 
     /// Returns the other groups with fixed voters whose members this one has refused lately.
     pub fn foreign_groups(self, now: Instant) -> Vec<ForeignGroup> {
-        self.group.charter().map(|own| self.group.engine.gate.foreigners.groups(own, now)).unwrap_or_default()
+        let Some(own) = self.group.charter() else { return Vec::new() };
+        self.group.engine.gate.foreigners.groups(own, now)
     }
 }

@@ -1,4 +1,20 @@
-//! Proposals and votes, and the record of leaders. All of them follow from the log.
+//! This member's part in *proposals*: questions that are accepted only if every member consents.
+//!
+//! All members must see the same outcome despite crashes, so nobody counts the votes for the others. Proposals and
+//! votes are entries in the log, and each member computes the outcome from them
+//! (`docs/decisions/008-proposals-in-the-log.md`). Suppose that Ana proposes to meet at noon:
+//!
+//! 1. [`Voting::propose`] sends the proposal on its way into the log. Ana's request is answered once it is confirmed.
+//! 2. The leader appends a [note](notes) with the *electors*, who are the members of that moment.
+//! 3. Every member announces the proposal to its application, and Ben answers through [`Voting::vote`].
+//! 4. Every member announces each change, up to the outcome.
+//!
+//! The computing is done by the [`Fold`], the state that results from applying the confirmed (*decided*) entries in
+//! order. It also holds all else that follows from the log, such as the record of past leaders and of their leases, so
+//! other parts get at those through [`Voting`].
+//!
+//! An outcome is final only within one history. When two histories meet, the log of the losing side takes entries back,
+//! and a proposal may be decided anew. The application is then also told which outcome it had heard before.
 
 mod notes;
 
@@ -22,16 +38,16 @@ use crate::event::{Event, LeftReason};
 use crate::fold::Fold;
 use crate::leaders::Leaders;
 use crate::lease::Record;
-use crate::name::Name;
 use crate::proposals::{Open, Proposal, ProposalState};
 
 /// The longest wait for the confirmation of a proposal or a vote. After it the author hears that there is no quorum.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The longest wait of a vote for a proposal that this member does not know. Its author may be a step ahead.
+/// The longest wait of a vote for a proposal that this member does not know. Whoever votes may have heard of it from a
+/// member that is a step ahead of this one.
 const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The most votes that wait so. One more fails at once: there is no such proposal.
+/// The most votes that wait for unknown proposals, which bounds the memory. Further ones fail at once.
 const MAX_EARLY_VOTES: usize = 64;
 
 /// The most announced outcomes that a member remembers, in case the group takes them back.
@@ -45,13 +61,14 @@ pub(super) struct Voting {
     awaited: BTreeMap<MessageId, Awaited>,
     /// This member's votes on proposals that it does not know yet.
     early: Vec<EarlyVote>,
-    /// The outcomes that the application knows, the last at the end.
-    notified: VecDeque<(MessageId, ProposalState)>,
+    /// The outcomes that the application knows, the latest at the end.
+    notified: VecDeque<Notified>,
     notes: Notes,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Awaited {
+    /// The number under which the application expects the answer.
     request: u64,
     deadline: Instant,
     /// The proposal that it votes on; `None` if it is a proposal.
@@ -64,6 +81,12 @@ struct EarlyVote {
     deadline: Instant,
     proposal: MessageId,
     consent: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Notified {
+    proposal: MessageId,
+    outcome: ProposalState,
 }
 
 impl Voting {
@@ -106,8 +129,8 @@ impl Voting {
         self.awaited.len()
     }
 
-    /// Returns the next moment at which work is due. A proposal that is too old ends with the next other work: a member
-    /// has some each second.
+    /// Returns the next moment at which a proposal or vote of this member has waited too long. The expiry of an open
+    /// proposal needs no timer, because a member has other work every second, and looks at it then.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         let early = self.early.iter().map(|vote| vote.deadline);
         self.awaited.values().map(|awaited| awaited.deadline).chain(early).min()
@@ -120,53 +143,45 @@ impl Voting {
         if !self.fold.proposals().has_room() {
             return cx.outbox.push(Output::Proposed(request, Err(ProposeError::TooMany)));
         }
-        let (run, name) = (cx.timeline.run(), members.name().clone());
-        match cx.timeline.say(run, &Body::Open { name, sent_at: cx.now.wall, text }, cx.now) {
+        let body = Body::Open { name: members.name().clone(), sent_at: cx.now.wall, text };
+        match cx.timeline.say(cx.timeline.run(), &body, cx.now) {
             Ok(id) => self.await_confirmation(id, request, None, cx.now.instant),
             Err(full) => cx.outbox.push(Output::Proposed(request, Err(full.into()))),
         }
     }
 
-    /// Consents to a proposal, or rejects it. [`Output::Voted`] follows with the same number.
-    pub(super) fn vote(
-        &mut self,
-        request: u64,
-        proposal: MessageId,
-        consent: bool,
-        members: &Members,
-        cx: &mut Context,
-    ) {
-        let (run, name) = (cx.timeline.run(), members.name().clone());
-        match self.may_vote(proposal, members.me().id) {
-            Ok(None) => {}
-            Err(VoteError::UnknownProposal(_)) if self.early.len() < MAX_EARLY_VOTES => {
+    /// Consents to the proposal `id`, or rejects it. [`Output::Voted`] follows with the same number.
+    pub(super) fn vote(&mut self, request: u64, id: MessageId, consent: bool, members: &Members, cx: &mut Context) {
+        let proposals = self.fold.proposals();
+        let Some(open) = proposals.open_ones().iter().find(|open| open.id() == id) else {
+            if let Some(decided) = proposals.view(id) {
+                // A vote on a decided proposal would do nothing, so the answer is its outcome.
+                cx.outbox.push(Output::Voted(request, Ok(decided.state)));
+            } else if self.early.len() < MAX_EARLY_VOTES {
                 let deadline = cx.now.instant + UNKNOWN_TIMEOUT;
-                return self.early.push(EarlyVote { request, deadline, proposal, consent });
+                self.early.push(EarlyVote { request, deadline, proposal: id, consent });
+            } else {
+                cx.outbox.push(Output::Voted(request, Err(VoteError::UnknownProposal(id))));
             }
-            Ok(Some(state)) => return cx.outbox.push(Output::Voted(request, Ok(state))),
-            Err(error) => return cx.outbox.push(Output::Voted(request, Err(error))),
+            return;
+        };
+        // Until the leader has noted the electors, anybody may vote. Such a vote counts once the note names its author.
+        if open.electors().is_some_and(|electors| !electors.iter().any(|(peer, _)| *peer == members.me().id)) {
+            return cx.outbox.push(Output::Voted(request, Err(VoteError::NotAnElector)));
         }
-        match cx.timeline.say(run, &Body::Vote { proposal, name, consent }, cx.now) {
-            Ok(id) => self.await_confirmation(id, request, Some(proposal), cx.now.instant),
+        let body = Body::Vote { proposal: id, name: members.name().clone(), consent };
+        match cx.timeline.say(cx.timeline.run(), &body, cx.now) {
+            Ok(vote) => self.await_confirmation(vote, request, Some(id), cx.now.instant),
             Err(full) => cx.outbox.push(Output::Voted(request, Err(full.into()))),
         }
-    }
-
-    /// Returns `None` if this member may vote, or the outcome of a decided proposal: a vote on it would do nothing.
-    fn may_vote(&self, proposal: MessageId, me: PeerId) -> Result<Option<ProposalState>, VoteError> {
-        let proposals = self.fold.proposals();
-        let Some(open) = proposals.open_ones().iter().find(|open| open.id() == proposal) else {
-            return proposals.view(proposal).map(|view| Some(view.state)).ok_or(VoteError::UnknownProposal(proposal));
-        };
-        let is_elector = |electors: Vec<(PeerId, &Name)>| electors.iter().any(|(peer, _)| *peer == me);
-        if open.electors().is_none_or(is_elector) { Ok(None) } else { Err(VoteError::NotAnElector) }
     }
 
     fn await_confirmation(&mut self, id: MessageId, request: u64, votes_on: Option<MessageId>, now: Instant) {
         self.awaited.insert(id, Awaited { request, deadline: now + CONFIRM_TIMEOUT, votes_on });
     }
 
-    /// Gives up the proposals and votes whose time is over.
+    /// Reports the failure of the proposals and votes that have waited too long. One that is on its way into the log is
+    /// not withdrawn, and may still be confirmed later.
     pub(super) fn handle_timeout(&mut self, outbox: &mut Outbox, now: Instant) {
         for vote in self.early.extract_if(.., |vote| vote.deadline <= now) {
             outbox.push(Output::Voted(vote.request, Err(VoteError::UnknownProposal(vote.proposal))));
@@ -185,52 +200,52 @@ impl Voting {
 
     // The log.
 
-    /// Applies decided entries, and answers the requests behind them if they are this member's own proposals or votes.
+    /// Applies decided entries. If they are this member's own proposals or votes, it also answers the application.
     pub(super) fn handle_decided(&mut self, decided: &Decided, members: &Members, cx: &mut Context) {
         let Decided { index, piece, applies, .. } = decided;
         let changed = self.fold.decide(*index, piece, *applies);
-        self.announce(changed, cx.timeline.is_earlier(*index), members, cx);
+        self.announce(changed, Some(*index), members, cx);
+        // A newcomer has been silent about the history from before it joined. At its end, it announces what is still
+        // open.
         if cx.timeline.is_last_earlier(decided.last()) {
             self.announce_open(cx);
         }
+        // The fold keeps recent entries, to compute its state again if the log takes some back. It may drop those that
+        // have left the log's memory.
         self.fold.trim(cx.timeline.history().log().first_in_memory().saturating_sub(1));
+        // An entry that is in the log twice applies only the first time.
         if self.awaited.is_empty() || !applies {
             return;
         }
         for id in piece.lines().into_iter().flat_map(Batch::ids) {
             if let Some(awaited) = self.awaited.remove(&id) {
-                cx.outbox.push(self.answer(id, &awaited));
+                cx.outbox.push(self.answer(id, awaited));
             }
         }
     }
 
     /// Returns the answer to a confirmed proposal or vote.
-    fn answer(&self, id: MessageId, Awaited { request, votes_on, .. }: &Awaited) -> Output {
-        match *votes_on {
-            None => Output::Proposed(*request, Ok(id)),
-            Some(proposal) => {
-                let view = self.fold.proposals().view(proposal);
-                let state = view.map(|view| view.state).ok_or(VoteError::UnknownProposal(proposal));
-                Output::Voted(*request, state)
-            }
-        }
+    fn answer(&self, id: MessageId, awaited: Awaited) -> Output {
+        let Some(proposal) = awaited.votes_on else { return Output::Proposed(awaited.request, Ok(id)) };
+        let state = self.fold.proposals().view(proposal).map(|view| view.state);
+        Output::Voted(awaited.request, state.ok_or(VoteError::UnknownProposal(proposal)))
     }
 
-    /// Takes back the last entry. [`review`](Self::review) announces what follows.
+    /// Takes back the last entry. [`review`](Self::review) announces the result, once for all that were taken back.
     pub(super) fn handle_undecided(&mut self, index: Index) {
         self.fold.undecide(index.number());
     }
 
-    /// Takes over the state of a snapshot.
+    /// Replaces the state by that of a snapshot, to which the log has skipped ahead.
     pub(super) fn handle_skipped(&mut self, index: Index, state: &[u8], members: &Members, cx: &mut Context) {
         let changed = self.fold.restore(index.number(), state);
-        self.announce(changed, cx.timeline.is_earlier(index), members, cx);
+        self.announce(changed, Some(index), members, cx);
     }
 
     /// Announces what has changed because the log took entries back.
     pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
         let changed = self.fold.refold();
-        self.announce(changed, false, members, cx);
+        self.announce(changed, None, members, cx);
     }
 
     // The leader's notes.
@@ -256,50 +271,53 @@ impl Voting {
         }
     }
 
-    /// Announces changed proposals, unless they are `earlier` than this member's joining. Then casts the votes that
-    /// waited for them.
-    fn announce(&mut self, changed: Vec<MessageId>, earlier: bool, members: &Members, cx: &mut Context) {
+    /// Announces the proposals that have changed, and casts the votes that were waiting for them. `at` is the index in
+    /// the log that has changed them, or `None` if entries were taken back.
+    fn announce(&mut self, changed: Vec<MessageId>, at: Option<Index>, members: &Members, cx: &mut Context) {
         if changed.is_empty() {
             return;
         }
         self.notes.handle_proposals(self.fold.proposals(), cx.now.instant);
+        let is_before_joining = at.is_some_and(|index| cx.timeline.is_earlier(index));
         for id in changed {
-            if earlier {
-                let view = self.fold.proposals().view(id);
-                view.into_iter().for_each(|proposal| _ = self.note_notified(&proposal));
-            } else {
+            if !is_before_joining {
                 self.announce_one(id, &mut cx.outbox);
+            } else if let Some(proposal) = self.fold.proposals().view(id) {
+                // An old outcome is no news. But the application can look it up, and must hear if it is taken back.
+                self.note_notified(&proposal);
             }
         }
         let proposals = self.fold.proposals();
-        let known = self.early.extract_if(.., |vote| proposals.view(vote.proposal).is_some());
-        for vote in known.collect::<Vec<_>>() {
+        let ready: Vec<_> = self.early.extract_if(.., |vote| proposals.view(vote.proposal).is_some()).collect();
+        for vote in ready {
             self.vote(vote.request, vote.proposal, vote.consent, members, cx);
         }
     }
 
+    /// Tells the application how a proposal stands.
     fn announce_one(&mut self, id: MessageId, outbox: &mut Outbox) {
         let proposals = self.fold.proposals();
-        // The group votes on a proposal once the leader has noted the electors.
-        let is_put = proposals.open_ones().iter().find(|open| open.id() == id).is_none_or(Open::is_put);
-        if let Some(mut proposal) = proposals.view(id).filter(|_| is_put) {
-            proposal.was = self.note_notified(&proposal);
-            info!(number = proposal.number, state = proposal.state.as_str(), reason = proposal.reason, "proposal");
-            outbox.emit(Event::Proposal(proposal.into()));
+        // Until the leader has noted the electors, nobody knows who has to vote. That note announces the proposal.
+        if proposals.open_ones().iter().find(|open| open.id() == id).is_some_and(|open| !open.is_put()) {
+            return;
         }
+        let Some(mut proposal) = proposals.view(id) else { return };
+        proposal.was = self.note_notified(&proposal);
+        info!(number = proposal.number, state = proposal.state.as_str(), reason = proposal.reason, "proposal");
+        outbox.emit(Event::Proposal(proposal.into()));
     }
 
-    /// Notes that the application hears how a proposal stands. Returns the outcome that it knew, if that was another:
-    /// the group has given up the history with that outcome for another.
+    /// Notes that the application hears how a proposal stands. If it knew another outcome, from a history that the
+    /// group has given up, this returns that outcome.
     fn note_notified(&mut self, proposal: &Proposal) -> Option<ProposalState> {
-        let Proposal { id, state, .. } = proposal;
-        let known = self.notified.iter().position(|(known, _)| known == id).and_then(|at| self.notified.remove(at));
-        if *state != ProposalState::Open {
-            self.notified.push_back((*id, *state));
+        let position = self.notified.iter().position(|known| known.proposal == proposal.id);
+        let known = position.and_then(|position| self.notified.remove(position));
+        if proposal.state != ProposalState::Open {
+            self.notified.push_back(Notified { proposal: proposal.id, outcome: proposal.state });
             if self.notified.len() > MAX_NOTIFIED {
                 self.notified.pop_front();
             }
         }
-        known.map(|(_, was)| was).filter(|was| was != state)
+        known.map(|known| known.outcome).filter(|outcome| *outcome != proposal.state)
     }
 }

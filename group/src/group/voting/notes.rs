@@ -1,4 +1,17 @@
-//! The leader's notes: that it leads, who has to consent to a proposal, and what ends one before all have.
+//! The *notes* that a leader adds to the log, so that all members agree on proposals and on the record of leaders.
+//!
+//! A *proposal* is a question to which all members must consent, and each member computes its outcome from the log
+//! alone. But the log knows neither who the members are nor what time it is, and members see both differently. So the
+//! leader writes its own view into the log. Suppose that Ana proposes something to Ben and Cy:
+//!
+//! - The leader notes the *electors*, who are the members of that moment: Ana, Ben and Cy.
+//! - If Cy leaves or somebody joins before all have consented, it notes that change, which ends the proposal.
+//! - If the proposal is still open after a day, it notes that it has expired.
+//!
+//! A new leader also notes that it leads and why, so that every member shows the same reason.
+//!
+//! A note may be lost with its leader. So whoever leads works out what the confirmed log lacks, and appends that once
+//! under each *ballot*, the number of one attempt to lead the log. A note that ends up there twice does no harm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -14,16 +27,18 @@ use crate::leaders::{self, Leaders, Led};
 use crate::name::Name;
 use crate::proposals::{Change, NOTE, Note, OPEN_FOR, Open, Proposals};
 
-/// The most dropped members that a leader remembers while a proposal is open.
+/// The most dropped members that a leader remembers while a proposal is open, which bounds the memory. Further ones
+/// count as failed.
 const MAX_DROPPED: usize = 1_024;
 
 /// The notes that are on their way, and what the next ones need.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notes {
-    /// The time at which this member first saw each open proposal. It measures a day by its own clock.
+    /// The time at which this member first saw each open proposal. Members' wall clocks differ, so the leader measures
+    /// the day from this, although a change of leader can then extend it.
     open_since: BTreeMap<MessageId, Instant>,
-    /// The notes that this leader has put on their way into the log, and its ballot.
-    noted: BTreeSet<(MessageId, Kind)>,
+    /// The notes about proposals that this leader has appended under the ballot `noted_under`.
+    noted: BTreeSet<Noted>,
     noted_under: Option<Ballot<PeerId>>,
     /// The ballot under which this leader has noted that it leads.
     led_under: Option<Ballot<PeerId>>,
@@ -32,26 +47,33 @@ pub(super) struct Notes {
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Noted {
+    proposal: MessageId,
+    kind: Kind,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Kind {
-    /// The electors in the note. The members may change before the log decides it.
+    /// The electors in the note. If the members change before it is confirmed, a second note with the new ones has to
+    /// follow at once, so that no vote counts against a stale list.
     Electors(Vec<PeerId>),
     Changed,
     Expired,
 }
 
 impl Notes {
-    /// Remembers why the leader dropped a member.
+    /// Remembers why the leader has dropped a member, so that a note can say whether it has left or failed.
     pub(super) fn handle_dropped(&mut self, peer: PeerId, why: LeftReason, proposals: &Proposals) {
         if self.dropped.len() < MAX_DROPPED && !proposals.open_ones().is_empty() {
             self.dropped.insert(peer, why);
         }
     }
 
-    /// Notes which proposals are open now.
+    /// Starts the clock of each proposal that has opened, and forgets all about those that have ended.
     pub(super) fn handle_proposals(&mut self, proposals: &Proposals, now: Instant) {
         let open: BTreeSet<_> = proposals.open_ones().iter().map(Open::id).collect();
         self.open_since.retain(|id, _| open.contains(id));
-        self.noted.retain(|(id, _)| open.contains(id));
+        self.noted.retain(|noted| open.contains(&noted.proposal));
         if open.is_empty() {
             self.dropped.clear();
         }
@@ -60,43 +82,51 @@ impl Notes {
         }
     }
 
-    /// Notes in the log that this peer leads, once under one ballot. A founder is no news.
+    /// Notes in the log that this member leads, unless the record of `leaders` has that already.
     pub(super) fn put_leader(&mut self, leaders: &Leaders, members: &Members, cx: &mut Context) {
         let Some(leader) = members.leader().filter(|leader| leader.me && members.leads()) else { return };
         let Some(ballot) = cx.timeline.history().log().established() else { return };
+        if self.led_under == Some(ballot) || leaders.reason(leader).is_some() {
+            return;
+        }
+        // A founder writes no note, since its messages begin the log. Its successor puts it on record as `former`.
         let former = members.former_leader().map(|former| Led::from(&leaders::first(former)));
-        if self.led_under == Some(ballot) || leaders.reason(leader).is_some() || leaders.is_empty() && former.is_none()
-        {
+        if leaders.is_empty() && former.is_none() {
             return;
         }
         let note = leaders::Note { former, leader: leader.into() };
         let body = overlay::encode(&note).expect("two names and two reasons fit a message");
-        if cx.timeline.history_mut().note(leaders::NOTE, body.into(), cx.now.instant) {
+        let is_appended = cx.timeline.history_mut().note(leaders::NOTE, body.into(), cx.now.instant);
+        if is_appended {
             self.led_under = Some(ballot);
         }
     }
 
-    /// Puts the notes that are due into the log, if this peer leads, each once under one ballot. A note may be lost
-    /// with its leader: the next one repeats it.
+    /// Appends the notes that the open proposals need, if this member leads.
+    ///
+    /// This must be called in the same step as a change of the members, and before a new leader appends any vote.
+    /// Otherwise the last consent could get into the log ahead of the note that should have ended the proposal.
     pub(super) fn put(&mut self, proposals: &Proposals, members: &Members, cx: &mut Context) {
         if proposals.open_ones().is_empty() || !members.leads() {
             return;
         }
         let Some(ballot) = cx.timeline.history().log().established() else { return };
         let Some(roster) = members.roster() else { return };
-        let listed = roster.by_seniority().into_iter().map(|(peer, home)| (peer, &home.own.name));
-        let listed: Vec<_> = listed.collect();
-        if self.noted_under.replace(ballot) != Some(ballot) {
+        let listed: Vec<_> = roster.by_seniority().into_iter().map(|(peer, home)| (peer, &home.own.name)).collect();
+        if self.noted_under != Some(ballot) {
+            // Another leader may have dropped the unconfirmed notes of the earlier ballot.
+            self.noted_under = Some(ballot);
             self.noted.clear();
         }
         for open in proposals.open_ones() {
             let Some((kind, note)) = self.due(open, &listed, cx.now.instant) else { continue };
-            let noted = (open.id(), kind);
+            let noted = Noted { proposal: open.id(), kind };
             if self.noted.contains(&noted) {
                 continue;
             }
             let body = overlay::encode(&note).expect("a roster fits a message, and so does who is in it");
-            if cx.timeline.history_mut().note(NOTE, body.into(), cx.now.instant) {
+            let is_appended = cx.timeline.history_mut().note(NOTE, body.into(), cx.now.instant);
+            if is_appended {
                 self.noted.insert(noted);
             } else {
                 warn!(proposal = %open.id(), "there is no room for a note");
@@ -104,34 +134,27 @@ impl Notes {
         }
     }
 
-    /// Returns the note that an open proposal needs. `members` are those of this moment.
+    /// Returns the note that an open proposal needs, and its kind. `members` are the members at this moment.
     fn due(&self, open: &Open, members: &[(PeerId, &Name)], now: Instant) -> Option<(Kind, Note)> {
         let proposal = open.id();
         if self.open_since.get(&proposal).is_some_and(|since| *since + OPEN_FOR <= now) {
             return Some((Kind::Expired, Note::Expired { proposal }));
         }
-        if let Some(electors) = open.electors() {
-            let (what, peer, name) = self.difference(&electors, members)?;
-            return Some((Kind::Changed, Note::Changed { proposal, what, peer, name: name.clone() }));
-        }
-        let kind = Kind::Electors(members.iter().map(|(peer, _)| *peer).collect());
-        let electors = members.iter().map(|(peer, name)| (*peer, Name::clone(name))).collect();
-        Some((kind, Note::Electors { proposal, electors }))
-    }
+        let Some(electors) = open.electors() else {
+            let kind = Kind::Electors(members.iter().map(|(peer, _)| *peer).collect());
+            let electors = members.iter().map(|(peer, name)| (*peer, Name::clone(name))).collect();
+            return Some((kind, Note::Electors { proposal, electors }));
+        };
 
-    /// Returns the first difference between the electors and the members.
-    fn difference<'a>(
-        &self,
-        electors: &[(PeerId, &'a Name)],
-        members: &[(PeerId, &'a Name)],
-    ) -> Option<(Change, PeerId, &'a Name)> {
-        let ids = |all: &[(PeerId, &Name)]| all.iter().map(|(peer, _)| *peer).collect::<BTreeSet<_>>();
-        let (are, were) = (ids(members), ids(electors));
-        if let Some((peer, name)) = electors.iter().find(|(peer, _)| !are.contains(peer)) {
-            let why = self.dropped.get(peer).copied().unwrap_or(LeftReason::Failed);
-            return Some((why.into(), *peer, name));
+        // Any change of the members ends the proposal, so the first one that is found is enough.
+        let member_ids: BTreeSet<_> = members.iter().map(|(peer, _)| *peer).collect();
+        if let Some(&(peer, name)) = electors.iter().find(|(peer, _)| !member_ids.contains(peer)) {
+            // If an earlier leader has dropped the member, this one does not know why.
+            let why = self.dropped.get(&peer).copied().unwrap_or(LeftReason::Failed);
+            return Some((Kind::Changed, Note::Changed { proposal, what: why.into(), peer, name: name.clone() }));
         }
-        let joined = members.iter().find(|(peer, _)| !were.contains(peer));
-        joined.map(|(peer, name)| (Change::Joined, *peer, *name))
+        let elector_ids: BTreeSet<_> = electors.iter().map(|(peer, _)| *peer).collect();
+        let &(peer, name) = members.iter().find(|(peer, _)| !elector_ids.contains(peer))?;
+        Some((Kind::Changed, Note::Changed { proposal, what: Change::Joined, peer, name: name.clone() }))
     }
 }
