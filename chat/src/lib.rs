@@ -13,6 +13,23 @@
 //!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *later* facts.
 //!
 //! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
+//!
+//! # Where to read
+//!
+//! - **One member's chat:** `chat` has [`Chat`], and its folder the commands. `action` is what it asks of its driver,
+//!   `message` what it sends to other members, and `record` what it keeps on disk.
+//! - **Facts:** `fact` has their kinds, `facts` the two sets and what follows from them, and `gossip` the comparison by
+//!   which they spread.
+//! - **Public messages:** `feed` gives each its `annotation` and drops repeats. `hidden` knows what is retracted, and
+//!   `edits` orders the versions of a message. `rooms` and `topic` have the chat's rooms and its topic.
+//! - **What a text says:** `syntax` reads its room, its reaction and its alerts. `mention` finds whom it calls, and
+//!   `markup` its code and colours.
+//! - **Private messages:** they wait in the sender's `mailbox` and arrive in an `inbox`. `repeats` recognises one that
+//!   is sent again, and `retention` says how long they last. `people` remembers who is here and who was.
+//! - **Who may chat in a browser:** `guests` decides that, and `accounts` reserves names. `revocations` and `alignment`
+//!   keep out those who have lost their access.
+//! - **Hooks and files:** `hooks` has the tokens that can only post, and `alerts` recognises copies of their messages.
+//!   `file` names and verifies files, and `uploads` tracks them until their message is sent.
 
 mod accounts;
 mod action;

@@ -3,6 +3,16 @@
 //! Every member applies the same [`Command`]s to a [`Keyspace`], in the order of the log. This crate reads no clock, opens
 //! no file and draws no random number, so all of them reach the same state.
 //!
+//! # Where to read
+//!
+//! - **What goes in and out:** `command` has the entries of the log and their outcomes, and `query` what a client can
+//!   read.
+//! - **The state:** `state` has [`Keyspace`], which applies each command. It keeps the keys in `keys`, and the sessions
+//!   and named locks in `sessions`. `tombstones` remembers the latest deletions for watchers, and `snapshot` has the
+//!   records in which the state is saved.
+//! - **How much fits:** `limits` has the bounds, and `reserve` keeps room above a shared limit for those who did not
+//!   fill it.
+//!
 //! # Time
 //!
 //! A session ends when its [`Timer`] runs out. Only the leader runs timers, and renewals never enter the log, so an idle

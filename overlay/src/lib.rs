@@ -8,6 +8,18 @@
 //! - [`Peering`]: the peers to dial, the time of each dial, and the connections that become links
 //! - [`encode`] and [`decode`]: values as bytes
 //!
+//! # Where to read
+//!
+//! - **Making links:** `peering` decides whom to dial and when, and which connection becomes a link. `refusal` has the
+//!   reasons why two peers are not linked.
+//! - **Noticing a dead link:** `liveness` numbers the pings and judges their echoes. `patience` says how long a link
+//!   may be silent, from its measured round trips.
+//! - **Who reaches whom:** `overlay` tells the others of this peer's links, and finds the paths through theirs. `scale`
+//!   slows routine traffic down as the group grows.
+//! - **What goes in and out:** `peer` has the ids and addresses, and `event` the news for the application. `codec`
+//!   turns values into bytes, and `class` says which messages may overtake others.
+//! - **Errors:** `error` has those of parsing, and `wording` the names by which error messages refer to settings.
+//!
 //! # Example
 //!
 //! Alice and Carol have no link. They reach each other through Bob, until his link to Carol is cut.

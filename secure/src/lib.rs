@@ -12,6 +12,17 @@
 //!
 //! `docs/internals/links.md` has all bytes, and reasons for them.
 //!
+//! # Where to read
+//!
+//! - **Who is let in:** `secret` is one secret of a group, and `secrets` all that a member accepts. `invite` brings one
+//!   to a newcomer. `text` and `words` write them in forms that people can copy or dictate.
+//! - **Who a peer is:** `identity` has its lasting key, and `certificate` binds one run of the peer to that key.
+//! - **Making a link:** `noise` has the handshake. `seen` recognises a first flight that is replayed, and `budget`
+//!   limits how many are answered.
+//! - **Sending:** `record` encrypts the frames on a link, and `relay` seals the messages that other peers pass on.
+//! - **Underneath:** `crypto` has the ciphers, hashes, signatures and random bytes, and `field` the texts within
+//!   messages.
+//!
 //! # Example
 //!
 //! Alice dials Bob. Her certificate travels in the last flight, and his in the first record.

@@ -23,15 +23,26 @@
 //!
 //! The application waits for none of them: [`Store::submit`] puts a batch into a bounded queue or hands it back.
 //!
-//! # Where to look
+//! # Where to read
 //!
-//! `docs/reference/data-directory.md` describes the files for people, and shows how to query the history. In the code:
+//! - **Opening:** `store` has [`Store`], which starts the threads and passes requests to them. `open` has the checks
+//!   that come first, `lock` keeps other processes out, and `files` names the files.
+//! - **Writing:** a `batch` waits in `queue` for the thread in `writer`. `log_bounds` decides which changes fit the
+//!   log, and `commit` applies them. The answer is an `event`.
+//! - **The form on disk:** `schema` has the tables and the settings of the database, and `columns` the checksums. `row`
+//!   encodes entries and `snapshot` snapshots. `records` keeps the chat's records, and `state` an application's state.
+//! - **Reading:** `reader` reads ranges of the log. `messages` and `rooms` look up messages, and `search` has the index
+//!   of their words.
+//! - **Entries that leave the log:** `retention` deletes old ones. `displaced` keeps those whose history gave way to
+//!   another, and `replaced` the messages that another member's snapshot has replaced.
+//! - **Finding damage:** `high_water` finds the loss of commits that were already on disk, `lineage` an old copy of the
+//!   directory, and `footing` files that were deleted while in use. `audit` runs the checks of `verify` in the
+//!   background.
+//! - **Recovering:** `quarantine` moves an unusable store aside, and `salvage` saves the log of a sole voter. `backup`
+//!   writes, checks and restores backups.
+//! - **Operating systems:** `platform` has what differs between them, such as permissions and flushes.
 //!
-//! - `store.rs` starts the threads and passes requests to them;
-//! - `schema.rs` has the tables and the settings of the database;
-//! - `log_bounds.rs` decides which changes fit the log, and `commit.rs` applies them;
-//! - `columns.rs` has the checksums;
-//! - `high_water.rs` finds the loss of commits that were already on disk.
+//! `docs/reference/data-directory.md` describes the files for people, and shows how to query the history.
 
 mod attachments;
 mod audit;

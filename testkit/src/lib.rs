@@ -1,5 +1,13 @@
 //! The kernel of all simulators: the events to come in simulated time, and the seeds of the runs. Also replays what a
 //! fuzzer has found.
+//!
+//! # Where to read
+//!
+//! - **Simulated time:** this file has the [`Queue`] of events to come, the instant at which every run [starts](start),
+//!   and [`in_order`], which keeps one message from overtaking another.
+//! - **Randomised tests:** `seeds` chooses the seeds, and says how to replay one. In this file, [`play`] runs them on
+//!   all processors, and [`replay`] runs a fuzzer's corpus.
+//! - **Other tests:** `harness` lets a test report that it is skipped, report a timing, or run in a process of its own.
 
 mod harness;
 mod seeds;
