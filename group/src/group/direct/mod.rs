@@ -77,10 +77,7 @@ impl DirectMessages {
     /// Sends a message that has waited for its recipient, and may have been sent before. Its author may have left.
     pub(super) fn redeliver(&mut self, private: Private, members: &Members, cx: &mut Context) {
         let Private { id, from, from_id, to, text, sent_at } = private;
-        let Some(recipient) = members.find(to.as_str()) else {
-            cx.outbox.push(Output::Delivered(id, false));
-            return;
-        };
+        let Some(recipient) = members.find(to.as_str()) else { return cx.outbox.push(Output::Delivered(id, false)) };
         // The receiver looks up the author's name in the roster. If the author has left, the name must travel along.
         let is_author_listed = members.name_of(UserId { home: members.me().id, user: from_id }).is_some();
         let author_name = if is_author_listed { None } else { Some(from) };
@@ -116,14 +113,12 @@ impl DirectMessages {
     /// Gives up the messages to a user who has left.
     pub(super) fn handle_left(&mut self, user: PeerId, outbox: &mut Outbox) {
         self.received.handle_left(user);
-        let given_up = self.sent.handle_left(user);
-        report_failures(given_up, outbox);
+        report_failures(self.sent.handle_left(user), outbox);
     }
 
     /// Gives up the messages that nobody acknowledged in time, and repeats those that are due.
     pub(super) fn handle_timeout(&mut self, members: &Members, cx: &mut Context) {
-        let given_up = self.sent.handle_timeout(cx.now.instant);
-        report_failures(given_up, &mut cx.outbox);
+        report_failures(self.sent.handle_timeout(cx.now.instant), &mut cx.outbox);
         self.send_due(members, cx);
     }
 
@@ -147,7 +142,8 @@ impl DirectMessages {
         }
     }
 
-    /// Takes the outcome of an [`Output::Direct`]. `taken` is true if the recipient has the message.
+    /// Takes the outcome of handing a message to a user of this member. `taken` is true if the recipient has the
+    /// message.
     pub(super) fn handle_handed(
         &mut self,
         sender: PeerId,
@@ -156,10 +152,18 @@ impl DirectMessages {
         members: &Members,
         cx: &mut Context,
     ) {
+        self.received.handle_handed(id);
         if taken {
-            self.handle_taken(sender, id, members, cx);
-        } else {
-            self.handle_not_taken(sender, id, members, cx);
+            // The id is remembered only now, because a repeat of a remembered message is acknowledged and not shown.
+            self.received.handle_arrival(id, cx.now.instant);
+            self.acknowledge(sender, id, members, cx);
+        } else if sender == members.me().id {
+            // The protocol has no refusal, so another member hears nothing, and repeats the message until its deadline.
+            // But this member's own author can be told at once.
+            let was_pending = self.sent.handle_ack(sender, id);
+            if was_pending {
+                cx.outbox.push(Output::Delivered(id, false));
+            }
         }
     }
 
@@ -187,14 +191,13 @@ impl DirectMessages {
     /// Sends the pending messages that are due. One whose receiver is out of reach waits for its next turn.
     fn send_due(&mut self, members: &Members, cx: &mut Context) {
         for Transmit { home, line, author_name } in self.sent.take_due(cx.now.instant) {
-            if home == members.me().id || !members.peers().reaches(home) {
-                continue;
+            if home != members.me().id && members.peers().reaches(home) {
+                let message = match author_name {
+                    Some(name) => Message::Envelope(Envelope::Private(name, line)),
+                    None => Message::Private(line),
+                };
+                cx.outbox.send(home, message);
             }
-            let message = match author_name {
-                Some(name) => Message::Envelope(Envelope::Private(name, line)),
-                None => Message::Private(line),
-            };
-            cx.outbox.send(home, message);
         }
     }
 
@@ -208,39 +211,17 @@ impl DirectMessages {
         let has_reader = needs_receipt || self.is_attended;
         let to = match members.name_of(UserId { home: me, user }) {
             Some(name) if has_reader => name.clone(),
-            _ => return self.handle_not_taken(sender, id, members, cx),
+            _ => return self.handle_handed(sender, id, false, members, cx),
         };
         let private = Private { id, from, from_id, to, text, sent_at };
         if !needs_receipt {
             cx.outbox.emit(Event::Private(private));
-            self.handle_taken(sender, id, members, cx);
-            return;
+            return self.handle_handed(sender, id, true, members, cx);
         }
         // If this process was stopped for some seconds, several copies arrive before the first one has its receipt.
         let is_first_copy = self.received.handle_handing(id, user);
         if is_first_copy {
             cx.outbox.push(Output::Direct(Direct { user, private, sender }));
-        }
-    }
-
-    /// Notes that the recipient has a message. Only then is its id remembered, because a repeat of a remembered message
-    /// is acknowledged without being shown.
-    fn handle_taken(&mut self, sender: PeerId, id: MessageId, members: &Members, cx: &mut Context) {
-        self.received.handle_handed(id);
-        self.received.handle_arrival(id, cx.now.instant);
-        self.acknowledge(sender, id, members, cx);
-    }
-
-    /// Notes that the recipient did not get a message. The protocol has no refusal, so another member hears nothing,
-    /// and repeats the message until its deadline. If this member is the sender, it reports the failure at once.
-    fn handle_not_taken(&mut self, sender: PeerId, id: MessageId, members: &Members, cx: &mut Context) {
-        self.received.handle_handed(id);
-        if sender != members.me().id {
-            return;
-        }
-        let was_pending = self.sent.handle_ack(sender, id);
-        if was_pending {
-            cx.outbox.push(Output::Delivered(id, false));
         }
     }
 
@@ -267,7 +248,5 @@ fn checked_author_name(sender: PeerId, author: PeerId, claimed: Option<Name>, me
 }
 
 fn report_failures(given_up: Vec<MessageId>, outbox: &mut Outbox) {
-    for id in given_up {
-        outbox.push(Output::Delivered(id, false));
-    }
+    given_up.into_iter().for_each(|id| outbox.push(Output::Delivered(id, false)));
 }

@@ -42,7 +42,13 @@ struct Arrival {
 impl Received {
     /// Enters a message that its recipient has taken into the deduplication table. Returns false if it was there.
     pub(super) fn handle_arrival(&mut self, id: MessageId, now: Instant) -> bool {
-        self.make_room(now);
+        // Each arrival clears out the table, so no timer is needed for that.
+        while let Some(oldest) = self.arrivals.front()
+            && (self.arrivals.len() >= MAX_DEDUP_IDS || oldest.at + DEDUP_WINDOW <= now)
+        {
+            self.ids.remove(&oldest.id);
+            self.arrivals.pop_front();
+        }
         let is_new = self.ids.insert(id);
         if is_new {
             self.arrivals.push_back(Arrival { id, at: now });
@@ -73,18 +79,6 @@ impl Received {
     /// Returns the size of the deduplication table.
     pub(super) fn len(&self) -> usize {
         self.arrivals.len()
-    }
-
-    /// Forgets the expired ids, and the oldest one if the table is full. Each arrival does this, so no timer is needed.
-    fn make_room(&mut self, now: Instant) {
-        while let Some(oldest) = self.arrivals.front() {
-            let must_go = self.arrivals.len() >= MAX_DEDUP_IDS || oldest.at + DEDUP_WINDOW <= now;
-            if !must_go {
-                break;
-            }
-            self.ids.remove(&oldest.id);
-            self.arrivals.pop_front();
-        }
     }
 }
 

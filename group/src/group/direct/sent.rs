@@ -80,21 +80,17 @@ impl Sent {
 
     /// Makes the messages to a home due at once when the route to it changes, since they may be lost on the old one.
     pub(super) fn handle_path(&mut self, home: PeerId, now: Instant) {
-        for pending in self.pending.values_mut() {
-            if pending.transmit.home == home {
-                pending.send_at = now;
-            }
+        for pending in self.pending.values_mut().filter(|pending| pending.transmit.home == home) {
+            pending.send_at = now;
         }
     }
 
     /// Returns the messages that are due, and schedules the next attempt for each.
     pub(super) fn take_due(&mut self, now: Instant) -> Vec<Transmit> {
         let mut due = Vec::new();
-        for pending in self.pending.values_mut() {
-            if pending.send_at <= now {
-                pending.send_at = now + RESEND_INTERVAL;
-                due.push(pending.transmit.clone());
-            }
+        for pending in self.pending.values_mut().filter(|pending| pending.send_at <= now) {
+            pending.send_at = now + RESEND_INTERVAL;
+            due.push(pending.transmit.clone());
         }
         due
     }

@@ -59,12 +59,10 @@ impl Requests {
         if let Request::Calc(expression) = &request
             && let Err(error) = calc::check(expression)
         {
-            cx.outbox.push(Output::Calculated(id, Err(error.into())));
-            return;
+            return cx.outbox.push(Output::Calculated(id, Err(error.into())));
         }
         if self.pending.len() >= MAX_PENDING {
-            cx.outbox.push(outcome::of_failure(id, request, Failure::Unanswered));
-            return;
+            return cx.outbox.push(outcome::of_failure(id, request, Failure::Unanswered));
         }
         if let Request::Rename { user, .. } = request {
             self.supersede_renames_of(user);
@@ -96,21 +94,15 @@ impl Requests {
     /// gets its requests again.
     pub(super) fn handle_lost(&mut self, peer: PeerId) {
         for pending in self.pending.values_mut() {
-            if pending.sent_to == Some(peer) {
-                pending.sent_to = None;
-            }
-            if pending.running_at == Some(peer) {
-                pending.running_at = None;
-            }
+            pending.sent_to.take_if(|leader| *leader == peer);
+            pending.running_at.take_if(|leader| *leader == peer);
         }
     }
 
     /// Makes all requests due again after an election. That is needed even if the leader is the peer that was asked,
     /// because a peer ignores the requests that arrive while it does not lead.
     pub(super) fn ask_again(&mut self) {
-        for pending in self.pending.values_mut() {
-            pending.sent_to = None;
-        }
+        self.pending.values_mut().for_each(|pending| pending.sent_to = None);
     }
 
     /// Handles an answer or a refusal.
@@ -143,14 +135,9 @@ impl Requests {
     /// Ends the pauses that are over, and gives up the requests that nobody answered in time.
     pub(super) fn handle_timeout(&mut self, cx: &mut Context) {
         let now = cx.now.instant;
-        let mut expired = Vec::new();
-        for (id, pending) in &mut self.pending {
-            pending.end_pauses(now);
-            if pending.deadline <= now {
-                expired.push(*id);
-            }
-        }
-        for id in expired {
+        self.pending.values_mut().for_each(|pending| pending.end_pauses(now));
+        let expired = self.pending.iter().filter(|(_, pending)| pending.deadline <= now).map(|(id, _)| *id);
+        for id in expired.collect::<Vec<_>>() {
             let Some(pending) = self.pending.remove(&id) else { continue };
             let failure = if pending.is_refused_by_all() { Failure::Refused } else { Failure::Unanswered };
             cx.outbox.push(outcome::of_failure(id, pending.request, failure));
@@ -170,9 +157,7 @@ impl Requests {
     /// first request could arrive last, and undo the second.
     fn supersede_renames_of(&mut self, renamed: PeerId) {
         for pending in self.pending.values_mut() {
-            if matches!(pending.request, Request::Rename { user, .. } if user == renamed) {
-                pending.is_superseded = true;
-            }
+            pending.is_superseded |= matches!(pending.request, Request::Rename { user, .. } if user == renamed);
         }
     }
 }
@@ -228,9 +213,7 @@ impl Pending {
 
     /// Notes that a leader has not begun the request. That accounts for one attempt, and says nothing of the others.
     fn note_refusal(&mut self, leader: PeerId) {
-        if self.running_at == Some(leader) {
-            self.running_at = None;
-        }
+        self.running_at.take_if(|running_at| *running_at == leader);
         self.unrefused_attempts = self.unrefused_attempts.saturating_sub(1);
     }
 

@@ -47,10 +47,8 @@ pub(super) fn of_failure(id: u64, request: Request, failure: Failure) -> Output 
         Request::Calc(_) => Output::Calculated(id, Err(no_leader.into())),
         // A named request runs a handler of the application, which may not be safe to run twice. So its caller must
         // be able to tell "nothing was done" from "it may have run".
-        Request::Named { .. } => match failure {
-            Failure::Refused => Output::Requested(id, Err(RequestError::NoQuorum)),
-            Failure::Unanswered => Output::Requested(id, Err(no_leader.into())),
-        },
+        Request::Named { .. } if failure == Failure::Refused => Output::Requested(id, Err(RequestError::NoQuorum)),
+        Request::Named { .. } => Output::Requested(id, Err(no_leader.into())),
     }
 }
 

@@ -116,12 +116,9 @@ impl Replies {
 
     /// Drops the oldest responses until the cache is within all its bounds.
     fn evict(&mut self, now: Instant) {
-        while let Some(oldest) = self.answered.front().copied() {
-            let is_expired = oldest.at + KEEP_REPLIES <= now;
-            let is_overfull = self.answered.len() > MAX_REPLIES || self.bytes > MAX_REPLY_BYTES;
-            if !is_expired && !is_overfull {
-                break;
-            }
+        while let Some(oldest) = self.answered.front().copied()
+            && (oldest.at + KEEP_REPLIES <= now || self.answered.len() > MAX_REPLIES || self.bytes > MAX_REPLY_BYTES)
+        {
             self.answered.pop_front();
             let evicted = self.known.remove(&oldest.asked);
             if let Some(Known::Given(response)) = evicted {

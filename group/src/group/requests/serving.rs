@@ -59,36 +59,30 @@ pub(crate) fn serve(
         }
         Request::Remove(name) => remove(sender, name, members, cx),
         Request::Allow(peer) => admission::allow(members, *peer, cx).map(Response::Allowed),
-        Request::Calc(expression) => {
-            if let Some(known) = replies.known(asked) {
-                return known.response();
-            }
-            let response = Response::Value(calc::evaluate(expression));
-            Some(replies.give(asked, response, cx.now.instant))
-        }
-        Request::Named { name, bytes } => {
-            // The cache comes before any refusal, which would wrongly say "nothing was done" of a request that has run.
-            if let Some(known) = replies.known(asked) {
-                return known.response();
-            }
-            match start_handler(asked, name, bytes, fence, replies, cx) {
-                Ok(()) => None,
+        Request::Calc(expression) => match replies.known(asked) {
+            Some(known) => known.response(),
+            None => Some(replies.give(asked, Response::Value(calc::evaluate(expression)), cx.now.instant)),
+        },
+        // The cache comes before any refusal, which would wrongly say "nothing was done" of a request that has run.
+        Request::Named { name, bytes } => match replies.known(asked) {
+            Some(known) => known.response(),
+            None => {
                 // A refusal is not cached, so that a later attempt can succeed.
-                Err(refusal) => Some(Response::Done(Err(refusal))),
+                let refusal = start_handler(asked, name, bytes, fence, replies, cx).err()?;
+                Some(Response::Done(Err(refusal)))
             }
-        }
+        },
     }
 }
 
 /// Returns the response to a program's request whose handler has finished.
 pub(crate) fn answer(done: Done) -> Response {
-    let result = match done {
+    Response::Done(match done {
         Done::Answer(bytes) if bytes.len() <= text::MAX_TEXT_BYTES => Ok(bytes),
         Done::Answer(bytes) => Err(Unserved::Failed(format!("its answer of {} bytes is too long", bytes.len()))),
         Done::Failed(why) => Err(Unserved::Failed(why.chars().take(MAX_FAILURE).collect())),
         Done::Unknown => Err(Unserved::Unknown),
-    };
-    Response::Done(result)
+    })
 }
 
 /// Removes a member for good, unless that could leave the group unable to confirm anything.
