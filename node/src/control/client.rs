@@ -1,33 +1,42 @@
-//! One client of a control socket: commands come in, answers and events go out.
+//! Serves one connection to a member's control socket: commands come in, and answers and events go out, as lines of
+//! JSON.
+//!
+//! A connection runs one command at a time. Suppose that Ana's program sends `lock`, which waits until Ben's has
+//! released that lock. Meanwhile her next command stays unread, but the connection is not idle: she gets events if she
+//! *follows* them, and if she hangs up, the wait is cancelled. Once she has the lock, it is among her *holdings*, which
+//! last as long as the connection, and she gets *news* of its deadline. A command may also be a *transfer* of a file,
+//! whose *pieces* go out before its answer.
+//!
+//! [`Client::next`] waits for whichever of these comes first, and [`Client::serve`] acts on it. All output goes through
+//! a buffer, so a client that is slow to read holds up nobody else. One that falls too far behind is disconnected.
 
 use std::convert::Infallible;
 use std::io;
 use std::pin::pin;
 
 use async_channel::Receiver;
-use folkmoot::{Event, Node, Status, Update, Updates};
+use folkmoot::{Node, Update};
 use futures::future::{Fuse, FusedFuture as _, LocalBoxFuture, pending};
 use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
 use transport::runtime::{self, UnixStream};
 
+use super::events::Subscription;
 use super::held::{self, Holdings};
 use super::streams::{self, Piece, Transfer};
-use crate::command::json::{EventLines, Request, failure, line};
-use crate::command::text::{notices, rooms};
-use crate::command::wire::Text;
+use crate::command::json::{Request, failure};
 use crate::command::{Command, CommandError};
-use crate::display::announcement::{self, Reporter};
 use crate::session::seats::{Seat, Seats};
 use crate::stdio::stdin::{Input, Partial};
 use crate::stdio::stdout::MAX_WAITING_BYTES;
 
-/// The most clients that follow the events. Even if each keeps a second connection for its commands, as the Python client
-/// does, they leave room for subcommands and cron jobs.
+/// The most clients that follow the events. Even if each keeps a second connection for its commands, as the Python
+/// client does, they leave room for subcommands and cron jobs.
 const MAX_FOLLOWERS: usize = 100;
 
-/// The room for clients that stay connected.
+/// The limits on clients that stay connected for long, which all connections share. Each such client takes a [`Seat`].
 pub(super) struct Places {
+    /// The seats of clients that hold or await the leader's lease, a lock or a once-key.
     pub(super) holders: Seats,
     followers: Seats,
 }
@@ -38,17 +47,17 @@ impl Places {
     }
 }
 
-/// A client, and what it has not read yet.
+/// The state of one connection.
 pub(super) struct Client<'a> {
     node: &'a Node,
     stream: &'a UnixStream,
     input: BufReader<&'a UnixStream>,
-    /// The beginning of the next line.
+    /// The beginning of a line whose end has not arrived yet.
     partial: Partial,
-    /// The answer to the last command, until it is there. The client's next command waits for it.
+    /// The command under way, which yields its answer. The future is terminated while there is none.
     answer: Fuse<LocalBoxFuture<'a, String>>,
     /// The events, if the client wants them.
-    events: Option<(Updates, Form)>,
+    events: Option<Subscription>,
     follower_seat: Option<Seat>,
     holdings: Holdings,
     places: &'a Places,
@@ -56,22 +65,18 @@ pub(super) struct Client<'a> {
     is_cancellable: bool,
     /// The last command, if it is a transfer.
     transfer: Option<Transfer>,
+    /// The output that the connection has not taken yet.
     unread: Vec<u8>,
-}
-
-/// The form of the events for one client.
-enum Form {
-    /// JSON, for a program.
-    Fields(Box<EventLines>),
-    /// The public conversation, for a person.
-    Shown(Reporter),
 }
 
 /// Something from a client, or for it.
 enum Happening {
+    /// The connection has taken this many bytes of the output.
     Written(usize),
+    /// The answer to a command, or news of the holdings.
     Answer(String),
     Piece(Piece),
+    /// The next event, or `None` if the events have ended.
     Event(Option<Update>),
     Input(Input),
     /// The member has left.
@@ -80,13 +85,12 @@ enum Happening {
 
 impl<'a> Client<'a> {
     pub(super) fn new(stream: &'a UnixStream, node: &'a Node, places: &'a Places) -> Self {
-        let (input, answer) = (BufReader::new(stream), Fuse::terminated());
         Self {
             node,
             stream,
-            input,
+            input: BufReader::new(stream),
             partial: Partial::default(),
-            answer,
+            answer: Fuse::terminated(),
             events: None,
             follower_seat: None,
             holdings: Holdings::default(),
@@ -105,6 +109,7 @@ impl<'a> Client<'a> {
     pub(super) async fn run(mut self, closed: &Receiver<Infallible>) -> io::Result<()> {
         let served = self.serve(closed).await;
         let Self { stream, holdings, answer, .. } = self;
+        // A command under way shares the holdings, so it is cancelled before they are closed.
         drop(answer);
         holdings.close(stream).await;
         served
@@ -118,18 +123,22 @@ impl<'a> Client<'a> {
                     self.holdings.handle_written();
                 }
                 Happening::Answer(line) => {
-                    // The client first hears what happened before the answer.
+                    // The client first hears what happened before the answer. That includes a transfer's last piece,
+                    // which may still be in its channel.
                     self.show(None);
-                    self.write_piece(self.transfer.as_ref().and_then(|transfer| transfer.pieces.try_recv().ok()));
+                    let last_piece = self.transfer.as_ref().and_then(|transfer| transfer.pieces.try_recv().ok());
+                    self.write_piece(last_piece);
                     self.tell(&line);
                 }
                 Happening::Piece(piece) => {
                     self.write_piece(Some(piece));
+                    // All clients share one task. Without a turn during a large file, the others would wait for its
+                    // end.
                     runtime::yield_now().await;
                 }
                 Happening::Event(Some(event)) => {
                     self.show(Some(event));
-                    // All clients share this task. Without a turn during a flood, the others would wait for its end.
+                    // The other clients need their turn during a flood of events too.
                     runtime::yield_now().await;
                 }
                 Happening::Input(input) => match Request::read(input) {
@@ -138,52 +147,65 @@ impl<'a> Client<'a> {
                 },
                 Happening::Event(None) => break,
                 Happening::Closed => {
-                    // The last events, such as the member's goodbye, may wait still.
+                    // The last events, such as the member's goodbye, may still be waiting.
                     self.show(None);
                     break;
                 }
             }
+            // Events keep coming whether or not the client reads, so the buffer would grow without a limit.
             if self.unread.len() > MAX_WAITING_BYTES {
                 return Err(io::Error::other("it does not read"));
             }
         }
-        self.stream.write_all(&self.unread).await.map(|()| self.holdings.handle_written())
+        self.stream.write_all(&self.unread).await?;
+        self.holdings.handle_written();
+        Ok(())
     }
 
-    /// Waits for the next thing to do. The client first gets its answer, and only then may the rest go on.
+    /// Waits for the next thing to do. The futures that lose the race are dropped, so each must be safe to cancel.
     async fn next(&mut self, closed: &Receiver<Infallible>) -> io::Result<Happening> {
         let Self { stream, input, partial, answer, events, holdings, is_cancellable, transfer, unread, .. } = self;
+        // Two of the futures below use the transfer at once, so each borrows its own part.
         let (pieces, intake) = transfer.as_mut().map(|transfer| (&transfer.pieces, &mut transfer.intake)).unzip();
         let is_answering = !answer.is_terminated();
+
         let mut news = pin!(holdings.news().fuse());
-        let mut written =
-            pin!(async { if unread.is_empty() { pending().await } else { stream.write(unread).await } }.fuse());
-        let mut event =
-            pin!(async { if let Some((events, _)) = events { events.next().await } else { pending().await } }.fuse());
-        let read = async {
-            if let Some(intake) = intake
-                && !intake.take(input).await?
-            {
-                return Ok(Input::End);
-            }
-            match (is_answering, *is_cancellable) {
-                (false, _) => read(input, partial).await,
-                (true, true) if input.fill_buf().await?.is_empty() => Ok(Input::End),
-                (true, _) => pending().await,
-            }
-        };
-        let mut read = pin!(read.fuse());
-        // The next piece waits until the client has read the last one.
+        let write = async { if unread.is_empty() { pending().await } else { stream.write(unread).await } };
+        let mut written = pin!(write.fuse());
         let piece = async {
-            if let Some(pieces) = pieces.filter(|_| unread.is_empty())
+            // The next piece waits until the last one is written, so a transfer goes at the client's pace.
+            if let Some(pieces) = pieces
+                && unread.is_empty()
                 && let Ok(piece) = pieces.recv().await
             {
                 return piece;
             }
             pending().await
         };
+        let read = async {
+            // The bytes of an upload come before the next command.
+            let has_ended = if let Some(intake) = intake { !intake.take(input).await? } else { false };
+            if has_ended {
+                return Ok(Input::End);
+            }
+            if !is_answering {
+                return read_line(input, partial).await;
+            }
+            // A client that hangs up during a long wait is noticed by looking ahead, without consuming its next
+            // command. A short command is answered even if the input has ended behind it.
+            let has_hung_up = *is_cancellable && input.fill_buf().await?.is_empty();
+            if has_hung_up { Ok(Input::End) } else { pending().await }
+        };
+        // A command under way, such as `leave` itself, gets its answer even if the member has left.
+        let closed = async { if is_answering { pending().await } else { closed.recv().await } };
+        let event = async { if let Some(events) = events { events.updates.next().await } else { pending().await } };
+
+        let mut event = pin!(event.fuse());
+        let mut read = pin!(read.fuse());
         let mut piece = pin!(piece.fuse());
-        let mut closed = pin!(async { if is_answering { pending().await } else { closed.recv().await } }.fuse());
+        let mut closed = pin!(closed.fuse());
+        // Earlier branches win. Writing comes first, so that an answer goes out before more is taken on, and events
+        // come last, so that a flood of them cannot keep a command from being read.
         Ok(select_biased! {
             written = written => Happening::Written(written?),
             line = &mut *answer => Happening::Answer(line),
@@ -195,50 +217,47 @@ impl<'a> Client<'a> {
         })
     }
 
-    /// Begins a command.
+    /// Begins a command. Except for `events`, its answer comes later, through [`next`](Self::next).
     async fn begin(&mut self, request: Request) {
-        self.is_cancellable = match &request.command {
-            Ok(Command::Held(command)) => command.is_cancellable(),
-            other => matches!(other, Ok(Command::Streamed(_))),
-        };
+        self.is_cancellable = false;
         self.transfer = None;
-        if let Ok(Command::Streamed(command)) = request.command {
-            let (transfer, answer) = streams::begin(command, request.wishes, self.node);
-            (self.transfer, self.answer) = (Some(transfer), answer.boxed_local().fuse());
-        } else if let Ok(Command::Held(command)) = request.command {
-            self.answer = self
-                .holdings
-                .clone()
-                .answer(command, request.wishes, self.node, &self.places.holders)
-                .boxed_local()
-                .fuse();
-        } else if request.command == Ok(Command::Events) {
-            let take_seat = || self.places.followers.take(("the command", "events".into()));
-            self.follower_seat = self.follower_seat.take().or_else(take_seat);
-            if self.follower_seat.is_none() {
-                return self.tell(&failure(&request.wishes, &CommandError::TooManyFollowers(MAX_FOLLOWERS)));
+        match request.command {
+            Ok(Command::Streamed(command)) => {
+                self.is_cancellable = true;
+                let (transfer, answer) = streams::begin(command, request.wishes, self.node);
+                self.transfer = Some(transfer);
+                self.answer = answer.boxed_local().fuse();
             }
-            let events = follow(self.node, request.wishes.shown).await;
-            // The events begin behind the answer.
-            let line = request.answer(self.node).await;
-            self.tell(&line);
-            self.events = events;
-        } else {
-            self.answer = request.answer(self.node).boxed_local().fuse();
+            Ok(Command::Held(command)) => {
+                self.is_cancellable = command.is_cancellable();
+                let answer = self.holdings.clone().answer(command, request.wishes, self.node, &self.places.holders);
+                self.answer = answer.boxed_local().fuse();
+            }
+            Ok(Command::Events) => self.follow_events(request).await,
+            _ => self.answer = request.answer(self.node).boxed_local().fuse(),
         }
     }
 
-    /// Shows an event, if any, and those that already wait behind it.
+    /// Answers the command `events`, and makes the client a follower if there is a seat for it.
+    async fn follow_events(&mut self, request: Request) {
+        if self.follower_seat.is_none() {
+            self.follower_seat = self.places.followers.take(("the command", "events".into()));
+        }
+        if self.follower_seat.is_none() {
+            return self.tell(&failure(&request.wishes, &CommandError::TooManyFollowers(MAX_FOLLOWERS)));
+        }
+        // The subscription begins before the answer is made, so that no event falls between the two. It is put in place
+        // only afterwards, so that the client reads the answer first.
+        let events = Subscription::begin(self.node, &request.wishes).await;
+        let line = request.answer(self.node).await;
+        self.tell(&line);
+        self.events = events;
+    }
+
+    /// Adds an event, if any, to the output, and also those that already wait behind it.
     fn show(&mut self, event: Option<Update>) {
-        let Some((events, form)) = &mut self.events else { return };
-        let shows_private = matches!(form, Form::Fields(_));
-        let updates = event.into_iter().chain(events.all_ready()).inspect(|update| {
-            if let (Update::Event(Event::Private(private)), true) = (update, shows_private) {
-                self.node.inbox().mark_seen(private.id);
-            }
-        });
-        let lines: Vec<_> = updates.flat_map(|update| form.lines(&update)).collect();
-        lines.iter().for_each(|line| self.tell(line));
+        let Some(events) = &mut self.events else { return };
+        events.take_lines(event, self.node).iter().for_each(|line| self.tell(line));
     }
 
     fn write_piece(&mut self, piece: Option<Piece>) {
@@ -247,55 +266,20 @@ impl<'a> Client<'a> {
         }
     }
 
+    /// Adds a line to the output.
     fn tell(&mut self, line: &str) {
         self.unread.extend_from_slice(line.as_bytes());
         self.unread.push(b'\n');
     }
 }
 
-async fn read(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::Result<Input> {
+/// Reads the next line. A part of one is kept in `partial`, so a cancelled call loses nothing.
+async fn read_line(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::Result<Input> {
     loop {
         let (taken, line) = partial.take(input.fill_buf().await?);
         input.consume_unpin(taken);
         if let Some(line) = line {
             return Ok(line);
-        }
-    }
-}
-
-/// Returns the events from now on. `None`: the member has left.
-async fn follow(node: &Node, shown: bool) -> Option<(Updates, Form)> {
-    let events = node.subscribe().await.ok()?.updates();
-    let Status { id, epoch, name, .. } = node.status().await.ok()?;
-    let form = if shown {
-        Form::Shown(Reporter { id, name })
-    } else {
-        Form::Fields(EventLines::new(epoch, Some(node.callee().await.ok()?), node).into())
-    };
-    Some((events, form))
-}
-
-impl Form {
-    fn lines(&mut self, update: &Update) -> Vec<String> {
-        match self {
-            Self::Fields(lines) => lines.of_update(update).collect(),
-            Self::Shown(me) => {
-                let kind = if matches!(update, Update::Event(Event::Bye(_))) { "bye" } else { "shown" };
-                let text = match update {
-                    Update::Report(report) => Some(format!("**{report}**")),
-                    Update::TakenDown(id, by) => Some(format!("**{by} takes down the message {id}**")),
-                    Update::Topic(topic) => Some(notices::new_topic(topic)),
-                    Update::Room(room) => Some(format!("**room {}**", rooms::describe(room))),
-                    Update::Edited(_, replaced) => replaced.last().map(|id| format!("**the message {id} is edited**")),
-                    Update::Omitted(count) => Some(format!("**{}**", notices::omitted(*count))),
-                    Update::Retracted(id) => Some(format!("**the message {id} is retracted**")),
-                    update => update.event().and_then(|event| {
-                        me.follow(&event);
-                        announcement::public(&event, Some(me))
-                    }),
-                };
-                text.map(|text| line(kind, Text { shown: Some(text) })).into_iter().collect()
-            }
         }
     }
 }

@@ -1,9 +1,19 @@
-//! The control socket, over which programs of the same user ask a running member.
+//! The control socket, a Unix socket over which programs of the same user ask a running member.
 //!
-//! The member serves it on a thread of its own, and uses [`Node`] as any other program could. A question does not join
-//! the group and announces nothing. The lines are those of [`json`](crate::json).
+//! When Ana runs `folkmoot status`, that process does not join the group, and no other member notices it. It connects
+//! to the socket of the member on her host, sends a command as one line of [JSON](crate::json), and reads the answer.
+//! `docs/reference/control.md` describes the protocol.
+//!
+//! The socket's *place* is a path that `--control` gives, or else the *usual* one, which follows from the names of the
+//! group and the member. The member serves it on a thread of its own, and uses [`Node`] there as any other program
+//! could.
+//!
+//! `server` accepts the connections, and `client` serves each one. Most commands just get an answer. The others follow
+//! the events (`events`), carry a file (`streams`), or hold something for as long as the connection lasts (`held`,
+//! `run`).
 
 mod client;
+mod events;
 mod held;
 mod run;
 mod server;
@@ -24,46 +34,44 @@ use crate::platform::socket::Socket;
 use crate::process::exit::Failure;
 use crate::settings::place::{self, Place};
 
+/// Released `RUST_LOG` filters select by this name, so it does not follow the module's path.
 const LOG_TARGET: &str = "node::cli::control";
 
-/// The time for the last lines to clients, once the member has left.
+/// How long a member that has left waits for its clients to get their last lines. A client that does not read must not
+/// keep the process from ending.
 const LAST_LINES: Duration = Duration::from_millis(50);
 
 /// The control socket of a running member. When this is dropped, clients get their last lines, and the file goes.
 pub(crate) struct Control {
-    /// The clients' thread waits for the end of this channel.
+    /// Nothing is ever sent on this channel. Closing it tells the socket's thread to finish.
     closing: Sender<Infallible>,
-    /// This other channel ends after the last line.
+    /// The socket's thread closes this channel once it has written the last line.
     ended: Receiver<Infallible>,
     path: PathBuf,
-    /// Owned here, so that the file goes even if the thread is still writing.
+    /// The thread has only a weak reference to the socket, so that its file goes even if the thread is still writing.
     _socket: Arc<Mutex<Socket>>,
 }
 
-/// Opens the socket of a member that is about to start, if its place is given. The usual place depends on the name that
-/// the group admits.
+/// Opens the socket of a member that is about to start, if a path was given for it. The usual place has to wait for
+/// [`Control::start`], because it depends on the name under which the group admits the member.
 ///
 /// # Errors
 ///
-/// There can be no socket at this place.
+/// No socket can be created at the given path.
 pub(crate) fn open(place: &Place) -> Result<Option<Socket>, Failure> {
     let Place::At(path) = place else { return Ok(None) };
     Socket::bind(path).map(Some).map_err(|source| Failure::Control { path: path.clone(), source })
 }
 
 impl Control {
-    /// Serves clients of a member from now on, at the opened socket or at the usual place. Without these, or without a
-    /// thread for it, the member does without.
+    /// Begins to serve a member's clients, at the socket from [`open`] or else at the usual place. Returns `None` if
+    /// there is no socket, or no thread for it. The member then runs without one.
     pub(crate) fn start(opened: Option<Socket>, place: &Place, node: &Node) -> Option<Self> {
-        let usual = || if *place == Place::Usual { open_usual(node.group(), node.name()) } else { None };
+        let socket = opened.or_else(|| open_usual(place, node.group(), node.name()))?;
         let complain = |error: &io::Error| {
-            tracing::warn!(
-                target: LOG_TARGET,
-                %error,
-                "nobody can ask this member: look at ulimit -u and -n"
-            )
+            tracing::warn!(target: LOG_TARGET, %error, "nobody can ask this member: look at ulimit -u and -n");
         };
-        Self::serve(opened.or_else(usual)?, node.clone()).inspect_err(complain).ok()
+        Self::serve(socket, node.clone()).inspect_err(complain).ok()
     }
 
     /// Returns the path of the socket.
@@ -75,7 +83,8 @@ impl Control {
         let (closing, closed) = async_channel::bounded(1);
         let (end, ended) = mpsc::channel();
         let listener = socket.listener()?;
-        let (path, socket) = (socket.path().into(), Arc::new(Mutex::new(socket)));
+        let path = socket.path().into();
+        let socket = Arc::new(Mutex::new(socket));
         let watched = Arc::downgrade(&socket);
         let serve = move || {
             block_on(server::serve(listener, watched, node, closed));
@@ -93,16 +102,19 @@ impl Drop for Control {
     }
 }
 
-/// Tells clients why a member has not started yet, until this is dropped.
+/// Tells clients why a member has not started yet, for example because it waits for its group. This goes on until the
+/// future is dropped.
 pub(crate) async fn explain_wait(opened: Option<&Socket>, place: &Place, config: &Config, why: impl Fn() -> String) {
-    let usual = (*place == Place::Usual).then(|| open_usual(&config.group, &config.name)).flatten();
+    let usual = open_usual(place, &config.group, &config.name);
     if let Some(Ok(listener)) = opened.or(usual.as_ref()).map(Socket::listener) {
         server::refuse(listener, why).await;
     }
 }
 
-/// Opens the socket at its usual place. A member is no worse without it.
-fn open_usual(group: &str, name: &Name) -> Option<Socket> {
+/// Opens the socket at its usual place, unless another was chosen. Nobody has asked for this socket, and the member
+/// works without it, so a failure is only logged.
+fn open_usual(place: &Place, group: &str, name: &Name) -> Option<Socket> {
+    let Place::Usual = place else { return None };
     let path = place::usual(group, name.as_str())?;
     let complain = |error: &io::Error| {
         let path = path.display();

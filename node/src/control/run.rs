@@ -1,4 +1,13 @@
-//! The run of a once-key that a client of the control socket has won.
+//! Keeps the run of a once-key for the client of the control socket that has won it.
+//!
+//! A *once-key* names one run of a command, which must happen at most once in the whole group. Suppose that cron starts
+//! `folkmoot run --once backup-1` on hosts a and b. Each asks its member to *claim* the key, and a wins. Its [`Turn`],
+//! the right to do that run, stays here until the client reports an exit code, or *withdraws* because it could not
+//! begin.
+//!
+//! If the connection ends first, the turn is dropped, and what happens depends on what the client may know. If it
+//! cannot have heard of its win, the key is freed for another host. Otherwise the backup may have begun, so the key
+//! stays used, and the run counts as *lost*.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -8,18 +17,19 @@ use folkmoot::{Claim, MessageId, Node, RunName, Turn};
 use crate::command::wire::Claimed;
 use crate::command::{CommandError, OnceRequest, Withdrawal};
 
-/// Room for one run. Clones share it.
+/// The run of one connection, if it has any. Clones share it.
 #[derive(Clone, Default)]
 pub(super) struct RunSlot(Rc<RefCell<Option<Run>>>);
 
 struct Run {
     name: RunName,
     turn: Turn,
-    /// True if the client says when its work has begun.
+    /// True if the client sends `alive` when its work has begun. Otherwise the winning answer counts as the beginning.
     handshake: bool,
 }
 
 impl RunSlot {
+    /// Claims a key, and keeps the turn if the claim wins. Otherwise the answer says who has won.
     pub(super) async fn claim(&self, request: OnceRequest, node: &Node) -> Result<Claimed, CommandError> {
         let OnceRequest { name, wait, handshake } = request;
         match node.jobs().claim_waiting(name.clone(), wait).await? {
@@ -33,13 +43,17 @@ impl RunSlot {
         }
     }
 
+    /// Continues a run that an earlier connection has won, so that it does not count as lost after the member's
+    /// restart.
     pub(super) async fn resume(&self, name: RunName, claim: MessageId, node: &Node) -> Result<(), CommandError> {
         let turn = node.jobs().resume_run(name.clone(), claim).await?.ok_or(CommandError::NotRunning)?;
+        // The work is already under way, so there is no handshake to wait for.
         self.0.replace(Some(Run { name, turn, handshake: false }));
         Ok(())
     }
 
-    /// Notes that the client may have got its answer. A turn of which it never hears is withdrawn.
+    /// Notes that the client may have got its answer. From then on the end of the connection must not free the key, or
+    /// the command could run twice.
     pub(super) fn handle_written(&self) {
         match &mut *self.0.borrow_mut() {
             Some(Run { turn, handshake: true, .. }) => turn.mark_told(),
@@ -48,27 +62,33 @@ impl RunSlot {
         }
     }
 
+    /// Records that the work has begun, which the callers that have lost the claim are waiting to hear.
     pub(super) fn handle_alive(&self) {
         if let Some(run) = &mut *self.0.borrow_mut() {
             run.turn.begin();
         }
     }
 
-    /// Returns true if the group has confirmed the end.
+    /// Ends the run with an exit code. Returns true if the group has confirmed that.
     pub(super) async fn finish(&self, code: u8) -> Result<bool, CommandError> {
-        Ok(self.0.take().ok_or_else(no_run)?.turn.finish(code).await)
+        let run = self.0.take().ok_or_else(no_run)?;
+        Ok(run.turn.finish(code).await)
     }
 
-    /// Returns true if the group has confirmed that a claim is withdrawn.
+    /// Records that a run could not begin, and frees its key. Returns true if the group has confirmed that a claim is
+    /// withdrawn.
     pub(super) async fn withdraw(&self, withdrawal: Withdrawal, node: &Node) -> Result<bool, CommandError> {
         let Withdrawal { name, claim, reason } = withdrawal;
+        // The client means this connection's run, unless it names another key.
         let own = self.0.borrow_mut().take_if(|run| name.as_ref().is_none_or(|name| *name == run.name));
+        // Any other run belongs to an earlier connection, or was never claimed.
         let Some(run) = own else { return Ok(node.jobs().miss_run(name.ok_or_else(no_run)?, claim, reason).await?) };
-        // This comes first, so that the client's reason stands.
+        // Withdrawing the turn records a missed run too. This comes first, so that the client's reason stands.
         let _ = node.jobs().miss_run(run.name, None, reason).await;
         Ok(run.turn.withdraw().await)
     }
 
+    /// Returns true while the connection has a run.
     pub(super) fn is_taken(&self) -> bool {
         self.0.borrow().is_some()
     }

@@ -1,4 +1,14 @@
-//! The listener of a control socket.
+//! Accepts the clients of a member's control socket, through which local programs such as `folkmoot status` ask it.
+//!
+//! All clients are served in one task, and their number is limited. Suppose that a script starts a thousand commands at
+//! once. Most end within moments, so those beyond the limit are left waiting in the operating system's queue instead of
+//! being refused. Only if no place becomes free for a while do they get the error `busy`, so that they do not hang.
+//!
+//! *Holders* are clients that hold or await the leader's lease, a lock or a once-key. They may stay for days, so they
+//! have a limit of their own, and do not count against this one.
+//!
+//! The socket's file can be deleted under a running member, as happens to a user's runtime directory at logout. Nobody
+//! could connect after that, so the server looks for the file regularly, and creates it again.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -9,24 +19,27 @@ use async_channel::Receiver;
 use folkmoot::Node;
 use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
+use tracing::{debug, warn};
 use transport::runtime::{UnixListener, UnixStream, sleep, sleep_until};
 
 use super::client::{Client, Places};
 use crate::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
 
+/// Released `RUST_LOG` filters select by this name, so it does not follow the module's path.
 const LOG_TARGET: &str = "node::cli::control::server";
 
-/// The most clients at once, beside those that hold a guard or a run.
+/// The most clients at once, not counting holders. Each takes a file descriptor, and memory for what it has not read.
 const MAX_CLIENTS: usize = 256;
 
-/// Further clients wait in the system's queue. They are refused once no place has become free for this long.
+/// Clients beyond the limit are refused once no place has become free for this long.
 const MAX_STANDSTILL: Duration = Duration::from_secs(3);
 
-/// The time between two looks for a free place. A client that begins to hold something frees one without ending.
+/// The time between two looks for a free place. Waiting for a client to end would not do, because one that becomes a
+/// holder frees its place too.
 const FULL_NAP: Duration = Duration::from_millis(2);
 
-/// The time between checks that the socket's file still exists.
+/// The time between checks that the socket's file still exists, and so about the longest that it can be missing.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Serves clients until the other end of `closed` is gone. Then it writes their last lines.
@@ -39,12 +52,14 @@ pub(super) async fn serve(
     let places = Places::new();
     let mut clients = FuturesUnordered::new();
     let mut closing = pin!(closed.recv().fuse());
-    let (mut check_at, mut is_lost) = (Instant::now() + CHECK_INTERVAL, false);
-    let mut full_since = None;
+    let mut file = SocketFile { socket, check_at: Instant::now() + CHECK_INTERVAL, is_lost: false };
+    let mut full_since: Option<Instant> = None;
     loop {
-        let is_full = clients.len() >= MAX_CLIENTS + places.holders.count();
-        full_since = is_full.then(|| full_since.unwrap_or_else(Instant::now));
+        let has_room = |clients: usize| clients < MAX_CLIENTS + places.holders.count();
+        full_since = if has_room(clients.len()) { None } else { full_since.or_else(|| Some(Instant::now())) };
         let next = async {
+            // Not accepting leaves the next client in the queue. After a standstill it is accepted, in order to refuse
+            // it.
             if full_since.is_some_and(|since| since.elapsed() < MAX_STANDSTILL) {
                 sleep(FULL_NAP).await;
                 return None;
@@ -53,59 +68,72 @@ pub(super) async fn serve(
         };
         let accepted = select_biased! {
             _ = closing => break,
-            () = sleep_until(check_at).fuse() => None,
+            () = sleep_until(file.check_at).fuse() => None,
             () = clients.select_next_some() => continue,
             accepted = next.fuse() => accepted,
         };
         match accepted {
-            Some((stream, _)) if clients.len() < MAX_CLIENTS + places.holders.count() => {
+            Some((stream, _)) if has_room(clients.len()) => {
                 clients.push(attend(stream, &node, &places, &closed));
                 full_since = None;
             }
             Some((mut stream, _)) => {
                 let full = format!("{MAX_CLIENTS} programs ask this member already: end some of them");
-                // A new connection has room for one line.
-                let line = error(&Wishes::default(), "busy", &full) + "\n";
-                let _ = stream.write_all(line.as_bytes()).now_or_never();
+                turn_away(&mut stream, "busy", &full);
             }
-            None if Instant::now() < check_at => {}
+            // The nap is over, so the loop looks for a free place again.
+            None if Instant::now() < file.check_at => {}
             None => {
-                listener = restore(&socket, &mut is_lost).unwrap_or(listener);
-                check_at = Instant::now() + CHECK_INTERVAL;
+                listener = file.restore().unwrap_or(listener);
+                file.check_at = Instant::now() + CHECK_INTERVAL;
             }
         }
     }
+    // Each client sees `closed` too, and ends after its last lines.
     while clients.next().await.is_some() {}
 }
 
-/// Answers every client with the error `waiting`, and hangs up.
+/// Answers every client with the error `waiting`, and hangs up. This stands in for [`serve`] until the member has
+/// started.
 pub(super) async fn refuse(listener: UnixListener, why: impl Fn() -> String) {
     loop {
         let (mut stream, _) = transport::next_connection("a command", || listener.accept()).await;
-        let line = error(&Wishes::default(), "waiting", &why()) + "\n";
-        let _ = stream.write_all(line.as_bytes()).now_or_never();
+        turn_away(&mut stream, "waiting", &why());
     }
 }
 
-/// Restores a deleted socket, and warns once if that fails.
-fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListener> {
-    let restored = socket.upgrade()?.lock().ok()?.restore();
-    match &restored {
-        Ok(Some(_)) => tracing::warn!(target: LOG_TARGET, "the control socket was deleted and has been created again"),
-        Err(error) if !*is_lost => {
-            tracing::warn!(
-                target: LOG_TARGET,
-                %error,
-                "the control socket is gone: choose a lasting path with --control"
-            )
-        }
-        _ => {}
-    }
-    *is_lost = restored.is_err();
-    restored.ok()?
+/// Writes an error to a client that will not be served. A new connection has room for one line, so this need not wait.
+fn turn_away(stream: &mut UnixStream, code: &str, message: &str) {
+    let line = error(&Wishes::default(), code, &message) + "\n";
+    let _ = stream.write_all(line.as_bytes()).now_or_never();
 }
 
+/// Serves one client until it is gone.
 async fn attend(stream: UnixStream, node: &Node, places: &Places, closed: &Receiver<Infallible>) {
     let outcome = Client::new(&stream, node, places).run(closed).await;
-    tracing::debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
+    debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
+}
+
+/// The socket's file, which the server keeps in existence.
+struct SocketFile {
+    socket: Weak<Mutex<Socket>>,
+    check_at: Instant,
+    /// True if the last attempt to restore the file has failed, so that the warning is not repeated at every check.
+    is_lost: bool,
+}
+
+impl SocketFile {
+    /// Creates the file again if it was deleted, and then returns the listener that replaces the old one.
+    fn restore(&mut self) -> Option<UnixListener> {
+        let restored = self.socket.upgrade()?.lock().ok()?.restore();
+        match &restored {
+            Ok(Some(_)) => warn!(target: LOG_TARGET, "the control socket was deleted and has been created again"),
+            Err(error) if !self.is_lost => {
+                warn!(target: LOG_TARGET, %error, "the control socket is gone: choose a lasting path with --control");
+            }
+            _ => {}
+        }
+        self.is_lost = restored.is_err();
+        restored.ok()?
+    }
 }

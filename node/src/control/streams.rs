@@ -1,4 +1,13 @@
-//! The commands whose bytes travel on the connection, so that the member needs no access to the client's files.
+//! Carries out the commands of the control socket that move a file: `upload`, `download` and `backup`.
+//!
+//! The bytes travel on the connection, so that the member needs no access to the client's files. Suppose that Ana
+//! shares `a.log` through a member that runs as a sandboxed service. Her client sends `upload` with the size, gets the
+//! line `continue`, writes exactly that many bytes, and gets the answer. In the other direction, the bytes follow
+//! `chunk` lines.
+//!
+//! [`begin`] returns two halves. The future does the work and yields the answer, while the connection's loop uses the
+//! [`Transfer`] to move the bytes. The channels between them hold one item each, so the faster side waits for the
+//! slower, and a large file never piles up in memory.
 
 use std::io::{self, Read};
 use std::time::Duration;
@@ -14,54 +23,59 @@ use crate::command::json::{Object, Wishes, answer, failure, outcome};
 use crate::command::wire::{BackedUp, Chunk, Kind, Progress, Transferred};
 use crate::command::{CommandError, Reply, Streamed, backup, resolve_file};
 
-/// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
+/// The longest silence within an upload. The member writes only a few files at a time, so a stalled upload would keep
+/// others waiting.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Something for the client that comes before the answer.
 pub(super) enum Piece {
     /// The request for the bytes of an upload.
     Continue,
+    /// How far a backup has got with copying the history.
     Progress(Progress),
-    /// The next bytes of so many in all.
+    /// The next bytes of a file, and the size of the whole file.
     Chunk(Bytes, u64),
 }
 
 /// The connection's end of a command under way.
 pub(super) struct Transfer {
+    /// How the client wants its answer. Every line of the transfer repeats the command's `ref` from here.
     wishes: Wishes,
     pub(super) pieces: Receiver<Piece>,
     pub(super) intake: Intake,
 }
 
-/// The bytes of an upload that the client has yet to write.
+/// Passes the bytes of an upload from the connection to its [`Source`].
 pub(super) struct Intake {
+    /// The number of bytes that the client has yet to write. It is zero for any other command than an upload.
     left: u64,
     chunks: Sender<Bytes>,
 }
 
-/// The same bytes, for a thread that may block.
+/// The bytes of an upload as a reader, for the thread that stores the file and may block.
 struct Source {
+    /// The number of bytes that have yet to come from the [`Intake`].
     left: u64,
     chunks: Receiver<Bytes>,
+    /// The unread part of the last chunk.
     rest: Bytes,
 }
 
 /// Begins a command. Dropping the future, which yields the answer, cancels it.
 pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer, impl Future<Output = String>) {
-    let ((sender, pieces), (chunks, received)) = (async_channel::bounded(1), async_channel::bounded(1));
+    let (sender, pieces) = async_channel::bounded(1);
+    let (chunks, received) = async_channel::bounded(1);
     let left = if let Streamed::Upload { size, .. } = command { size } else { 0 };
     let transfer = Transfer { wishes: wishes.clone(), pieces, intake: Intake { left, chunks } };
     if let Streamed::Upload { .. } = command {
+        // The channel is still empty, so this cannot fail.
         let _ = sender.try_send(Piece::Continue);
     }
     let answered = async move {
         let line = match command {
             Streamed::Upload { name, size, room } => {
-                let sent = node
-                    .speaker()
-                    .in_room(room.as_deref())
-                    .send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() })
-                    .await;
+                let source = Source { left, chunks: received, rest: Bytes::new() };
+                let sent = node.speaker().in_room(room.as_deref()).send_file(&name, size, source).await;
                 let stored = |SentFile { file, message, copies, .. }| Reply::Stored { file, message, copies };
                 return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
             }
@@ -75,6 +89,7 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
     (transfer, answered)
 }
 
+/// Sends a shared file from `offset` on. `given` is the client's way of naming the file, such as a short id.
 async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
     let file = resolve_file(node, given).await?;
     let mut download = node.archive().fetch_range(file, move |size| offset.min(size)..size).await?;
@@ -85,35 +100,38 @@ async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>)
     Ok(Transferred { size })
 }
 
+/// Makes a backup of the data directory in a temporary file, and sends that. The answer says how far it can be trusted.
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
+    // A member that is cut off cannot know what it lacks. So the backup counts as current only if it reaches an index
+    // that a quorum has vouched for after the request came in.
     let vouched = node.doctor().catch_up().await?;
+    // Missing copies of shared files do not mean that the history is behind.
     let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
+    // The backup is read from the disk, so what the member has in memory must get there first.
     node.archive().flush().await?;
     let wanted = node.status().await?.confirmed;
+    // A report is dropped if the client has not taken the last one.
     let report = |progress| _ = pieces.try_send(Piece::Progress(progress));
     let mut made = backup::make(node, directory, wanted, vouched, report).await?;
-    let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
+
+    let send = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
         let size = made.file.metadata()?.len();
         loop {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-            if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
-                let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, current, .. } = made.contents;
-                let behind = is_unready || confirmed < wanted;
-                return Ok(BackedUp {
-                    behind,
-                    current,
-                    lacks_facts,
-                    omitted: Some(omitted),
-                    confirmed,
-                    transferred: Transferred { size },
-                });
+            let length = made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
+            if length == 0 {
+                break;
             }
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }
+        let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, current, .. } = made.contents;
+        let behind = is_unready || confirmed < wanted;
+        let transferred = Transferred { size };
+        Ok(BackedUp { behind, current, lacks_facts, omitted: Some(omitted), confirmed, transferred })
     };
-    let made = runtime::spawn_blocking(work).await.map_err(FileError::Thread)?;
-    made.map_err(|failed| CommandError::Backup(failed.to_string()))
+    let sent = runtime::spawn_blocking(send).await.map_err(FileError::Thread)?;
+    sent.map_err(|failed| CommandError::Backup(failed.to_string()))
 }
 
 impl Transfer {
@@ -145,6 +163,8 @@ impl Intake {
             if length == 0 {
                 return Ok(false);
             }
+            // This fails once the upload is refused. The bytes are consumed only afterwards, so that a cancellation
+            // while the channel is full loses none.
             let _ = self.chunks.send(Bytes::copy_from_slice(&available[..length])).await;
             input.consume_unpin(length);
             self.left -= length as u64;
@@ -158,6 +178,7 @@ impl Read for Source {
         if self.rest.is_empty() && self.left > 0 {
             let chunk = runtime::block_on(runtime::timeout(UPLOAD_TIMEOUT, self.chunks.recv()));
             let stalled = || io::Error::other(format!("its sender has paused for {UPLOAD_TIMEOUT:?}"));
+            // If the client has gone, that must be an error and not the end of the file, which is incomplete.
             self.rest = chunk.ok_or_else(stalled)?.map_err(|_| io::ErrorKind::UnexpectedEof)?;
             self.left -= self.rest.len() as u64;
         }
