@@ -1,11 +1,15 @@
-//! The time of this machine, which goes on while the machine sleeps.
+//! A clock that keeps running while the machine is suspended.
+//!
+//! On Linux and macOS, [`Instant`] stands still during a suspension. If Ana makes an invitation that is good for an
+//! hour and closes her laptop for the night, it would still be good in the morning. Deadlines that must pass in real
+//! time therefore use this clock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::platform;
 
-/// The time for which this machine slept so far, in microseconds.
+/// The longest time of suspension that has been measured so far, in microseconds.
 static SLEPT: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the current time, which includes the time for which the machine slept. [`Instant::now`] leaves that out on
@@ -14,11 +18,13 @@ pub fn now() -> Instant {
     Instant::now() + slept()
 }
 
-/// Returns the time for which the machine slept since its start. It never gets less.
+/// Returns the time for which the machine slept since its start. The result never decreases.
 pub fn slept() -> Duration {
-    // Two clocks are read one after the other, so their difference varies.
-    let read = u64::try_from(platform::slept().as_micros()).unwrap_or(u64::MAX);
-    Duration::from_micros(SLEPT.fetch_max(read, Ordering::Relaxed).max(read))
+    // This is the difference of two clocks that are read one after the other, so it varies a little. Without the
+    // maximum, `now` could go backwards.
+    let measured = u64::try_from(platform::slept().as_micros()).unwrap_or(u64::MAX);
+    let longest_before = SLEPT.fetch_max(measured, Ordering::Relaxed);
+    Duration::from_micros(longest_before.max(measured))
 }
 
 /// Returns the time since the machine's start, including its sleep. Other processes can read the same clock, so a

@@ -1,13 +1,23 @@
-//! One rhythm of pings for the whole mesh.
+//! Decides how often links are pinged, and how long a link may be silent. `supervisor` runs the timer that acts on
+//! both.
 //!
-//! Each member proves its links each heartbeat. If every pair had its own rhythm, a member with n links would wake 2n
-//! times a heartbeat. One half is for answers to its own pings, the other for the pings of others. Therefore a ping is
-//! a *beat* if the receiver's own last ping is half a heartbeat old. On a beat the receiver sends all its pings at
-//! once, so the members' rhythms fall into one. The urgent messages of the layers above are beats too, so pings travel
-//! together with the leader's heartbeats. An idle member then wakes once a heartbeat.
+//! By default each link is pinged every 250 ms (the *heartbeat*), and may go for a second (the *timeout*) without an
+//! answer. [`Heartbeat::patience`] lengthens that timeout in a large mesh and on a busy machine. `overlay::Liveness`
+//! lengthens it further for a single link that is slow.
 //!
-//! A mesh of n members has n(n - 1) pings. In a large mesh each link therefore has fewer of them, and may be silent for
-//! longer. Members of different opinions about the size still get along, because each ping has its answer.
+//! # One rhythm
+//!
+//! If every link had its own timer, a member with n links would wake 2n times a heartbeat: for the answers to its own
+//! pings, and for the pings of others. Wake-ups are what an idle member costs (decision 29 in `docs/decisions`). So it
+//! sends all its pings at once, on a *beat*. When host a's ping arrives at host b, and b's own ping is due within half
+//! a heartbeat anyway, that is a beat for b. In this way the members fall into step. An urgent multicast is a beat too,
+//! so the pings travel with a leader's heartbeats, and an idle member wakes once a heartbeat.
+//!
+//! # Large meshes
+//!
+//! A mesh of n members has n(n - 1) pings in each round. With more than [`FANOUT`] links a member therefore pings each
+//! one more rarely, and lets it be silent for longer in proportion. Two members may disagree about the size of the
+//! mesh. They still get along, because the one that pings more often gets an answer to each ping.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -16,26 +26,32 @@ use overlay::FANOUT;
 
 use crate::signal::Signal;
 
-/// The time for which a member of a large mesh settles after its start. Members that start together on one machine are
-/// too busy with handshakes to answer pings. A peer that gave them up would only cause more handshakes.
+/// The time after its start during which a member of a large mesh *settles*, and tolerates as long a silence. Members
+/// that start together on one machine are too busy with handshakes to answer pings. Giving them up would only cause
+/// more handshakes.
 const SETTLING: Duration = Duration::from_secs(30);
 
-/// The most links for which a settling member slows its pings before it has them.
+/// The most links that a settling member anticipates when it slows its pings.
 const MAX_EXPECTED_LINKS: usize = 200;
 
-/// The number of times that a ping or its echo waits for the turn of a task, with as much again to spare.
+/// How many times this machine's lag is added to the timeout. It is the number of times that a ping or its echo waits
+/// for the turn of a task, with as much again to spare.
 const TURNS: u32 = 8;
 
-/// The rhythm. The reader of a link strikes a beat, and the pulse hears it.
+/// The timing of pings, which all links of a mesh share.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
+    /// The configured heartbeat.
     interval: Duration,
+    /// The end of the [`SETTLING`] time.
     settled_at: Instant,
+    /// The number of links to which the intervals are scaled. While the member settles, it includes expected ones.
     links: AtomicU32,
-    /// True if the mesh has more peers than a member pings each heartbeat.
+    /// True if this member has more than [`FANOUT`] links, or knows of more peers than that.
     is_large: AtomicBool,
-    /// The time that a task waits for its turn, in microseconds.
+    /// The time that a task last had to wait for its turn, in microseconds.
     lag: AtomicU64,
+    /// The signal of a beat, for which the supervisor waits.
     struck: Signal,
 }
 
@@ -54,8 +70,9 @@ impl Heartbeat {
     /// Notes the number of links, and that of other peers in the mesh. A newcomer soon knows more peers than it has
     /// links.
     pub(crate) fn set_size(&self, links: usize, peers: usize) {
-        // While silence is forgiven anyway, it pings at the pace of the finished mesh. That ends in time for a member
-        // which keeps few links to prove them at its own pace.
+        // While silence is tolerated anyway, a newcomer pings at the pace of the finished mesh. It stops that for the
+        // last third of the settling time, so that a member which keeps few links can prove them at its own pace before
+        // the short timeout applies.
         let is_early = peers > FANOUT && Instant::now() + SETTLING / 3 < self.settled_at;
         let expected = if is_early { links.max(peers.min(MAX_EXPECTED_LINKS)) } else { links };
         self.links.store(u32::try_from(expected).unwrap_or(u32::MAX), Ordering::Relaxed);
@@ -67,43 +84,50 @@ impl Heartbeat {
         self.lag.store(u64::try_from(lag.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// Returns the silence that ends a link. On an idle machine with a few links it is the `timeout`.
+    /// Returns how long a link may go without a proof of life. On an idle machine with a few links this is `timeout`.
     pub(crate) fn patience(&self, timeout: Duration) -> Duration {
-        let settles = self.is_large.load(Ordering::Relaxed) && Instant::now() < self.settled_at;
-        let least = if settles { SETTLING } else { Duration::ZERO };
-        self.stretch(timeout).max(least) + Duration::from_micros(self.lag.load(Ordering::Relaxed)) * TURNS
+        let is_settling = self.is_large.load(Ordering::Relaxed) && Instant::now() < self.settled_at;
+        let least = if is_settling { SETTLING } else { Duration::ZERO };
+        let for_size = self.stretch(timeout).max(least);
+        let lag = Duration::from_micros(self.lag.load(Ordering::Relaxed));
+        for_size + lag * TURNS
     }
 
-    /// Returns a time that is right for a few links, stretched for as many as there are.
+    /// Scales a time that suits up to [`FANOUT`] links in proportion to their actual number.
     pub(crate) fn stretch(&self, time: Duration) -> Duration {
         overlay::stretch(time, self.links.load(Ordering::Relaxed) as usize)
     }
 
-    /// Returns the time between two pings of a link. They travel with a leader's heartbeats, so a long one is rounded up
-    /// to a whole number of those. Rounding a short one would take too much of the link's patience.
+    /// Returns the time between two pings on one link.
     pub(crate) fn ping_interval(&self) -> Duration {
-        match self.links.load(Ordering::Relaxed).div_ceil(FANOUT as u32) {
-            ..=2 => self.stretch(self.interval),
-            heartbeats => self.interval.saturating_mul(heartbeats),
+        let heartbeats = self.links.load(Ordering::Relaxed).div_ceil(FANOUT as u32);
+        if heartbeats <= 2 {
+            // Rounding up so short an interval would use too much of the time for which the link may be silent.
+            self.stretch(self.interval)
+        } else {
+            // A whole number of heartbeats lets the pings travel with those of a leader.
+            self.interval.saturating_mul(heartbeats)
         }
     }
 
-    /// Returns the least age of the last ping on a link at which a beat causes another one.
+    /// Returns how old a link's last ping must be for a beat to send another. This is half a heartbeat less than the
+    /// interval, so that a member can ping early to fall into step with the others.
     pub(crate) fn beat_age(&self) -> Duration {
         self.ping_interval() - self.answer_age()
     }
 
-    /// Returns the least age of the last ping on a link at which a ping from the other end gets an answer.
+    /// Returns how old a link's last ping must be for a ping from the other end to get an answer.
     pub(crate) fn answer_age(&self) -> Duration {
         self.interval / 2
     }
 
-    pub(crate) fn tick(&self) {
+    /// Signals a beat: the supervisor wakes, and sends the pings that are due or nearly due.
+    pub(crate) fn signal_beat(&self) {
         self.struck.give();
     }
 
     /// Waits for the next beat. Only one task may wait at a time.
-    pub(crate) async fn heard(&self) {
+    pub(crate) async fn next_beat(&self) {
         self.struck.given().await;
     }
 }

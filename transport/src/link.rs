@@ -398,7 +398,7 @@ impl Link {
         let mut liveness = lock(&self.liveness);
         liveness.handle_ping(ping, now);
         if liveness.is_ping_older(self.beat.beat_age(), now) {
-            self.beat.tick();
+            self.beat.signal_beat();
         }
     }
 

@@ -124,7 +124,8 @@ impl Mesh {
         self.shared.decide(|peering, _| peering.undialable())
     }
 
-    /// Dials a member of an earlier run, and accepts no stranger at its address. Until it is linked, failures are reported
+    /// Dials a member of an earlier run, and accepts no stranger at its address. Until it is linked, failures are
+    /// reported
     /// as those of a seed.
     pub fn remember(&self, peer: PeerId, address: Address) {
         self.shared.peering(|peering, now| peering.remember(peer, address, now));
@@ -199,7 +200,8 @@ impl Mesh {
         matches!(select(changed, self.shared.gone()).await, Either::Left(_))
     }
 
-    /// Makes the bearer of a ticket wait for the secret until [`save_tickets`](Self::save_tickets) has recorded its use.
+    /// Makes the bearer of a ticket wait for the secret until [`save_tickets`](Self::save_tickets) has recorded its
+    /// use.
     pub fn require_saved_tickets(&self) {
         lock(&self.shared.bearers).get_or_insert_with(Vec::new);
     }
@@ -236,7 +238,8 @@ impl Mesh {
         self.shared.end_unwelcome_links();
     }
 
-    /// Replaces the peers whose history cannot be mixed with this one's. They are refused like peers that are not allowed.
+    /// Replaces the peers whose history cannot be mixed with this one's. They are refused like peers that are not
+    /// allowed.
     pub fn set_foreign(&self, foreign: BTreeSet<PeerId>) {
         self.shared.peering(|peering, now| peering.set_foreign(foreign, now));
         self.shared.end_unwelcome_links();
@@ -272,7 +275,8 @@ impl Mesh {
     /// queue is full, misses it.
     pub fn multicast_urgent(&self, to: &[PeerId], message: &[u8]) {
         let now = Instant::now();
-        self.shared.beat.tick();
+        // This may be a leader's heartbeat. Pings that are nearly due then share its wake-up and its write.
+        self.shared.beat.signal_beat();
         for way in to.iter().filter_map(|peer| self.shared.way(*peer)) {
             // The message is lost to that peer, as documented. If the queue stays stuck, the link goes down.
             let _ = self.shared.dispatch(&way, Class::Urgent, message, now);
