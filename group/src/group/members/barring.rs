@@ -1,4 +1,12 @@
-//! The removed peers, as far as this peer knows the group's decisions.
+//! Tells the mesh, the layer that keeps connections, which peers it must refuse because the group has removed them.
+//!
+//! A removed peer is *barred*. A *register* holds the latest *decision* about each such peer: to bar it, or to let it
+//! back in. A member may see several registers that differ. Suppose that host a was off while Ana's laptop was removed,
+//! and then becomes the leader. Host b knows of the removal, but the register in a's roster lacks it.
+//!
+//! The leader's register is the one *in force*, so b does not bar the laptop until it has reminded a. If each member
+//! enforced its own list, they would disagree about who is reachable, and elections depend on that. See
+//! `docs/decisions/018-removals-that-members-missed.md`.
 
 use overlay::PeerId;
 
@@ -6,43 +14,46 @@ use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::register::Register;
 
-/// All known decisions, and the barred peers that the mesh knows.
-///
-/// The decisions come from the last run, from rosters and from other members. The leader's roster may lack some.
+/// The registers that this peer has beside the leader's, and what it has told the mesh.
 #[derive(Clone, Debug)]
 pub(super) struct Barring {
     me: PeerId,
+    /// All decisions that this peer has learnt, from its disk, from rosters and from other members.
     pub(super) known: Register,
-    /// The register of the group that this newcomer has heard of.
+    /// The register of the group that this peer heard of while it was joining.
     pub(super) heard: Option<Register>,
-    told: Vec<PeerId>,
+    /// The peers that the mesh was last told to refuse.
+    reported: Vec<PeerId>,
 }
 
 impl Barring {
-    /// Begins with the register of the last run. If the group barred this peer itself, the others will say so.
+    /// Begins with the register that was stored during the last run.
     pub(super) fn new(me: PeerId, mut known: Register) -> Self {
+        // This peer may have been let back in while it was off. If it is still barred, the others will say so.
         if known.is_barred(me) {
             known.forget(me);
         }
-        Self { me, known, heard: None, told: Vec::new() }
+        Self { me, known, heard: None, reported: Vec::new() }
     }
 
-    /// Returns the register that is in force: that of the leader. Before the admission it is that of the group to join,
-    /// and without any group that of this peer.
+    /// Returns the register that is in force. That is the leader's, which a member passes in. A newcomer goes by that
+    /// of the group that it is joining, or by its own until it has heard of one.
     pub(super) fn in_force<'a>(&'a self, leaders: Option<&'a Register>) -> &'a Register {
         leaders.or(self.heard.as_ref()).unwrap_or(&self.known)
     }
 
-    /// Reports the barred peers to the mesh, if they have changed. A peer does not bar itself, nor anybody of whom it
-    /// knows that the leader will let them back in.
+    /// Tells the mesh which peers to refuse, if that has changed. `leaders` is the leader's register, if there is one.
     pub(super) fn report(&mut self, leaders: Option<&Register>, outbox: &mut Outbox) {
-        let register = self.in_force(leaders);
-        let is_up_to_date = register.has_decisions_of(&self.known);
+        let in_force = self.in_force(leaders);
+        // A leader that has missed a readmission will soon be reminded of it. Nobody should be cut off meanwhile, so a
+        // ban counts only if the known register has it too. Usually the two are equal, which saves the search.
+        let is_up_to_date = in_force.has_decisions_of(&self.known);
         let stays_out = |peer: &PeerId| *peer != self.me && (is_up_to_date || self.known.is_barred(*peer));
-        let barred = || register.barred().map(|barred| barred.id).filter(stays_out);
-        if !barred().eq(self.told.iter().copied()) {
+        let barred = || in_force.barred().map(|barred| barred.id).filter(stays_out);
+        // This runs whenever the queue of outputs is empty, so the list is compared before it is allocated.
+        if !barred().eq(self.reported.iter().copied()) {
             let barred: Vec<_> = barred().collect();
-            self.told.clone_from(&barred);
+            self.reported.clone_from(&barred);
             outbox.push(Output::Bar(barred));
         }
     }

@@ -1,4 +1,7 @@
-//! The election that names the leader, and the reason why it names this one.
+//! Sets up this peer's part in the leader election, and explains its outcome to people.
+//!
+//! The election prefers the member of the highest *rank*: the highest `--priority`, and among equals the one that
+//! joined first. When Ben's member takes over, people read why, for example "it was the oldest of 3 members".
 
 use std::time::Instant;
 
@@ -8,20 +11,24 @@ use overlay::PeerId;
 use crate::event::{Member, Via};
 use crate::group::settings::Settings;
 
-/// Returns the election of a peer, which may have taken part before.
+/// Creates this peer's state in the election.
 pub(super) fn election(settings: &Settings, now: Instant) -> Bully<PeerId> {
     let Settings { me, heartbeat, timeout, disk, .. } = settings;
     let config = Config { heartbeat: *heartbeat, timeout: *timeout, ..Config::default() };
     let mut election = Bully::new(me.id, config, now);
+    // Epochs number the leaders' terms. A restarted peer that forgot them could claim one of its old ones again.
     if let Some(epoch) = disk.as_ref().and_then(|disk| disk.epoch) {
         election.handle_restored(epoch);
     }
     election
 }
 
-/// Returns the reason why this member was elected and not another, as a clause that stays true while members come and
-/// go. `members` begins with the oldest.
+/// Returns a clause that says why `leader` was elected and not another of the `members`, which begin with the oldest.
+///
+/// The clause is written once and shown for the whole term. It is in the past tense, so that it stays true while
+/// members come and go.
 pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
+    // The list includes the users of gateways, who cannot be elected.
     members.retain(|member| member.via == Via::Peer);
     let Some(chosen) = members.iter().find(|member| member.id == leader) else {
         return "it claimed the lead".into();
@@ -31,6 +38,7 @@ pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
     }
     let equals: Vec<_> = members.iter().filter(|member| member.priority == chosen.priority).collect();
     if equals[0].id != leader || members.iter().any(|member| member.priority > chosen.priority) {
+        // A member can lead without the highest rank, for example after a handover. Its rank is then not the reason.
         "no member of higher rank took the lead".into()
     } else if equals.len() == 1 {
         format!("its priority, {}, was the highest of {} members", chosen.priority, members.len())

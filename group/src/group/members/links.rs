@@ -1,4 +1,8 @@
-//! The links that a member needs: one to every other member.
+//! Tells the mesh, the layer that keeps connections, which peers to link to.
+//!
+//! Every member needs a link to every other. When the *roster*, the leader's list of the group, gains host c, hosts a
+//! and b each ask for a link to it. The roster changes often, and the mesh keeps a link up by itself, so this module
+//! remembers its requests, and repeats one only if the member's address has changed.
 
 use std::collections::BTreeMap;
 
@@ -8,28 +12,42 @@ use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::roster::Roster;
 
-/// The members to which this peer asked the mesh to keep a link, with their addresses.
+/// The links that this peer has asked the mesh for, each with the address that it gave.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Links(BTreeMap<PeerId, Address>);
 
+/// The members of a roster to which this peer wants links.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Wanted {
+    AllExcept(PeerId),
+    Leader,
+}
+
 impl Links {
-    /// Asks for a link to every member of the roster.
+    /// Asks for a link to every other member of the roster.
     pub(super) fn keep(&mut self, roster: &Roster, me: PeerId, outbox: &mut Outbox) {
-        self.dial(roster, |peer| peer != me, false, outbox);
+        self.request(Wanted::AllExcept(me), roster, outbox);
     }
 
-    /// Asks for a link to the leader alone, and at once: the wish of a newcomer.
+    /// Asks for a link to the leader alone, which is all that a newcomer needs to ask for admission.
     pub(super) fn reach_leader(&mut self, roster: &Roster, outbox: &mut Outbox) {
-        self.dial(roster, |peer| peer == roster.leader(), true, outbox);
+        self.request(Wanted::Leader, roster, outbox);
     }
 
-    fn dial(&mut self, roster: &Roster, is_wanted: impl Fn(PeerId) -> bool, eager: bool, outbox: &mut Outbox) {
-        for (peer, home) in roster.members().filter(|(peer, _)| is_wanted(*peer)) {
-            if self.0.get(&peer) != Some(&home.address) {
+    fn request(&mut self, wanted: Wanted, roster: &Roster, outbox: &mut Outbox) {
+        for (peer, home) in roster.members() {
+            let is_wanted = match wanted {
+                Wanted::AllExcept(me) => peer != me,
+                Wanted::Leader => peer == roster.leader(),
+            };
+            if is_wanted && self.0.get(&peer) != Some(&home.address) {
                 self.0.insert(peer, home.address.clone());
-                outbox.push(Output::Dial { peer, address: home.address.clone(), eager });
+                // Two members both ask for their link, so the mesh may leave the dialling to the other. A newcomer is
+                // in no roster yet, so it must dial at once.
+                outbox.push(Output::Dial { peer, address: home.address.clone(), eager: wanted == Wanted::Leader });
             }
         }
+        // A member that has left the roster is forgotten, so that its link is requested again if it comes back.
         self.0.retain(|peer, _| roster.contains(*peer));
     }
 }
