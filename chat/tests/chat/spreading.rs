@@ -43,8 +43,11 @@ fn members_agree_once_they_are_in_contact_and_no_revocation_is_undone() {
         let revoked: BTreeSet<_> = world.members.iter().flat_map(|member| &member.revoked).collect();
         let guests = |member: &Member| {
             let guests = member.chat.guests();
-            let seat = |token: &Token| guests.get(token.person()).map(|guest| guest.home);
-            (guests.link(), world.tokens.iter().map(|token| (member.admits(*token), seat(token))).collect::<Vec<_>>())
+            let home_of = |token: &Token| guests.get(token.person()).map(|guest| guest.home);
+            (
+                guests.link(),
+                world.tokens.iter().map(|token| (member.admits(*token), home_of(token))).collect::<Vec<_>>(),
+            )
         };
         for member in &world.members {
             assert_eq!(guests(member), guests(&world.members[0]));
