@@ -1,8 +1,18 @@
-//! The bridge between the links and the overlay.
+//! Runs each link from its start to its end, and connects the links with the overlay.
 //!
-//! The overlay handles one input at a time, together with the messages and events that follow from it. So everybody
-//! hears of all changes in the order of the decisions, whichever link they came from. Frames over direct links bypass
-//! the overlay, for they need no route.
+//! A *link* is the encrypted connection to one neighbour. The [`Overlay`] is a state machine without I/O. From every
+//! peer's *link state*, the list of its neighbours, it works out who is reachable and by which route.
+//!
+//! - **Sending.** If host a has a link to b, a message goes straight to that link. Otherwise the overlay names a
+//!   neighbour c that relays it, and a *seals* (encrypts) it so that only b can read it.
+//! - **Receiving.** [`Shared::run_link`] passes messages to the application, relayed ones onwards, and link states to
+//!   the overlay.
+//! - **Coming and going.** A link is *announced* while the overlay counts it as up. One that is silent for too long is
+//!   *suspected*: it is taken out of the overlay and its peer is dialled again, but the connection stays open. If it
+//!   recovers first, both ends start over on it with a *greeting*, the link state that opens every link.
+//!
+//! The overlay handles one input at a time, and the messages and events that follow go out before its lock is released.
+//! So everybody hears of all changes in the order of the decisions, whichever link they came from.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -24,11 +34,15 @@ use crate::frame::PIECE_BYTES;
 use crate::link::{Link, MAX_URGENT_BYTES};
 use crate::lock::lock;
 use crate::reader::{Reader, Received};
-use crate::shared::Shared;
+use crate::shared::{Origin, Shared};
 use crate::{relay, runtime};
 
-/// The link over which to send to a peer, and the relay header if the link leads to another peer.
-pub(crate) type NextHop = (Arc<Link>, Option<Relay>);
+/// The first step of the way to a peer.
+pub(crate) struct NextHop {
+    pub(crate) link: Arc<Link>,
+    /// The header for the relays, if the link leads to another peer than the receiver.
+    pub(crate) relay: Option<Relay>,
+}
 
 impl Shared {
     /// Gives access to the overlay, for look-ups and for changes that cause no messages or events.
@@ -39,23 +53,18 @@ impl Shared {
     /// Returns the way to a peer: over its link if there is one, and otherwise by the route of the overlay.
     pub(crate) fn way(&self, to: PeerId) -> Option<NextHop> {
         if let Some(link) = self.link(to) {
-            return Some((link, None));
+            return Some(NextHop { link, relay: None });
         }
         match self.overlay(|overlay| overlay.route(to))? {
             // The link has just ended, or is just coming up.
             Route::Direct => None,
-            Route::Through(neighbour, relay) => Some((self.link(neighbour)?, Some(relay))),
+            Route::Through(neighbour, relay) => Some(NextHop { link: self.link(neighbour)?, relay: Some(relay) }),
         }
     }
 
     /// Sends a message over a link. If the link leads to another peer, the message is sealed, behind a relay header.
-    pub(crate) fn dispatch(
-        &self,
-        (link, relay): &NextHop,
-        class: Class,
-        message: &[u8],
-        now: Instant,
-    ) -> Result<(), SendError> {
+    pub(crate) fn dispatch(&self, hop: &NextHop, class: Class, message: &[u8], now: Instant) -> Result<(), SendError> {
+        let NextHop { link, relay } = hop;
         match (relay, class) {
             (None, Class::Urgent) => link.send_urgent(message),
             (None, Class::Bulk) => link.send_bulk(message, now),
@@ -68,7 +77,8 @@ impl Shared {
         }
     }
 
-    /// Returns a function that seals messages for a peer to which others relay them.
+    /// Returns a function that encrypts messages for a peer to which others relay them, or `None` without that peer's
+    /// certificate, which has the key.
     pub(crate) fn seal_for(&self, to: PeerId, class: Class) -> Option<impl Fn(&[u8]) -> Vec<u8>> {
         let certificate = lock(&self.certificates).get(to)?.clone();
         Some(move |message: &[u8]| lock(&self.relay_keys).seal(&certificate, relay::kind(class) as u8, message))
@@ -79,7 +89,13 @@ impl Shared {
     fn open(&self, from: PeerId, class: Class, sealed: Bytes) -> Option<Bytes> {
         let certificate = lock(&self.certificates).get(from)?.clone();
         let opened = lock(&self.relay_keys).open(&certificate, relay::kind(class) as u8, sealed.into());
-        opened.inspect_err(|error| debug!(peer = %from, %error, "dropped")).ok().map(Bytes::from)
+        match opened {
+            Ok(message) => Some(message.into()),
+            Err(error) => {
+                debug!(peer = %from, %error, "dropped");
+                None
+            }
+        }
     }
 
     /// Passes an input to the overlay, and sends the messages and emits the events that follow.
@@ -99,6 +115,7 @@ impl Shared {
         });
     }
 
+    /// Sends a message of the overlay to these neighbours, with the certificates that prove its link states.
     fn send_links(&self, to: &[PeerId], message: Message) {
         trace!(?to, ?message, "link states");
         let control = Control::Links(lock(&self.certificates).attach(message));
@@ -116,21 +133,13 @@ impl Shared {
         }
     }
 
-    /// Runs a link until it ends. If it `renews` another one, the peer stays in reach.
-    pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, renews: bool) {
-        let (peer, mut outlet) = (link.peer.id, self.outlet());
-        info!(%peer, name = link.peer.name, "linked");
-        if lock(&self.members).as_ref().is_none_or(|members| members.contains(&peer)) {
-            link.record_acceptance();
-        }
-        if renews && self.overlay(|overlay| overlay.is_reachable(peer)) {
-            // Messages on the link before may be lost.
-            [false, true].into_iter().for_each(|direct| self.emit(Event::Path { peer, direct }));
-        }
-        if !self.is_leftover(&link) {
-            self.announce_up(&link);
-        }
-        let (mut reader, mut is_announced) = (Reader::new(link.clone(), opener), true);
+    /// Runs a link until it ends: announces it, handles everything that arrives on it, and reports its end.
+    pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, origin: Origin) {
+        let peer = link.peer.id;
+        let mut outlet = self.outlet();
+        self.begin_link(&link, origin);
+        let mut reader = Reader::new(link.clone(), opener);
+        let mut is_announced = true;
         let reason = loop {
             self.wait_for_application().await;
             let received = reader.next().await;
@@ -138,9 +147,11 @@ impl Shared {
             let is_stale = !is_announced || link.liveness().is_stale();
             match received {
                 Received::Silence => {}
+                // These were sent before the two ends started over. They are dropped, as if the connection had closed.
                 Received::Frames(_) | Received::Relayed(..) | Received::Links(_) if is_stale => {}
                 Received::Frames(frames) => {
-                    if !outlet.emit_frames(peer, frames).await {
+                    let has_application = outlet.emit_frames(peer, frames).await;
+                    if !has_application {
                         link.end(Unreachable::Left);
                     }
                 }
@@ -152,10 +163,11 @@ impl Shared {
                     self.reach(|overlay| overlay.handle_hash(peer, hash, now));
                     link.answer_ping(|| self.overlay(Overlay::table_hash), now);
                 }
-                Received::Farewell(farewell, version) => {
+                Received::Farewell { farewell, version } => {
                     self.reach(|overlay| overlay.handle_farewell(peer, farewell, version, Instant::now()));
                     link.end(Unreachable::Left);
                 }
+                // A suspected link went down for its silence, whatever closed the connection afterwards.
                 Received::Ended(reason) => break if is_announced { reason } else { Unreachable::Silent },
             }
         };
@@ -165,11 +177,31 @@ impl Shared {
         } else {
             link.other().closed(reason);
         }
+        // After a change of the secret another link has taken over, and the peer must not seem to have gone.
         if !link.is_renewed() {
             self.announce_down(&link, reason);
         }
+        // The peer of a suspected link has been dialled since the suspicion began.
         if is_announced {
             self.redial(&link, reason);
+        }
+    }
+
+    /// Logs a new link, and announces it.
+    fn begin_link(self: &Arc<Self>, link: &Link, origin: Origin) {
+        let peer = link.peer.id;
+        info!(%peer, name = link.peer.name, "linked");
+        let is_admitted = lock(&self.members).as_ref().is_none_or(|members| members.contains(&peer));
+        if is_admitted {
+            link.record_acceptance();
+        }
+        if origin == Origin::Renewal && self.overlay(|overlay| overlay.is_reachable(peer)) {
+            // Messages on the old link may be lost. A change of the path is what tells the layers above of that.
+            self.emit(Event::Path { peer, direct: false });
+            self.emit(Event::Path { peer, direct: true });
+        }
+        if !self.is_leftover(link) {
+            self.announce_up(link);
         }
     }
 
@@ -180,37 +212,46 @@ impl Shared {
         link.stream().is_read_closed() && self.overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))
     }
 
-    /// Takes a link out of the mesh while it is suspected, and back in once it resumes. Returns true if it is in.
+    /// Takes a link out of the overlay while it is suspected, and puts it back once it has recovered. `is_announced`
+    /// says whether it was in the overlay so far, and the result whether it is afterwards.
     fn follow_liveness(self: &Arc<Self>, link: &Arc<Link>, received: &Received, is_announced: bool) -> bool {
         let is_greeting = matches!(received, Received::Links(Links { message: Message::Greeting(_), .. }));
-        let starts_over = is_greeting && link.liveness().handle_greeting(Instant::now());
+        let starts_over = if is_greeting { link.liveness().handle_greeting(Instant::now()) } else { false };
         let is_suspected = link.liveness().is_suspected();
         if is_suspected && is_announced {
+            // The link has just timed out.
             self.announce_down(link, Unreachable::Silent);
             self.redial(link, Unreachable::Silent);
+            // A mesh that is closing would otherwise wait for this link to end.
             if self.decide(|peering, _| peering.is_leaving()) {
                 link.end(Unreachable::Silent);
             }
         } else if !is_suspected && !is_announced {
-            if !link.is_up() || !self.peering(|peering, now| peering.handle_resumed(&link.peer, now)) {
+            // The link has recovered. It counts again only if the rules for links still accept it.
+            let is_resumed = link.is_up() && self.peering(|peering, now| peering.handle_resumed(&link.peer, now));
+            if !is_resumed {
                 link.end(Unreachable::Silent);
                 return false;
             }
             info!(peer = %link.peer.id, name = link.peer.name, "link resumed");
             self.announce_up(link);
         } else if starts_over {
+            // Only the other end suspected the link. It has dropped messages and waits for a greeting, so this end
+            // starts over too.
             self.announce_down(link, Unreachable::Replaced);
             self.announce_up(link);
         }
         !is_suspected
     }
 
+    /// Tells the overlay that a link is up, unless its peer is known to have restarted since it made the link.
     fn announce_up(self: &Arc<Self>, link: &Link) {
-        // The overlay soon forgets a run that has ended, but its certificate stays and keeps earlier runs out.
+        // A *run* is one life of a peer's process. The overlay soon forgets a run that has ended, but its certificate
+        // stays and keeps earlier runs out.
         let latest = lock(&self.certificates).run_of(link.peer.id);
-        self.reach(|overlay| match latest.filter(|latest| *latest > link.peer.incarnation) {
-            Some(later) => overlay.handle_outdated_link(&link.peer, later),
-            None => overlay.handle_link_up(&link.peer, Instant::now()),
+        self.reach(|overlay| match latest {
+            Some(later) if later > link.peer.incarnation => overlay.handle_outdated_link(&link.peer, later),
+            _ => overlay.handle_link_up(&link.peer, Instant::now()),
         });
         self.announce_when_due();
     }
@@ -231,27 +272,32 @@ impl Shared {
             }
             self.overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer)));
         }
-        // Signatures take time, and other tasks need some too.
+        // Checking signatures takes time, and the other tasks on this thread must not wait for a long series of checks.
         runtime::yield_now().await;
     }
 
-    /// Starts the task that announces new links and paths when they are due, unless it runs already.
+    /// Makes sure that the overlay gets its timeout when the changes that it has gathered are due to be announced. One
+    /// task does that for the whole mesh, and exists only while something is due.
     fn announce_when_due(self: &Arc<Self>) {
-        if self.overlay(|_| self.announcing.swap(true, Ordering::SeqCst)) {
-            return self.announcement_changed.give();
+        // The flag changes only under the overlay's lock. Otherwise the task could find nothing due and end, just as
+        // this call decides to rely on it.
+        let is_running = self.overlay(|_| self.announcing.swap(true, Ordering::SeqCst));
+        if is_running {
+            self.announcement_changed.give();
+            return;
         }
         let shared = self.clone();
         runtime::spawn_on_event_loop(async move {
-            while let Some(due) = shared.overlay(|overlay| shared.gathered_at(overlay)) {
+            while let Some(due) = shared.overlay(|overlay| shared.next_announcement(overlay)) {
                 select(pin!(runtime::sleep_until(due)), pin!(shared.announcement_changed.given())).await;
                 shared.reach(|overlay| overlay.handle_timeout(Instant::now()));
             }
         });
     }
 
-    /// Returns the time to announce new links and paths. Without any, the calling task ends; the lock is held
-    /// meanwhile.
-    fn gathered_at(&self, overlay: &Overlay) -> Option<Instant> {
+    /// Returns the time of the next announcement. If there is none, it marks the announcing task as ended, while the
+    /// caller still holds the overlay's lock.
+    fn next_announcement(&self, overlay: &Overlay) -> Option<Instant> {
         let due = overlay.gathered_at();
         self.announcing.store(due.is_some(), Ordering::SeqCst);
         due
@@ -271,7 +317,9 @@ impl Shared {
             }
             Verdict::Forward(to, header) => {
                 // A frame that finds no room is lost, as over a direct link.
-                let _ = self.link(to).map(|next| next.send_relayed(class, header, &message, Instant::now()));
+                if let Some(next) = self.link(to) {
+                    let _ = next.send_relayed(class, header, &message, Instant::now());
+                }
             }
             Verdict::Drop => trace!(?header, "a frame that leads nowhere"),
         }

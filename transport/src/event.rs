@@ -1,4 +1,8 @@
-//! The events that the mesh delivers to the layers above.
+//! What the mesh tells the application: who can be reached, and what they sent.
+//!
+//! A peer is *reachable* if this one has a *link* to it, an encrypted connection of their own, or if other peers can
+//! relay between the two. Suppose that host b starts, sends a message and stops. Host a then gets `Reachable`, `Frames`
+//! and `Unreachable`. If only the link between them breaks while both still reach host c, a gets `Path`.
 
 use bytes::Bytes;
 use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
@@ -41,7 +45,8 @@ pub enum Event {
         /// The id of the other peer, if it has proved that.
         by: Option<PeerId>,
     },
-    /// The dial of a seed failed. The mesh tries again until it succeeds, unless the address is this peer's own.
+    /// The dial of a seed, an address through which to join, failed. The mesh tries again until it succeeds, unless the
+    /// address is this peer's own.
     SeedFailed {
         /// The address as it was given.
         address: Address,

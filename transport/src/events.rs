@@ -1,8 +1,15 @@
-//! The way of the events to the layers above.
+//! Carries events from the tasks of the mesh to the application, in order.
 //!
-//! Frames wait at their link's reader for a place in a short queue, so TCP slows down a sender that is too fast. All
-//! other events, called *notices*, never wait. Links must be proved and changes announced, however busy the application
-//! is. A ticket on each read keeps frames and notices in order.
+//! There are two kinds, which need different treatment:
+//!
+//! - The messages of one *read* from a link wait for a place in a short queue. While they wait, the link's socket is
+//!   not read, so TCP slows down a sender that is too fast.
+//! - All other events are *notices*, and never wait. Links must be pinged and changes announced, however busy the
+//!   application is.
+//!
+//! Two queues could mix up the order: the application might get Ben's first message before it hears that Ben is
+//! reachable. So each read carries a *ticket*, the number of notices before it, and [`Events`] delivers exactly those
+//! notices first.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::pin::Pin;
@@ -19,7 +26,8 @@ use overlay::PeerId;
 use crate::event::Event;
 use crate::lock::lock;
 
-/// The number of reads that wait for the layers above, beside one for each link.
+/// The number of reads that may wait for the application, beside one for each link. Each holds a copy of what was read,
+/// so a longer queue would cost memory.
 const READS: usize = 1;
 
 /// The most notices that may wait before the mesh stops reading its links. Each stands for a link that came or went, or
@@ -32,6 +40,7 @@ pub struct Events {
     reads: mpsc::Receiver<Read>,
     /// The last read from the queue, which may have to wait for a notice.
     read: Option<Read>,
+    /// True once the queue of reads has been closed and emptied.
     ended: bool,
     notices: Arc<Notices>,
     /// The reachable peers, by the events delivered so far.
@@ -51,13 +60,14 @@ struct Read {
 #[derive(Debug, Default)]
 struct Notices {
     waiting: Mutex<Waiting>,
+    /// Wakes the application when there is a new notice.
     awaited: AtomicWaker,
 }
 
 #[derive(Debug, Default)]
 struct Waiting {
     events: VecDeque<Event>,
-    /// The number of notices so far.
+    /// The number of notices so far, including those that have been delivered.
     count: u64,
 }
 
@@ -74,8 +84,8 @@ pub(crate) struct EventSender {
 pub(crate) fn events(closing: oneshot::Receiver<()>) -> (EventSender, Events) {
     let (sender, receiver) = mpsc::channel(READS);
     let notices = Arc::<Notices>::default();
-    let outlet = EventSender { reads: sender, notices: notices.clone(), closing: closing.shared() };
-    (outlet, Events { reads: receiver, read: None, ended: false, notices, reachable: BTreeSet::new() })
+    let event_sender = EventSender { reads: sender, notices: notices.clone(), closing: closing.shared() };
+    (event_sender, Events { reads: receiver, read: None, ended: false, notices, reachable: BTreeSet::new() })
 }
 
 impl EventSender {
@@ -83,10 +93,13 @@ impl EventSender {
     /// Returns false once nobody can ever read them.
     pub(crate) async fn emit_frames(&mut self, from: PeerId, frames: Vec<Bytes>) -> bool {
         let read = Read { ticket: lock(&self.notices.waiting).count, from, frames };
+        // Most often there is room, and nothing has to be set up for a wait.
         let read = match self.reads.try_send(read) {
             Ok(()) => return true,
             Err(error) => error.into_inner(),
         };
+        // An application that waits for the mesh to close may read no events meanwhile. Waiting for it would keep this
+        // link from reading the end of its connection.
         match select(self.reads.send(read), self.closing.clone()).await {
             Either::Left((sent, _)) => sent.is_ok(),
             Either::Right(_) => true,
@@ -122,8 +135,9 @@ impl Notices {
     /// Takes the next notice, unless it came after the read with this ticket.
     fn take_before(&self, ticket: Option<u64>) -> Option<Event> {
         let mut waiting = lock(&self.waiting);
-        let next = waiting.count - waiting.events.len() as u64;
-        if ticket.is_some_and(|ticket| ticket <= next) { None } else { waiting.events.pop_front() }
+        let delivered = waiting.count - waiting.events.len() as u64;
+        let is_read_first = ticket.is_some_and(|ticket| ticket <= delivered);
+        if is_read_first { None } else { waiting.events.pop_front() }
     }
 }
 
@@ -161,12 +175,14 @@ impl Stream for Events {
                     Poll::Pending => {}
                 }
             }
-            if let Some(event) = this.notices.take_before(this.read.as_ref().map(|read| read.ticket)) {
+            let ticket = this.read.as_ref().map(|read| read.ticket);
+            if let Some(event) = this.notices.take_before(ticket) {
                 this.note(&event);
                 return Poll::Ready(Some(event));
             }
             match this.read.take() {
-                // The sender had already declared this link down, so it is out of reach here. Its frames are dropped.
+                // The application is promised messages from reachable peers only. One that does not count as reachable
+                // at this point of the stream loses its messages.
                 Some(Read { from, .. }) if !this.reachable.contains(&from) => {}
                 Some(Read { from, frames, .. }) => return Poll::Ready(Some(Event::Frames { from, frames })),
                 None if this.ended => return Poll::Ready(None),

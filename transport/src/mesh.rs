@@ -16,6 +16,7 @@ use secure::{SecretId, Secrets};
 use crate::addresses::Addresses;
 use crate::batch::Batch;
 use crate::config::Config;
+use crate::connection::NextHop;
 use crate::error::{ListenError, SendError};
 use crate::events::{Events, events};
 use crate::link::Link;
@@ -288,7 +289,7 @@ impl Mesh {
     pub fn multicast(&self, to: &[PeerId], batch: Batch) {
         let now = Instant::now();
         let chunks = batch.into_chunks();
-        for (link, relay) in to.iter().filter_map(|peer| self.shared.way(*peer)) {
+        for NextHop { link, relay } in to.iter().filter_map(|peer| self.shared.way(*peer)) {
             // On an error the batch is lost to that peer, as documented.
             let _ = match (relay, &chunks[..]) {
                 (Some(relay), chunks) => match self.shared.seal_for(relay.to, Class::Bulk) {
@@ -331,7 +332,7 @@ impl Mesh {
     /// Returns true if a peer has heard this one within a timeout, as far as the first link on the way to it proves.
     /// Otherwise the peer may have given this one up, although this one still reaches it.
     pub fn is_heard_by(&self, peer: PeerId) -> bool {
-        self.shared.way(peer).is_some_and(|(link, _)| link.is_heard(Instant::now()))
+        self.shared.way(peer).is_some_and(|hop| hop.link.is_heard(Instant::now()))
     }
 
     /// Returns the neighbours of this peer and of each reachable peer. All of them know the same.

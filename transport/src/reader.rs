@@ -1,4 +1,20 @@
-//! The receiving side of a link: it opens the records, and takes their frames apart.
+//! Reads the socket of one link, and turns its bytes back into messages.
+//!
+//! When host b sends to host a, the bytes arrive as encrypted *records*, each of which holds whole *frames* (see
+//! `frame`). At a, [`Reader::next`] reads what has arrived, *opens* (decrypts) the complete records in place, and takes
+//! their frames apart. It joins the pieces of long messages, handles the control messages that concern only this link,
+//! and returns everything else to `connection`, in order.
+//!
+//! The end of the stream ends the link at once, so a peer whose process has died is noticed without any timeout.
+//! Malformed bytes end the link too, because nothing behind them could be understood.
+//!
+//! One buffer holds all stages:
+//!
+//! ```text
+//! | frames, taken | frames, still to take | ... | an incomplete record | free |
+//!                 ^ taken                 ^ opened.frames              ^ filled
+//!                                               ^ opened.rest
+//! ```
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -18,13 +34,14 @@ use crate::link::Link;
 use crate::relay::RELAYED_BYTES;
 use crate::runtime;
 
-/// The size of the buffer, in bytes: two of the longest records. Twice the size makes a flood no faster, and every read
-/// that waits for the application takes that much memory.
+/// The size of the buffer, in bytes: two of the longest records. A buffer twice as large makes a flood no faster, and
+/// every read that waits for the application would take that much memory.
 const READ_BYTES: usize = 2 * MAX_RECORD_BYTES;
 
-/// The number of reads without frames after which other tasks have their turn. Frames wait for room, but control
-/// messages do not. A peer that sends nothing else would keep the only thread busy.
-const UNHELD: u32 = 4;
+/// The number of reads without messages for the application after which the reader lets other tasks run. Messages make
+/// it wait for the application, but control messages do not. Without this bound, a peer that sends nothing else could
+/// keep the only thread busy.
+const READS_BEFORE_YIELD: u32 = 4;
 
 /// An item that came over a link.
 #[derive(Debug)]
@@ -33,13 +50,13 @@ pub(crate) enum Received {
     Frames(Vec<Bytes>),
     /// A relayed message and its class, for this peer or for another.
     Relayed(Class, Bytes),
-    /// A message about link states, whose certificates nobody has checked.
+    /// A message about link states (who has a link to whom). Its certificates have not been checked yet.
     Links(Links),
-    /// A ping, with the hash of the other end's table.
+    /// A ping, with the hash of the other end's table of link states.
     Hash(u64),
     /// The other end's goodbye, with the version of its last link state. Nothing follows.
-    Farewell(Farewell, u64),
-    /// The link has just become suspected.
+    Farewell { farewell: Farewell, version: u64 },
+    /// The link has timed out. It counts as down, but stays open in case it recovers.
     Silence,
     /// The end of the link, with the reason.
     Ended(Unreachable),
@@ -58,21 +75,21 @@ pub(crate) struct Reader {
     taken: usize,
     /// The end of the received bytes.
     filled: usize,
-    /// The reason why the next record is malformed.
+    /// Why the next record is malformed. The error waits here until the good frames before it have been returned.
     malformed: Option<DecodeError>,
     /// The pieces of a long message so far.
     message: Vec<u8>,
-    /// The item that follows the frames returned last.
-    behind: Option<Received>,
+    /// An item that was found behind the messages returned last, and is returned next.
+    pending: Option<Received>,
     /// The number of reads in a row without frames for the layers above.
-    unheld: u32,
+    reads_without_frames: u32,
 }
 
 /// The items taken from the buffer at once.
 #[derive(Default)]
 struct Taken {
     frames: Vec<Bytes>,
-    /// The item that follows the frames.
+    /// The item of another kind that ended the run of messages, if any.
     then: Option<Received>,
 }
 
@@ -87,15 +104,15 @@ impl Reader {
             filled: 0,
             malformed: None,
             message: Vec::new(),
-            behind: None,
-            unheld: 0,
+            pending: None,
+            reads_without_frames: 0,
         }
     }
 
     /// Returns the next item, in order. Nothing follows [`Received::Ended`].
     pub(crate) async fn next(&mut self) -> Received {
-        if let Some(heard) = self.behind.take() {
-            return heard;
+        if let Some(item) = self.pending.take() {
+            return item;
         }
         loop {
             if let Some(reason) = self.link.ended() {
@@ -103,40 +120,43 @@ impl Reader {
             }
             let error = match self.take() {
                 Ok(Taken { frames, then }) if !frames.is_empty() => {
-                    self.unheld = 0;
-                    self.behind = then;
+                    self.reads_without_frames = 0;
+                    self.pending = then;
                     return Received::Frames(frames);
                 }
-                Ok(Taken { then: Some(heard), .. }) => return heard,
+                Ok(Taken { then: Some(item), .. }) => return item,
+                // All good frames are used up, so it is the turn of a malformed record behind them.
                 Ok(_) => self.malformed.take(),
                 Err(error) => Some(error),
             };
-            match error {
-                None => {
-                    let link = self.link.clone();
-                    if let Either::Left(_) = select(pin!(link.suspicion.given()), pin!(self.read())).await {
-                        return Received::Silence;
-                    }
-                }
-                Some(error) => {
-                    debug!(peer = %self.link.peer.id, %error, "malformed bytes");
-                    self.link.end(Unreachable::Malformed);
-                }
+            if let Some(error) = error {
+                debug!(peer = %self.link.peer.id, %error, "malformed bytes");
+                self.link.end(Unreachable::Malformed);
+                continue;
+            }
+            // A silent link brings no bytes that would end the read, so the suspicion has to interrupt it.
+            let link = self.link.clone();
+            if let Either::Left(_) = select(pin!(link.suspicion.given()), pin!(self.read())).await {
+                return Received::Silence;
             }
         }
     }
 
-    /// Reads once, and opens all whole records. All frames before them were taken. It is safe to cancel.
+    /// Reads once, and opens all complete records. The caller must have taken all earlier frames, because they are
+    /// overwritten. It is safe to cancel: the fields are consistent at each `await`.
     async fn read(&mut self) {
-        self.unheld += 1;
-        if self.unheld >= UNHELD {
-            self.unheld = 0;
+        self.reads_without_frames += 1;
+        if self.reads_without_frames >= READS_BEFORE_YIELD {
+            self.reads_without_frames = 0;
             runtime::yield_now().await;
         }
+        // The incomplete record moves to the front, so that the rest of it has room.
         self.buffer.copy_within(self.opened.rest..self.filled, 0);
         self.filled -= self.opened.rest;
-        (self.opened, self.taken) = (Opened::default(), 0);
-        match { self.link.stream() }.read(&mut self.buffer[self.filled..]).await {
+        self.opened = Opened::default();
+        self.taken = 0;
+        let mut stream = self.link.stream();
+        match stream.read(&mut self.buffer[self.filled..]).await {
             Ok(read @ 1..) => {
                 self.filled += read;
                 self.link.note_received(read);
@@ -152,56 +172,55 @@ impl Reader {
         let forged = |error: RecordError| DecodeError::Malformed(error.to_string());
         let mut opened = self.opened;
         while let Some(frames) = self.opener.open_next(received, &mut opened).map_err(forged)? {
+            // The record counts as opened only after this check. Otherwise a frame that is cut off would run on into
+            // the next record.
             check_whole(frames)?;
             self.opened = opened;
         }
         Ok(())
     }
 
-    /// Takes the whole frames at the front of the buffer, up to the first one that is not for the layers above.
+    /// Takes the opened frames apart, up to the first item that is not a direct message for the layers above.
     fn take(&mut self) -> Result<Taken, DecodeError> {
         let buffer = &self.buffer[self.taken..self.opened.frames];
-        let mut shared: Option<Bytes> = None;
+        // The next read overwrites the buffer. One copy of it serves all short messages, which saves an allocation for
+        // each.
+        let mut copy: Option<Bytes> = None;
         let mut taken = Taken::default();
         let mut at = 0;
         while let Some(Frame { kind, body }) = first_frame(&buffer[at..])? {
             let start = at + HEADER_BYTES;
             at = start + body.len();
-            let whole = || Bytes::copy_from_slice(body);
-            taken.then = match kind {
-                Kind::Control => self.link.handle_control(overlay::decode(body)?),
-                Kind::Part => {
-                    extend(&mut self.message, body)?;
-                    None
-                }
-                Kind::Bulk if self.message.is_empty() => {
-                    let shared = shared.get_or_insert_with(|| Bytes::copy_from_slice(buffer));
-                    taken.frames.push(shared.slice(start..at));
-                    None
-                }
-                Kind::Urgent => {
-                    let shared = shared.get_or_insert_with(|| Bytes::copy_from_slice(buffer));
-                    taken.frames.push(shared.slice(start..at));
-                    None
-                }
-                Kind::Bulk => {
-                    extend(&mut self.message, body)?;
+            match kind {
+                Kind::Control => taken.then = self.link.handle_control(overlay::decode(body)?),
+                Kind::Part => append_piece(&mut self.message, body)?,
+                // This is the last piece of a long message.
+                Kind::Bulk if !self.message.is_empty() => {
+                    append_piece(&mut self.message, body)?;
+                    // `append_piece` leaves room for a relay's header and seal, which a direct message does not have.
                     if self.message.len() > MAX_MESSAGE_BYTES {
                         return Err(DecodeError::MessageLength(MAX_MESSAGE_BYTES));
                     }
                     taken.frames.push(std::mem::take(&mut self.message).into());
-                    None
                 }
-                Kind::RelayedUrgent => Some(Received::Relayed(Class::Urgent, whole())),
+                // This is a whole message. An urgent one may come between two pieces of bulk, and leaves them alone.
+                Kind::Bulk | Kind::Urgent => {
+                    let copy = copy.get_or_insert_with(|| Bytes::copy_from_slice(buffer));
+                    taken.frames.push(copy.slice(start..at));
+                }
+                Kind::RelayedUrgent => {
+                    taken.then = Some(Received::Relayed(Class::Urgent, Bytes::copy_from_slice(body)))
+                }
                 Kind::RelayedBulk => {
-                    extend(&mut self.message, body)?;
-                    Some(Received::Relayed(Class::Bulk, std::mem::take(&mut self.message).into()))
+                    append_piece(&mut self.message, body)?;
+                    taken.then = Some(Received::Relayed(Class::Bulk, std::mem::take(&mut self.message).into()));
                 }
                 Kind::Links => {
-                    extend(&mut self.message, body)?;
-                    Some(Received::Links(overlay::decode(&std::mem::take(&mut self.message))?))
+                    append_piece(&mut self.message, body)?;
+                    let message = std::mem::take(&mut self.message);
+                    taken.then = Some(Received::Links(overlay::decode(&message)?));
                 }
-            };
+            }
             if taken.then.is_some() {
                 break;
             }
@@ -220,17 +239,19 @@ impl Link {
                 self.handle_ping(ping, Instant::now());
                 return Some(Received::Hash(ping.table));
             }
-            Control::Bye { farewell, version } => return Some(Received::Farewell(farewell, version)),
+            Control::Bye { farewell, version } => return Some(Received::Farewell { farewell, version }),
             Control::Links(links) => return Some(Received::Links(links)),
             Control::Accepts(accepts) => self.handle_accepts(accepts),
             Control::Refused(_) => self.end(Unreachable::Ended),
+            // These belong to the handshake, which is over.
             Control::Hello(_) | Control::Up | Control::Secret(_) => self.end(Unreachable::Malformed),
         }
         None
     }
 }
 
-fn extend(message: &mut Vec<u8>, piece: &[u8]) -> Result<(), DecodeError> {
+/// Adds a piece to a long message. Without the bound, a peer could fill the memory with pieces that never end.
+fn append_piece(message: &mut Vec<u8>, piece: &[u8]) -> Result<(), DecodeError> {
     if message.len() + piece.len() > MAX_MESSAGE_BYTES + RELAYED_BYTES {
         return Err(DecodeError::MessageLength(MAX_MESSAGE_BYTES));
     }

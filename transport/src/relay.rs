@@ -1,4 +1,9 @@
-//! The header of relayed frames, which travel through a neighbour (pure).
+//! Writes and reads the header of a relayed message. It does no I/O.
+//!
+//! If hosts a and b have no link to each other, but both have one to c, then c *relays* their messages. Host a *seals*
+//! (encrypts) the message for b, and puts a header before it that names both. Host c reads only the header, and passes
+//! the rest on. The header also counts down the links that the message may still cross, so that it cannot circle for
+//! ever while the peers disagree about the route.
 
 use bytes::Bytes;
 use overlay::{Class, DecodeError, Relay};
@@ -6,10 +11,11 @@ use secure::SEAL_BYTES;
 
 use crate::frame::Kind;
 
-/// The length of the header, in bytes: two ids, the sender's run, and the number of links that are left.
+/// The length of the header, in bytes: the sender's id and incarnation, the receiver's id, and the number of links that
+/// the message may still cross.
 pub(crate) const RELAY_BYTES: usize = 16 + 8 + 16 + 1;
 
-/// The bytes that a relayed message has beside itself: the header, and the seal of its sender.
+/// The bytes by which relaying lengthens a message: the header, and what the sender's encryption adds.
 pub(crate) const RELAYED_BYTES: usize = RELAY_BYTES + SEAL_BYTES;
 
 /// Returns the kind of frame in which a relayed message travels.

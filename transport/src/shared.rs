@@ -90,6 +90,15 @@ enum Role {
     Acceptor,
 }
 
+/// How a link came about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    /// There was no link to the peer, or the one before counts as lost.
+    New,
+    /// It takes over from a working link that was made with another secret. The peer stays reachable meanwhile.
+    Renewal,
+}
+
 #[derive(Debug)]
 struct Entry {
     link: Arc<Link>,
@@ -313,7 +322,10 @@ impl Shared {
         let (emit, told) = oneshot::channel();
         let entry = Entry { link: link.clone(), told: told.shared() };
         let replaced = registry.links.insert(link.peer.id, entry);
-        let renews = replaced.as_ref().is_some_and(|old| self.replace(&old.link, &link, role));
+        let origin = match &replaced {
+            Some(old) => self.replace(&old.link, &link, role),
+            None => Origin::New,
+        };
         if role == Role::Dialler {
             link.confirm();
         }
@@ -327,34 +339,40 @@ impl Shared {
             if let Some(old) = replaced {
                 let _ = old.told.await;
             }
-            shared.run_link(link.clone(), opener, renews).await;
+            shared.run_link(link.clone(), opener, origin).await;
             lock(&shared.registry).links.retain(|_, entry| !Arc::ptr_eq(&entry.link, &link));
             drop(emit);
         });
     }
 
-    /// Ends a link that another one replaces. Returns true if the peer stays in reach meanwhile, because the two only
-    /// changed the secret.
-    fn replace(&self, old: &Arc<Link>, new: &Link, role: Role) -> bool {
-        if old.peer.incarnation == new.peer.incarnation {
+    /// Ends a link that another one replaces, and returns how the new one relates to it.
+    fn replace(&self, old: &Arc<Link>, new: &Link, role: Role) -> Origin {
+        let is_same_run = old.peer.incarnation == new.peer.incarnation;
+        if is_same_run {
+            // What was measured of a slow path still holds, and the new link may need as much time as the old one.
             let former = old.liveness().clone();
             new.liveness().succeed(&former);
         }
-        let renews = old.is_usable() && old.peer.incarnation == new.peer.incarnation && old.secret != new.secret;
-        if renews {
-            old.renew();
-        }
-        if renews && role == Role::Dialler {
-            // The other end closes the old link when it hears of the new one. Before that, it would miss this peer.
-            let (old, limit) = (old.clone(), self.timeout / 2);
-            runtime::spawn_on_event_loop(async move {
-                runtime::sleep(limit).await;
-                old.end(Unreachable::Replaced);
-            });
-        } else {
+        let is_renewal = old.is_usable() && is_same_run && old.secret != new.secret;
+        if !is_renewal {
             old.end(Unreachable::Replaced);
+            return Origin::New;
         }
-        renews
+        old.renew();
+        match role {
+            Role::Acceptor => old.end(Unreachable::Replaced),
+            Role::Dialler => {
+                // The acceptor has not heard of the new link yet. If the old one closed first, it would take this peer
+                // for lost. It closes the old link itself when it hears, so this timer is only a fallback.
+                let old = old.clone();
+                let limit = self.timeout / 2;
+                runtime::spawn_on_event_loop(async move {
+                    runtime::sleep(limit).await;
+                    old.end(Unreachable::Replaced);
+                });
+            }
+        }
+        Origin::Renewal
     }
 
     /// Dials the peer of a link that has gone down, unless another link has replaced it.
