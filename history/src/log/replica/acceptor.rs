@@ -1,4 +1,22 @@
-//! The state of an acceptor: its promise, and the log that it accepted.
+//! What a voter must remember for Paxos: its promise, and the log that it has accepted.
+//!
+//! Suppose that b stores Ana's message for the leader a, which then tells Ana that it is *decided*, or final, and dies.
+//! The next leader may hear of that message from b alone. So b keeps two *ballots*, which number the attempts to lead:
+//!
+//! - It has *promised* one, and accepts nothing under a lower one. That stops a superseded leader from deciding more.
+//! - It has *accepted* its log under one. A new leader continues the greatest log, by that ballot and then by length.
+//!
+//! Neither may go back, even across a crash, so each change also goes to the disk. Unlike in classic Paxos, one ballot
+//! covers the whole log. The callers check the ballots of messages, and this module only records the result.
+//!
+//! The decided entries are in the *prefix*, which is kept elsewhere. The acceptor holds the *tail*, the accepted
+//! entries after them. If the peer learns decided entries that it never accepted, its log is *set aside*: see
+//! [`LogState`].
+//!
+//! A *configuration* is an entry that names the voters. A *history* is a log with one origin. It begins with its
+//! founding, or with a *takeover*, in which a person has declared the missing voters dead. A peer that moves to another
+//! history does drop its votes, and must confess that in later promises. Comments cite the
+//! [invariants](crate::log#invariants) by number.
 
 use std::collections::BTreeMap;
 
@@ -15,49 +33,58 @@ use crate::{Ballot, Batch, Regime};
 
 /// The acceptor of whole-log Paxos.
 ///
-/// Its log is the decided prefix up to `tail_start`, followed by `tail`.
+/// Its accepted log is the decided prefix up to `tail_start`, followed by `tail`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Acceptor<P> {
+    /// The ballot below which this peer accepts nothing.
     promised: Option<Ballot<P>>,
+    /// The ballot of the leader whose log this peer holds.
     accepted: Option<Ballot<P>>,
-    /// The greatest ballot under which this peer may have acknowledged entries of a history that it left.
+    /// The greatest ballot under which this peer may have acknowledged entries of a history that it left. A leader of
+    /// that history counts this peer's promise only beside a log of a greater ballot, which has all that was decided
+    /// before.
     abandoned: Option<Ballot<P>>,
-    /// The greatest ballot that this peer has seen.
+    /// The greatest ballot that this peer has heard of. It binds this peer to nothing, and is not stored.
     seen: Option<Ballot<P>>,
+    /// The index after which `tail` begins. This is the end of the prefix, unless the log is set aside.
     tail_start: u64,
     state: LogState,
     tail: Entries<P>,
     /// The configurations in `tail`, by index.
     configs: BTreeMap<u64, Config<P>>,
-    /// An incomplete sync from a leader.
+    /// The pieces so far of a *sync*, in which a leader sends its log to replace this one.
     staged: Option<Staged<P>>,
 }
 
 /// How the accepted log relates to the decided prefix.
 ///
 /// A peer may learn decided entries that it never accepted. Its accepted log is then *set aside*: it stays as it was
-/// acknowledged, with its ballot, while the prefix grows. A leader's sync aligns the two again.
+/// acknowledged, with its ballot, while the prefix grows. If the peer forgot that ballot, a stale log could be the
+/// greatest among the promises to the next leader. A leader's sync aligns the log with the prefix again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum LogState {
     /// It contains the whole prefix. Only such a log takes further entries.
     Aligned,
-    /// Set aside: it is a proper beginning of the prefix.
+    /// It is set aside, and agrees with the prefix but is shorter.
     Behind,
-    /// Set aside: it has an entry at whose index another was decided.
+    /// It is set aside, and has an entry at whose index another was decided.
     Diverged,
-    /// Set aside: it ends before the entries in memory, so the two cannot be compared.
+    /// It is set aside, and ends before the entries in memory, so the two cannot be compared.
     Compacted,
 }
 
+/// The beginning of a sync that is too long for one message.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Staged<P> {
     ballot: Ballot<P>,
+    /// The index after which `entries` begin.
     start: u64,
     entries: Entries<P>,
 }
 
 impl<P: Peer> Acceptor<P> {
-    /// Returns an acceptor that begins with the state on disk.
+    /// Returns an acceptor with the state on disk. All stored entries are in its tail, until the caller decides them
+    /// again.
     pub(crate) fn new(durable: &Durable<P>) -> Self {
         let mut acceptor = Self {
             // Invariant 2: a restart forgets neither the promise nor the accepted log.
@@ -75,9 +102,9 @@ impl<P: Peer> Acceptor<P> {
         acceptor
     }
 
-    /// Puts the log `aside` after `fork`, as it was before a restart.
-    pub(crate) fn restore_aside(&mut self, fork: u64, aside: Entries<P>, base: u64) {
-        self.tail_start = fork;
+    /// Restores the tail of a log that was set aside before a restart. Memory holds the decided entries after `base`.
+    pub(crate) fn restore_aside(&mut self, tail_start: u64, aside: Entries<P>, base: u64) {
+        self.tail_start = tail_start;
         self.extend(aside);
         self.state = self.state_aside(base);
     }
@@ -119,6 +146,7 @@ impl<P: Peer> Acceptor<P> {
         &self.configs
     }
 
+    /// Returns the length of the accepted log, including its decided part.
     pub(crate) fn len(&self) -> u64 {
         self.tail_start + self.tail.len()
     }
@@ -128,17 +156,23 @@ impl<P: Peer> Acceptor<P> {
         self.promised == Some(ballot) && self.accepted == Some(ballot)
     }
 
-    /// Returns the regime that the tail begins, if it begins one.
-    pub(crate) fn begins(&self) -> Option<Regime<P>> {
-        if self.configs.is_empty() && self.tail_start > 0 { None } else { self.begins_by(u64::MAX) }
+    /// Returns the last history that begins within the tail, if any does.
+    pub(crate) fn begun_history(&self) -> Option<Regime<P>> {
+        // This is asked after every input, so the usual case is answered without a search.
+        if self.configs.is_empty() && self.tail_start > 0 {
+            return None;
+        }
+        self.history_begun_by(u64::MAX)
     }
 
-    /// Does the same for the entries up to an index.
-    pub(crate) fn begins_by(&self, index: u64) -> Option<Regime<P>> {
-        let taken_over = self.configs.range(..=index).rev().find_map(|(_, config)| config.fork).map(|fork| fork.regime);
-        // Every step asks this, and fetching an entry may allocate.
-        let founded = || if self.tail_start == 0 { self.tail.get(0)?.begins(1) } else { None };
-        taken_over.or_else(founded)
+    /// Returns the last history that begins within the tail, at or before an index.
+    pub(crate) fn history_begun_by(&self, index: u64) -> Option<Regime<P>> {
+        let last_takeover = self.configs.range(..=index).rev().find_map(|(_, config)| config.fork);
+        if let Some(fork) = last_takeover {
+            return Some(fork.regime);
+        }
+        // Otherwise only the very first entry of a log begins a history.
+        if self.tail_start == 0 { self.tail.get(0)?.begins(1) } else { None }
     }
 
     /// Notes a ballot that a peer has seen. The next leader's ballot has to be above it.
@@ -146,12 +180,12 @@ impl<P: Peer> Acceptor<P> {
         self.seen = self.seen.max(ballot);
     }
 
-    /// Returns the refusal for a leader of a lesser ballot.
+    /// Returns the refusal for a leader of a lesser ballot. It names the ballot that the leader has to exceed.
     pub(crate) fn refusal(&self) -> Option<LogMessage<P>> {
         self.promised.max(self.seen).map(|promised| LogMessage::Nack { promised })
     }
 
-    /// Promises to accept nothing under a lower ballot.
+    /// Promises to accept nothing under a lower ballot. The caller makes sure that no greater one is promised.
     pub(crate) fn promise(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
         if self.promised != Some(ballot) {
             debug!(?ballot, "promised");
@@ -162,16 +196,24 @@ impl<P: Peer> Acceptor<P> {
         effects.disk.write(Op::Promised(ballot));
     }
 
-    /// Takes a piece of a leader's log. Returns all entries after `start` once the last piece is here.
+    /// Collects a piece of a leader's log. Returns all entries after the start of the sync once the last piece is here.
+    ///
+    /// Nothing is accepted before that. Under the leader's ballot, a part of its log would outrank an older log that is
+    /// complete, and the next leader would lose the decided entries that the part lacks.
     pub(crate) fn stage(&mut self, piece: SyncPiece<P>) -> Option<Entries<P>> {
         let SyncPiece { ballot, start, from, entries, len, .. } = piece;
-        let staged = self.staged.take().filter(|staged| staged.ballot == ballot && staged.start == start);
-        let mut staged = staged.unwrap_or(Staged { ballot, start, entries: Entries::default() });
+        let earlier = self.staged.take();
+        let mut staged = match earlier {
+            Some(staged) if staged.ballot == ballot && staged.start == start => staged,
+            _ => Staged { ballot, start, entries: Entries::default() },
+        };
+        // A piece is of use only if it is the next one, or if the leader has begun the sync anew.
         if from == start + staged.entries.len() {
             staged.entries.extend(entries);
         } else if from == start {
             staged.entries = entries;
         }
+        // A malformed entry discards the whole sync.
         if !staged.entries.is_sound(start) {
             return None;
         }
@@ -182,7 +224,8 @@ impl<P: Peer> Acceptor<P> {
         Some(staged.entries)
     }
 
-    /// Ends the accepted log with the decided entries, if it was set aside.
+    /// Replaces a log that is set aside by the `decided` entries of the prefix. The caller must accept a leader's log
+    /// in the same transaction, because the old ballot does not belong to these entries.
     pub(crate) fn align(&mut self, decided: u64, effects: &mut Effects<P>) {
         if !self.is_aligned() {
             self.drop_tail(decided, effects);
@@ -191,15 +234,20 @@ impl<P: Peer> Acceptor<P> {
         }
     }
 
-    /// Accepts the log of the leader of `ballot`: the same up to `start`, and then `entries`.
+    /// Accepts the log of the leader of `ballot`, which is the same as this one up to `start` and then has `entries`.
     pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, entries: Entries<P>, effects: &mut Effects<P>) {
         if start < self.len() {
-            emit_dropped(&self.cut(start), effects);
+            let replaced = self.cut(start);
+            emit_dropped(&replaced, effects);
             effects.disk.write(Op::Truncate(start));
         }
+        // A voter that had dropped its log counts towards a quorum again, which can change the history that the group
+        // prefers.
         if self.accepted.is_none() {
             effects.review(Review::Preference);
         }
+        // This peer may have missed the `Prepare`. Without a promise, a leader of a lower ballot could still replace
+        // this log.
         self.promise(ballot, effects);
         debug!(?ballot, start, entries = entries.len(), "accepted a leader's log");
         self.accepted = Some(ballot);
@@ -214,15 +262,18 @@ impl<P: Peer> Acceptor<P> {
             return;
         }
         let after = self.len();
-        if entries.configs(after).next().is_some() {
+        // A new leader would need a quorum of these voters too, although they are not decided yet.
+        let names_voters = entries.configs(after).next().is_some();
+        if names_voters {
             effects.review(Review::Quorum);
         }
         self.extend(entries.clone());
         effects.disk.write(Op::Append { after, entries });
     }
 
-    /// Replaces the tail by the beginning of a takeover under `ballot`.
+    /// Replaces the tail by the first entries of a takeover under `ballot`, and so leaves the previous history.
     pub(crate) fn fork_tail(&mut self, entries: Entries<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
+        // The messages of the old tail are among the new entries, so they are not reported as dropped.
         if !self.tail.is_empty() {
             self.cut(self.tail_start);
             effects.disk.write(Op::Truncate(self.tail_start));
@@ -231,14 +282,14 @@ impl<P: Peer> Acceptor<P> {
         self.note_abandoned(ballot, effects);
     }
 
-    /// Records that this peer may have acknowledged entries of another history up to `ballot`.
+    /// Records that this peer has left a history in which it may have acknowledged entries under ballots up to
+    /// `ballot`.
     pub(crate) fn note_abandoned(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
         self.abandoned = Some(ballot);
         effects.disk.write(Op::Left(ballot));
     }
 
-    /// Removes the first entries of the tail, up to the index `to`, and returns them. They are now decided. A longer
-    /// tail takes several calls.
+    /// Removes the first piece of the tail, but nothing beyond the index `to`, and returns it for the caller to decide.
     pub(crate) fn pop(&mut self, to: u64) -> Option<Piece<P>> {
         let piece = self.tail.pop_front(to.saturating_sub(self.tail_start))?;
         self.tail_start += piece.count();
@@ -248,53 +299,57 @@ impl<P: Peer> Acceptor<P> {
         Some(piece)
     }
 
-    /// Keeps the accepted log aside from `fork` on, because other voters decided an entry that it lacks there.
-    pub(crate) fn set_aside(&mut self, fork: u64, effects: &mut Effects<P>) {
+    /// Sets the accepted log aside, because other voters have decided an entry after the index `after` that it lacks.
+    pub(crate) fn set_aside(&mut self, after: u64, effects: &mut Effects<P>) {
         self.staged = None;
         self.enter(if self.tail.is_empty() { LogState::Behind } else { LogState::Diverged });
-        effects.disk.write(Op::SetAside(fork));
+        effects.disk.write(Op::SetAside(after));
     }
 
-    /// Takes the accepted log back that was set aside, in place of the entries decided after its fork.
+    /// Undoes setting the log aside. The caller has cut the prefix back to where the tail begins, and the disk follows.
     pub(crate) fn bring_back(&mut self, effects: &mut Effects<P>) {
         self.enter(LogState::Aligned);
-        let entries = self.tail.clone();
-        for op in [Op::DropAside, Op::Truncate(self.tail_start), Op::Append { after: self.tail_start, entries }] {
-            effects.disk.write(op);
-        }
+        effects.disk.write(Op::DropAside);
+        effects.disk.write(Op::Truncate(self.tail_start));
+        effects.disk.write(Op::Append { after: self.tail_start, entries: self.tail.clone() });
     }
 
-    /// Drops the accepted entries, since they belong to a history that this log leaves after `decided` indexes. `leader_ballot`
-    /// is the ballot of the elected leader.
-    ///
-    /// Records a ballot in `abandoned`: until this peer accepts again, its promise counts only where another peer accepted
-    /// under a greater one.
+    /// Drops the accepted log and its ballot, because this peer leaves their history after the index `decided`.
+    /// `leader_ballot` is the ballot of the elected leader.
     pub(crate) fn abandon_history(&mut self, decided: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
         self.drop_tail(decided, effects);
         self.accepted = None;
         self.staged = None;
         self.enter(LogState::Behind);
-        for op in [Op::DropAside, Op::Truncate(decided), Op::SetAside(decided), Op::Accepted(None)] {
-            effects.disk.write(op);
+        effects.disk.write(Op::DropAside);
+        effects.disk.write(Op::Truncate(decided));
+        // The entries that follow on disk are learnt, not accepted, so an empty log is set aside before them.
+        effects.disk.write(Op::SetAside(decided));
+        effects.disk.write(Op::Accepted(None));
+
+        // Invariant 4: the dropped votes may have helped to decide entries, and all were cast under this ballot or a
+        // lower one. Without the record, a leader of that history would count this peer's promise, and could miss those
+        // entries.
+        let Some(ballot) = leader_ballot.max(self.promised) else { return };
+        // Later records are never below the promise, so promising this ballot keeps the record from going back.
+        if self.promised < Some(ballot) {
+            self.promise(ballot, effects);
         }
-        // Invariant 4: this bounds the ballots of all votes that were just dropped. `promises::counted` relies on it.
-        if let Some(ballot) = leader_ballot.max(self.promised) {
-            if self.promised < Some(ballot) {
-                self.promise(ballot, effects);
-            }
-            self.note_abandoned(ballot, effects);
-        }
+        self.note_abandoned(ballot, effects);
     }
 
-    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail begins.
+    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail
+    /// begins.
     pub(crate) fn leads_to(&self, snapshot: &Snapshot<P>, hash: RunningHash) -> bool {
         self.is_aligned()
             && (self.tail_start..=self.len()).contains(&snapshot.index)
             && self.tail.hash_after(hash, 0..snapshot.index - self.tail_start) == snapshot.hash
     }
 
-    /// Continues after a snapshot to which the accepted log does not [lead](Self::leads_to). That log is set aside and
-    /// keeps its ballot, as when other entries are learnt (invariant 2).
+    /// Makes the stored log begin anew at a snapshot whose entries the accepted log does not have.
+    ///
+    /// Installing a snapshot is learning, not accepting. So the accepted log is set aside and keeps its ballot
+    /// (invariant 2).
     pub(crate) fn install(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
         self.staged = None;
         if self.is_aligned() {
@@ -303,7 +358,7 @@ impl<P: Peer> Acceptor<P> {
         effects.disk.write(Op::Restart(Box::new(snapshot.clone())));
     }
 
-    /// Drops all accepted entries that are not decided, so that the accepted log ends at `decided`.
+    /// Makes the accepted log the same as the `decided` entries of the prefix, without any ballot.
     pub(crate) fn accept_nothing(&mut self, decided: u64, effects: &mut Effects<P>) {
         self.drop_tail(decided, effects);
         self.accepted = None;
@@ -312,10 +367,11 @@ impl<P: Peer> Acceptor<P> {
         effects.disk.write(Op::Accepted(None));
     }
 
-    /// Notes that memory holds only the decided entries after `base`. The messages of a log that ends before them can no
-    /// longer be chosen at their indexes, so they are offered again.
+    /// Updates the state of a log that is set aside, given that memory holds only the decided entries after `base`.
     pub(super) fn handle_compaction(&mut self, base: u64, effects: &mut Effects<P>) {
         let next = self.state_aside(base);
+        // All indexes of the tail are decided by now, so its messages can only get into the log by being proposed
+        // again.
         if self.state == LogState::Diverged && next == LogState::Compacted {
             emit_dropped(&self.tail, effects);
         }
@@ -336,28 +392,34 @@ impl<P: Peer> Acceptor<P> {
     }
 
     fn enter(&mut self, state: LogState) {
-        if std::mem::replace(&mut self.state, state) != state {
+        if self.state != state {
+            self.state = state;
             debug!(?state, len = self.len(), "the accepted log changed its state");
         }
     }
 
+    /// Adds entries to the tail in memory.
     fn extend(&mut self, entries: Entries<P>) {
         self.configs.extend(entries.configs(self.len()).map(|(index, config)| (index, config.clone())));
         self.tail.extend(entries);
     }
 
-    /// Removes the entries after `len` and returns them.
+    /// Removes the entries after the index `len` from the tail in memory, and returns them.
     fn cut(&mut self, len: u64) -> Entries<P> {
         self.configs.split_off(&(len + 1));
         self.tail.split_off(len.saturating_sub(self.tail_start))
     }
 
+    /// Empties the tail in memory, and lets it begin after the index `decided`.
     fn drop_tail(&mut self, decided: u64, effects: &mut Effects<P>) {
-        emit_dropped(&self.cut(0), effects);
+        let whole_tail = self.cut(0);
+        emit_dropped(&whole_tail, effects);
         self.tail_start = decided;
     }
 }
 
+/// Hands the messages among dropped entries back to the application, to be proposed again. This peer may be the last
+/// one that has them.
 fn emit_dropped<P: Peer>(dropped: &Entries<P>, effects: &mut Effects<P>) {
     let lines: Vec<Batch> = dropped.batches().cloned().collect();
     if !lines.is_empty() {

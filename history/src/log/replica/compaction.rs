@@ -1,4 +1,15 @@
-//! Log compaction: taking and installing snapshots, and dropping the entries that they cover.
+//! Log compaction: drops old entries from memory, and lets a peer that lacks them skip ahead.
+//!
+//! A log grows for ever, and memory does not. So each peer takes *snapshots*, which summarise the *prefix*, the entries
+//! that it knows to be decided. Once host a has a snapshot at index 10,000 on disk, it may drop the entries up to there
+//! from memory. If b returns with only 500, and nobody can send it the rest, it *installs* that snapshot in their
+//! place.
+//!
+//! Neither step may undo a vote. Beyond its prefix, a peer has a *tail* of entries that it has accepted under a
+//! leader's *ballot*, and the next leader relies on hearing of that log and its ballot. If the prefix goes on without
+//! the tail, the accepted log is therefore kept, and *set aside*. It is dropped only if the peer moves to another
+//! *history*, that is, a log with another origin. Comments cite the [invariants of the log](crate::log#invariants) by
+//! number.
 
 use bytes::Bytes;
 use tracing::info;
@@ -12,19 +23,21 @@ use crate::log::{LogConfig, LogEvent, Peer, Snapshot};
 use crate::{Ballot, Index};
 
 impl<P: Peer> Replica<P> {
-    /// Installs a snapshot that continues the decided entries. `leader_ballot` is the ballot of the elected leader.
-    ///
-    /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
-    /// the majority that has them. Otherwise the snapshot replaces the stored entries.
+    /// Installs a snapshot that continues the decided entries. `leader_ballot` is the ballot of the elected leader,
+    /// which is recorded if the snapshot takes this peer into another history.
     pub(crate) fn install(
         &mut self,
         snapshot: Snapshot<P>,
         leader_ballot: Option<Ballot<P>>,
         effects: &mut Effects<P>,
     ) {
+        // If this peer has accepted all the entries, it has only missed their decision. It may be one of the majority
+        // that has them, and replacing them by the snapshot would leave them on too few disks.
         if self.acceptor.leads_to(&snapshot, self.prefix.hash()) {
             return self.decide_to(snapshot.index, effects);
         }
+        // If a log of another history were merely set aside, it would hold all later entries in memory, and this peer
+        // would try to continue it if it led.
         if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
             self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
@@ -35,6 +48,7 @@ impl<P: Peer> Replica<P> {
         self.skip_to(snapshot, effects);
     }
 
+    /// Tells the application that the log has skipped to a snapshot, and keeps that to pass on to other peers.
     pub(super) fn skip_to(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
         info!(index = snapshot.index, "installed a snapshot of the log");
         effects.review(Review::Preference);
@@ -44,27 +58,40 @@ impl<P: Peer> Replica<P> {
         self.snapshots.replace(Some(snapshot));
     }
 
-    /// Takes a snapshot if one is due, and drops the entries from memory that a snapshot covers, except the latest
-    /// ones. `prepares` is true if this peer has promised its accepted log to itself, and needs it.
+    /// Takes a snapshot if one is due, and drops the entries from memory that are no longer needed there. `prepares` is
+    /// true while this peer gathers promises in order to lead.
     pub(crate) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
-        // The next snapshot begins as soon as this one is on disk.
-        let old = self.prefix.decided().saturating_sub(config.keep_entries as u64);
-        let excess = if config.has_store { self.prefix.base_for(MAX_CACHED_BYTES) } else { 0 };
-        let covered = self.snapshots.covers().min(old.max(excess).max(self.snapshots.expired));
+        // This must come first. A snapshot covers nothing until it is on disk, and on a slow disk the next one is due
+        // as soon as the last is written. In the other order, no entry would ever leave memory there.
+        let droppable = self.droppable(config);
         self.snapshots.review(&self.prefix, config, effects);
-        // A peer without a vote may never be synced, so a log that it set aside long ago must not hold up the trimming.
-        // That log and its ballot stay (invariant 2).
+
+        // No leader may ever replace the log of a peer without a vote, so one that was set aside long ago must not hold
+        // up the trimming. That log and its ballot stay (invariant 2). But a peer that prepares has promised its log to
+        // itself and still needs it, and one whose log is of another history may yet have to cut the prefix and return
+        // to it.
         let is_outdated = !self.acceptor.is_aligned()
             && !prepares
-            && self.len() <= covered
+            && self.len() <= droppable
             && self.accepted_history() == self.decided_history();
-        // While the acceptor has undecided entries, the prefix must reach back to their fork.
-        let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.tail_start() };
-        self.prefix.trim(covered.min(needed));
+        // Any other tail can be compared with the prefix only while memory reaches back to where it begins.
+        let is_tail_needed = !is_outdated && !self.acceptor.tail().is_empty();
+        let base = if is_tail_needed { droppable.min(self.acceptor.tail_start()) } else { droppable };
+        self.prefix.trim(base);
         self.acceptor.handle_compaction(self.prefix.base(), effects);
     }
 
-    /// Completes a snapshot with the application's state.
+    /// Returns the index up to which decided entries should leave memory.
+    fn droppable(&self, config: &LogConfig) -> u64 {
+        let by_count = self.prefix.decided().saturating_sub(config.keep_entries as u64);
+        // One entry can be a thousand times as large as another, so their size is bounded too if a store has them all.
+        let by_size = if config.has_store { self.prefix.base_for(MAX_CACHED_BYTES) } else { 0 };
+        let unwanted = by_count.max(by_size).max(self.snapshots.expired);
+        // An entry stays until a snapshot can stand in for it.
+        unwanted.min(self.snapshots.covers())
+    }
+
+    /// Completes the snapshot at `index` with the application's state, and returns true if that was taken.
     pub(crate) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
         self.snapshots.keep_state(index, state, effects)
     }

@@ -1,7 +1,15 @@
-//! Which history a replica belongs to, and how it forks or rolls back. Only takeovers and merges need this.
+//! Says which history a replica belongs to, and moves it to another. Only takeovers and merges need this.
 //!
-//! A replica has a decided prefix and an accepted log. They are in different histories while the entry that begins a
-//! history is accepted here, but not known to be decided:
+//! Paxos gives agreement within one *history*, a log with one origin, whose id is a [`Regime`]. Suppose that a, b and c
+//! vote in history X, and that c is cut off. Ana believes a and b to be dead, and orders a *takeover* at c. That
+//! *forks* a new history Y off the entries that c knows to be decided ([`Replica::take_over`]). Meanwhile a and b
+//! decide more in X. When they all meet again, one history wins, and the members of the other *switch* to it: they roll
+//! back what they decided after the fork, and take the winner's entries ([`Replica::switch_history`]). `merge` says who
+//! switches, and when.
+//!
+//! A replica has a *prefix* of decided entries, and an accepted log, which is what it has voted for under a leader's
+//! *ballot*. If it learns decided entries that it never accepted, that log is *set aside*. The two are in different
+//! histories while the entry that begins a history is accepted here, but not known to be decided:
 //!
 //! | the replica | `decided_history` | `accepted_history` | `history` | `is_of` |
 //! | --- | --- | --- | --- | --- |
@@ -10,23 +18,25 @@
 //! | has decided entries of X (the usual case) | X | X | X | X |
 //! | has also accepted a takeover Y, which is undecided or has failed | X | Y | X | X and Y |
 //!
-//! Each answers another question:
+//! Each of these methods answers another question:
 //!
-//! - `decided_history`: with whose decided entries must these agree (invariant 1)? Catch-up uses it. It is `chain` in a
-//!   `Prepare` or `Promise`.
-//! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? Phase 1 uses
-//!   it. It is `regime` in a `Prepare` or `Promise`.
-//! - `history`: of which group is this peer a member? Statuses and the preference use it, so a member of X stays one
+//! - `decided_history`: with whose decided entries must these agree (invariant 1)? Catching up uses it. It is the field
+//!   `chain` of a `Prepare` or `Promise`.
+//! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? A new leader
+//!   uses it to choose a log. It is the field `regime` of a `Prepare` or `Promise`.
+//! - `history`: of which group is this peer a member? The choice of the winner uses it, so a member of X stays one
 //!   until it knows that the takeover is decided.
-//! - `is_of`: might this log continue in that history? A proposer uses it to decide whose decisions it must learn
+//! - `is_of`: might this log continue in that history? A new leader uses it to tell whose decisions it must learn
 //!   first.
+//!
+//! The numbers refer to the [invariants of the log](crate::log#invariants).
 
 use tracing::info;
 
 use super::Replica;
 use super::prefix::Prefix;
 use crate::log::effects::{Effects, Review};
-use crate::log::{Config, Entries, Entry, Fork, LogEvent, Op, Peer, Snapshot};
+use crate::log::{Config, Entries, Entry, Fork, LogEvent, Op, Peer, Piece, Snapshot};
 use crate::{Ballot, Index, Regime};
 
 /// The log of another history, as far as a replica needs it to switch.
@@ -39,13 +49,14 @@ pub(crate) struct Replacement<P> {
 /// What the entries of a [`Replacement`] follow.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Anchor<P> {
-    /// The own log up to this index, the last that both logs are known to share.
+    /// This peer's log up to this index, the last that both logs are known to share.
     Common(u64),
-    /// A snapshot of the other log, which replaces all of the own.
+    /// A snapshot of the other log, which replaces the whole of this peer's.
     Snapshot(Box<Snapshot<P>>),
 }
 
 impl<P> Anchor<P> {
+    /// Returns the index after which the entries of the replacement begin.
     pub(crate) fn index(&self) -> u64 {
         match self {
             Self::Common(index) => *index,
@@ -62,7 +73,7 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the history of the accepted log: the last that its undecided entries begin, or else that of the prefix.
     pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
-        self.acceptor.begins().or_else(|| self.decided_history())
+        self.acceptor.begun_history().or_else(|| self.decided_history())
     }
 
     /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
@@ -82,7 +93,8 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the ballot under which this peer accepted its log, if that log is of its [`history`](Self::history).
     pub(crate) fn accepted_here(&self) -> Option<Ballot<P>> {
-        self.acceptor.accepted().filter(|_| self.accepted_history() == self.history())
+        let accepted = self.acceptor.accepted()?;
+        if self.accepted_history() == self.history() { Some(accepted) } else { None }
     }
 
     /// Returns true if the decided entries include one of a user, or a change of the voters.
@@ -90,8 +102,11 @@ impl<P: Peer> Replica<P> {
         !self.prefix.applied().is_empty() || self.prefix.config_index() > 1
     }
 
-    /// Returns true if `founder` began this log and has accepted nothing but notes since. As its only voter ever, the
-    /// founder knows that nothing else can have been decided.
+    /// Returns true if `founder` began this log and has accepted nothing since but notes, which a leader writes by
+    /// itself.
+    ///
+    /// As its only voter ever, the founder knows that nothing else can have been decided. So it can give this log up
+    /// for another history without waiting for a quorum there.
     pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
         !self.is_used()
             && self.prefix.config().is_some_and(|(_, config)| config.voters == [founder])
@@ -99,24 +114,36 @@ impl<P: Peer> Replica<P> {
             && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
     }
 
-    /// Returns true if the accepted log leads out of the decided history.
+    /// Returns true if the accepted log has a takeover that is not known to be decided.
     pub(crate) fn has_undecided_fork(&self) -> bool {
         self.decided_history().is_some_and(|decided| Some(decided) != self.accepted_history())
     }
 
-    /// Begins the history of a takeover right after the last decided entry, so it shares all entries up to there with
-    /// the history before. The undecided entries follow, without their configurations.
+    /// Begins the history of a takeover, whose voters are those of `config`.
+    ///
+    /// It forks right after the last decided entry, so both histories are sure to agree up to there. The undecided
+    /// entries follow the fork, since the old voters may have decided them without this peer's knowledge.
     pub(crate) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
-        // A foundation is decided from the start, even if this peer never got that news.
+        // The first entry of a log is decided from the start, even if this peer never got that news. A log that began
+        // with a fork instead would be refused by everybody as malformed.
         self.decide_to(1, effects);
         config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
-        // Invariant 6: the takeover's configuration is the only undecided one.
-        let rest = self.acceptor.tail().pieces().filter(|piece| piece.config().is_none()).cloned();
-        let entries = [Entry::Config(config).into()].into_iter().chain(rest).collect();
+        // Invariant 6: the takeover's configuration must be the only undecided one. One from the old history would
+        // replace its voters again.
+        let mut entries = Entries::default();
+        entries.push(Piece::from(Entry::Config(config)));
+        for piece in self.acceptor.tail().pieces() {
+            if piece.config().is_none() {
+                entries.push(piece.clone());
+            }
+        }
         self.acceptor.fork_tail(entries, ballot, effects);
     }
 
-    /// Replaces this history with the other, in one transaction.
+    /// Replaces this history with another. That is one transaction, so a crash leaves either the old log or the new
+    /// one.
+    ///
+    /// `leader_ballot` is the ballot of the elected leader. It goes into the record of the votes that this peer drops.
     pub(crate) fn switch_history(
         &mut self,
         replacement: Replacement<P>,
@@ -127,13 +154,15 @@ impl<P: Peer> Replica<P> {
         info!(common = anchor.index(), decided = self.decided(), "switching to another history");
         self.mark_decided(effects);
         match anchor {
-            // The leader's log was adopted while the snapshot travelled. This disk may count among its majority.
+            // This peer has accepted the other log while the snapshot was on its way. It may be one of the majority
+            // that has those entries, and replacing them by the snapshot would leave them on too few disks.
             Anchor::Snapshot(snapshot) if self.acceptor.leads_to(&snapshot, self.prefix.hash()) => {
                 self.decide_to(snapshot.index, effects);
             }
             Anchor::Snapshot(snapshot) => {
                 self.reset_prefix(Some(&snapshot), effects);
-                // The log on disk may be shorter than the snapshot, or begin after it.
+                // This write must come first. The stored log may be shorter than the snapshot, or begin after it, and
+                // the store would then refuse the next changes.
                 effects.disk.write(Op::Restart(snapshot.clone()));
                 self.acceptor.abandon_history(snapshot.index, leader_ballot, effects);
                 self.acceptor.accept_nothing(snapshot.index, effects);
@@ -149,29 +178,37 @@ impl<P: Peer> Replica<P> {
         effects.review(Review::Preference);
     }
 
-    /// Switches to the history of the accepted log, which has `decided` entries by now. That log was set aside to learn
-    /// entries of the present history, and these are rolled back. Returns false, and changes nothing, if it cannot.
+    /// Switches to the history of the accepted log, in which `decided` entries are decided by now. Returns false, and
+    /// changes nothing, if it cannot.
+    ///
+    /// This peer may have accepted a takeover Y, and then set that log aside to learn more entries of X. If Y wins, its
+    /// leader sees no need to send the log again. So this peer rolls back those entries of X, and takes up its accepted
+    /// log.
     pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
-        let fork = self.acceptor.tail_start();
+        let common = self.acceptor.tail_start();
         let is_set_aside = !self.acceptor.is_aligned();
-        let is_in_memory = self.prefix.base() <= fork;
+        let is_in_memory = self.prefix.base() <= common;
         // Invariant 2: the prefix may shrink only if the decided part of that log takes it into another history.
-        let next_history = self.acceptor.begins_by(decided).or(self.prefix.lineage().at(fork));
-        let changes_history = fork < decided && next_history != self.decided_history();
+        // Otherwise a corrupt heartbeat could make this peer give up decided entries for nothing.
+        let next_history = self.acceptor.history_begun_by(decided).or(self.prefix.lineage().at(common));
+        let changes_history = common < decided && next_history != self.decided_history();
         if !(is_set_aside && is_in_memory && changes_history) {
             return false;
         }
-        info!(common = fork, decided = self.decided(), "returning to the history of the accepted log");
+        info!(common, decided = self.decided(), "returning to the history of the accepted log");
         self.mark_decided(effects);
-        emit_undecided(fork, &self.prefix.cut(fork), effects);
+        let dropped = self.prefix.cut(common);
+        emit_undecided(common, &dropped, effects);
         self.acceptor.bring_back(effects);
+        // The latest snapshot may cover entries that were just rolled back.
         self.snapshots.replace(None);
         self.decide_to(decided.min(self.len()), effects);
         effects.review(Review::Preference);
         true
     }
 
-    /// Brings the decided length on disk up to date before a cut, since a store saves only what it knows was decided.
+    /// Brings the decided length on disk up to date before a rollback. The store saves the decided entries that it
+    /// cuts, so that their messages can be confirmed again, but it can save only those that it knows were decided.
     fn mark_decided(&self, effects: &mut Effects<P>) {
         effects.disk.write(Op::Decided(self.prefix.decided()));
     }
@@ -186,6 +223,7 @@ impl<P: Peer> Replica<P> {
         let dropped = self.prefix.cut(common);
         emit_undecided(common, &dropped, effects);
         self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
+        // The latest snapshot may cover entries that were just rolled back.
         self.snapshots.replace(None);
     }
 
@@ -193,18 +231,24 @@ impl<P: Peer> Replica<P> {
     fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
         self.installs += 1;
         let base = self.prefix.base();
-        // The snapshot covers the entries that both histories have in common, and they keep their indexes.
-        let common = snapshot.map_or(0, |there| self.prefix.lineage().shared(&there.lineage).min(there.index));
-        let dropped = self.prefix.cut(base).split_off(common.saturating_sub(base));
+        // The entries that both histories share keep their indexes, so no rollback is reported for those in the
+        // snapshot.
+        let common = match snapshot {
+            Some(snapshot) => self.prefix.lineage().shared(&snapshot.lineage).min(snapshot.index),
+            None => 0,
+        };
+        let mut in_memory = self.prefix.cut(base);
+        let dropped = in_memory.split_off(common.saturating_sub(base));
         emit_undecided(base.max(common), &dropped, effects);
         self.prefix = snapshot.map_or_else(Prefix::new, Prefix::from_snapshot);
     }
 }
 
-/// Reports the rollback of the entries after `common`, the last one first.
+/// Tells the application that the entries after `common` have lost their indexes, the last one first.
 fn emit_undecided<P: Peer>(common: u64, dropped: &Entries<P>, effects: &mut Effects<P>) {
-    for (at, entry) in (common + 1..).zip(dropped.iter()).collect::<Vec<_>>().into_iter().rev() {
-        if let Some(index) = Index::new(at) {
+    let indexed: Vec<_> = (common + 1..).zip(dropped.iter()).collect();
+    for (index, entry) in indexed.into_iter().rev() {
+        if let Some(index) = Index::new(index) {
             effects.emit(LogEvent::Undecided { index, entry });
         }
     }

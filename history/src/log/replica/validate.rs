@@ -1,4 +1,16 @@
-//! The invariants of one replica. After each step, every build compares the watermarks, and debug builds check the rest.
+//! Checks after each input that a replica has kept its invariants, so that a bug stops it before it can do harm.
+//!
+//! Paxos is safe only if no voter goes back on its word. Suppose that b has promised ballot 5, which means that it will
+//! help no leader with a lower number, and that a bug resets this to 4. Then b could vote for a superseded leader, and
+//! the group could lose a message that it has confirmed.
+//!
+//! So the log notes its [`Watermarks`], the values that must never fall, before and after each input. Every build
+//! compares them, which is cheap, and halts the log before anything of a faulty step reaches the disk or a peer. Debug
+//! builds also run [`Replica::validate`], which checks that the parts of the replica fit together.
+//!
+//! The *prefix* is the decided part of the log, and the *tail* has the entries that were accepted after it. The tail is
+//! *aligned* if it continues the prefix, and *set aside* if the prefix has gone on without it. A *history* is a log
+//! with one origin. The numbers refer to the [invariants of the log](crate::log#invariants).
 
 use super::Replica;
 use super::acceptor::LogState;
@@ -8,17 +20,24 @@ use crate::{Ballot, Regime};
 /// What must not go back from one step to the next.
 #[derive(Debug)]
 pub(crate) struct Watermarks<P> {
+    /// The ballot below which this peer accepts nothing.
     promised: Option<Ballot<P>>,
+    /// The ballot and the length of the accepted log. A new leader ranks logs in this order, and continues the
+    /// greatest.
     accepted: (Option<Ballot<P>>, u64),
+    /// The greatest ballot under which this peer may have voted in a history that it has left.
     abandoned: Option<Ballot<P>>,
+    /// The number of decided entries.
     decided: u64,
     /// The histories of the prefix and of the accepted log.
     histories: [Option<Regime<P>>; 2],
 }
 
 impl<P: Peer> Watermarks<P> {
-    /// Returns what has gone back since `before`, against invariant 2.
+    /// Returns what has gone back since `before`, if anything has. That breaks invariant 2.
     pub(crate) fn regression(&self, before: &Self) -> Option<&'static str> {
+        // A peer that gives up its history rightly drops entries and votes. That shows in its histories, or in a
+        // greater abandoned ballot. Its promise holds across histories, and so has no such excuse.
         let is_same_log = || self.histories == before.histories && self.abandoned == before.abandoned;
         if self.promised < before.promised {
             Some("its promise has gone back")
@@ -45,7 +64,7 @@ impl<P: Peer> Replica<P> {
         }
     }
 
-    /// Panics if a step has broken an invariant. `leads` is the ballot under which this peer leads.
+    /// Panics if a step has broken an invariant. `leads` is the ballot under which this peer leads, if it does.
     pub(crate) fn validate(&self, before: &Watermarks<P>, leads: Option<Ballot<P>>) {
         let Self { acceptor, prefix, snapshots, .. } = self;
         let after = self.watermarks();
@@ -54,9 +73,11 @@ impl<P: Peer> Replica<P> {
         if let Some(regression) = after.regression(before) {
             require(false, regression);
         }
+        // Otherwise a leader of a ballot between the two could replace the accepted log by a lesser one.
         require(acceptor.accepted() <= acceptor.promised(), "accepting a ballot promises it");
         require(acceptor.promised() <= acceptor.seen(), "a promised ballot has been seen");
         if acceptor.state() == LogState::Aligned {
+            // Deciding moves entries from the tail to the prefix, so a gap or an overlap would change their indexes.
             require(acceptor.tail_start() == prefix.decided(), "an aligned tail begins where the prefix ends");
         } else {
             require(acceptor.tail_start() <= prefix.decided(), "a log is set aside within the prefix");
@@ -64,10 +85,12 @@ impl<P: Peer> Replica<P> {
         }
         let tail = acceptor.tail_start() + 1..=acceptor.len();
         require(acceptor.configs().keys().all(|index| tail.contains(index)), "undecided voters are in the tail");
+        // The first entry of every log names the voters.
         require(prefix.config().is_some() == (prefix.decided() > 0), "the prefix has a configuration");
-        // Invariant 7.
+        // Invariant 7: whoever installs a snapshot takes its entries as final.
         require(snapshots.covers() <= prefix.decided(), "a snapshot covers only decided entries");
         if let Some(ballot) = leads {
+            // Invariant 3: a leader that appended to any other log would have two different logs under one ballot.
             require(acceptor.is_synced(ballot) && acceptor.is_aligned(), "a leader has accepted its own log");
         }
     }
