@@ -1,21 +1,32 @@
-//! The members that refuse this one as removed.
+//! Decides when this member should believe that the group has removed it.
+//!
+//! A member that is removed while it is away is never told so by the leader. It only finds that other members *refuse*
+//! its dials as coming from a removed peer. One refusal proves little, because the refusing member may have missed that
+//! this one was let back in. Nor can it wait until nobody answers: if Ana's and Ben's laptops were removed together,
+//! they still answer each other.
+//!
+//! So a member believes in its removal once at least as many members have refused it for a while as still answer it.
+//! With fixed voters it suspends its work sooner, for as long as one voter's refusal is recent. See
+//! `docs/decisions/018-removals-that-members-missed.md`.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
-/// The time after which the word of a member counts that refuses this one again. By then it has heard from the others if
-/// this one may come back.
+/// How long a member must keep refusing this one before that counts. If this one was let back in, the refusing member
+/// will have heard so from the others by then.
 const LASTING: Duration = Duration::from_secs(10);
 
-/// How long a refusal stands unless it is repeated. A missing voter is dialled at least every 8 s.
+/// How long a refusal stays recent unless it is repeated. A missing voter is dialled at least every 8 s, so one that
+/// keeps refusing does so again within this time.
 const LAPSE: Duration = Duration::from_secs(10);
 
-/// The refusals of each member that has not been reachable since.
+/// The members that have refused this one as removed, and have not been reachable since.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Refusals(BTreeMap<PeerId, Refusal>);
 
+/// The first and the latest time at which one member has refused this one.
 #[derive(Clone, Copy, Debug)]
 struct Refusal {
     first: Instant,
@@ -23,23 +34,24 @@ struct Refusal {
 }
 
 impl Refusals {
+    /// Notes that a member has refused this one as removed.
     pub(super) fn note(&mut self, by: PeerId, now: Instant) {
-        self.0.entry(by).or_insert(Refusal { first: now, latest: now }).latest = now;
+        self.0.entry(by).and_modify(|refusal| refusal.latest = now).or_insert(Refusal { first: now, latest: now });
     }
 
-    /// Returns true if this member, which has just been refused, should believe that it is removed: nobody else answers,
-    /// or no more members do than refuse it for good. Several may have been removed at once, and still answer each other.
+    /// Returns true if this member should believe that it is removed. `partners` is the number of members that still
+    /// answer it. If there are none, the result is always true, so call this only right after a refusal.
     pub(super) fn outweigh(&self, partners: usize) -> bool {
         let lasting = self.0.values().filter(|refusal| refusal.first + LASTING <= refusal.latest).count();
         lasting >= partners
     }
 
     /// Returns the members whose latest refusal has not lapsed.
-    pub(super) fn standing(&self, now: Instant) -> impl Iterator<Item = PeerId> {
+    pub(super) fn recent(&self, now: Instant) -> impl Iterator<Item = PeerId> {
         self.0.iter().filter(move |(_, refusal)| now < refusal.latest + LAPSE).map(|(member, _)| *member)
     }
 
-    /// Returns true if this member has refused this one before.
+    /// Returns true if a member has refused this one, however long ago.
     pub(super) fn is_known(&self, member: PeerId) -> bool {
         self.0.contains_key(&member)
     }

@@ -1,11 +1,14 @@
-//! Which peers are known to know of every removal that this member knows of.
+//! Tracks which peers have proved that they know of every removal that this member knows of.
 //!
-//! Members pass messages on to each other, so one that has missed a removal would hand everything to the removed peer.
-//! A peer is therefore *cleared* for content only once it has shown a roster with all bans. It stays cleared until the
-//! next ban, so a change of leader costs nothing.
+//! Members pass messages on to each other. Suppose that Ana's laptop is removed while host c is off. When c returns, it
+//! still takes the laptop for a member, and would hand it everything that it gets from a and b. So a and b hold back
+//! all content for c until it is *cleared*: it has shown a *roster*, the leader's list of the group, whose *register*
+//! of decisions has all *bans*. It stays cleared until the next ban, so a change of leader costs nothing.
 //!
-//! Usually a peer shows only the version of its roster. That is enough if this member has seen the bans in the same or
-//! an earlier version of that epoch, because a leader never drops a decision except for a later one.
+//! Usually a peer shows only the version of its roster, which is an *epoch*, one leader's term, and a count of changes.
+//! That is enough if this member has seen all bans in the same or an earlier version of that epoch, its *proof*,
+//! because a leader never drops a decision except for a later one. See
+//! `docs/decisions/018-removals-that-members-missed.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,32 +18,34 @@ use overlay::PeerId;
 use crate::register::Register;
 use crate::roster::{Roster, RosterVersion};
 
-/// The most epochs whose versions count as proof. A peer in an older one is asked for its whole roster.
+/// The most epochs for which a proof is kept, which bounds the memory. Forgetting one is safe: a peer that is still in
+/// that epoch is asked for its whole roster.
 const MAX_EPOCHS: usize = 8;
 
-/// What has happened to this member's own roster, with regard to the bans that it knows.
+/// What a new version of this member's own roster means for the bans that it knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum OwnRoster {
-    /// It lacks some, so the leader needs a reminder.
+    /// The roster lacks some, so the leader needs a reminder.
     LacksBans,
-    /// It has just gained the last of them, which the peers are waiting to hear.
+    /// The roster has just gained the last of them. The peers must be shown its version, to clear this member.
     GainedBans,
 }
 
+/// The cleared peers, and the evidence from which more can be cleared.
 #[derive(Clone, Debug)]
 pub(super) struct Clearance {
     me: PeerId,
-    /// The decisions to which the other fields refer.
+    /// The register whose bans a peer must know. The proofs and the cleared peers hold only for these bans.
     required: Register,
-    /// For each epoch, the earliest version in which this member has seen all bans.
+    /// For each epoch, the earliest version in which this member has seen all required bans.
     proofs: BTreeMap<Epoch<PeerId>, u64>,
-    /// The last version that each reachable peer has shown. It may arrive before its proof.
+    /// The last version that each reachable peer has shown. It is kept because its proof may arrive later.
     shown: BTreeMap<PeerId, RosterVersion>,
     cleared: BTreeSet<PeerId>,
-    /// The version of this member's roster at the last review.
+    /// The version of this member's own roster at the last review.
     reviewed: Option<RosterVersion>,
-    /// True if that roster had all bans.
-    was_covered: bool,
+    /// True if this member's own roster had all required bans at the last review.
+    had_all_bans: bool,
     /// The epoch whose leader has been reminded of the bans since it admitted this member.
     reminded: Option<Epoch<PeerId>>,
 }
@@ -54,76 +59,91 @@ impl Clearance {
             shown: BTreeMap::new(),
             cleared: BTreeSet::new(),
             reviewed: None,
-            was_covered: false,
+            had_all_bans: false,
             reminded: None,
         }
     }
 
-    /// Notes the version of a peer's roster.
+    /// Notes the version of a peer's roster, and clears the peer if that version is proved to have all bans.
     pub(super) fn handle_version(&mut self, from: PeerId, version: RosterVersion) {
         self.shown.insert(from, version);
-        if self.proofs.get(&version.epoch).is_some_and(|first| *first <= version.version) {
+        if self.proofs.get(&version.epoch).is_some_and(|earliest| *earliest <= version.version) {
             self.cleared.insert(from);
         }
     }
 
-    /// Notes a peer's whole roster. `known` has all decisions that this member knows.
+    /// Notes a peer's whole roster, which may serve as a proof. `known` has all decisions that this member knows.
     pub(super) fn handle_roster(&mut self, from: PeerId, roster: &Roster, known: &Register) {
         self.require(known);
         self.handle_version(from, roster.version);
         self.examine(roster);
     }
 
-    /// Forgets a peer, whose next run may start from another disk.
+    /// Forgets a peer. It may come back with an older copy of its disk, which lacks a ban that it had shown.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.shown.remove(&peer);
         self.cleared.remove(&peer);
     }
 
-    /// Follows the known decisions and this member's own roster, which must have no unpublished edits.
+    /// Catches up with the `known` decisions and this member's `own` roster. Returns what others must be told, if any.
+    ///
+    /// The roster must have no unpublished edits. A ban among them would otherwise count as proved for the last
+    /// published version, which the peers hold without that ban.
     pub(super) fn review(&mut self, own: Option<&Roster>, known: &Register) -> Option<OwnRoster> {
         self.require(known);
-        let own = own.filter(|own| Some(own.version) != self.reviewed)?;
+        // Each version is reviewed once, unless the required bans change.
+        let own = own.filter(|own| self.reviewed != Some(own.version))?;
         self.reviewed = Some(own.version);
-        let is_covered = self.examine(own);
-        let was_covered = std::mem::replace(&mut self.was_covered, is_covered);
-        if is_covered {
-            return (!was_covered).then_some(OwnRoster::GainedBans);
+
+        let has_all_bans = self.examine(own);
+        let has_gained_bans = has_all_bans && !self.had_all_bans;
+        self.had_all_bans = has_all_bans;
+        if has_all_bans {
+            return if has_gained_bans { Some(OwnRoster::GainedBans) } else { None };
         }
-        // A leader that is banned itself answers each reminder with a new version, which still lacks that ban.
-        let epoch = own.contains(self.me).then_some(own.version.epoch);
-        let is_due = std::mem::replace(&mut self.reminded, epoch) != epoch && epoch.is_some();
-        is_due.then_some(OwnRoster::LacksBans)
+        // Each leader is reminded once. One that is banned itself answers each reminder with a new version, which still
+        // lacks that ban, so the two would otherwise exchange messages without pause until it had left.
+        let is_reminded = self.reminded == Some(own.version.epoch);
+        // A leader may ignore a peer that it does not list, so the reminder waits for this member's (re)admission.
+        let is_listed = own.contains(self.me);
+        self.reminded = if is_listed { Some(own.version.epoch) } else { None };
+        if is_listed && !is_reminded { Some(OwnRoster::LacksBans) } else { None }
     }
 
-    /// Returns true if a peer has shown all bans in `known`, or there are none. A ban counts even before its review.
+    /// Returns true if a peer has shown all bans in `known`, or if there are none that count.
     pub(super) fn is_cleared(&self, peer: PeerId, known: &Register) -> bool {
-        Register::default().covers(known, self.me)
-            || self.cleared.contains(&peer) && self.required.covers(known, self.me)
+        let needs_no_proof = Register::default().covers(known, self.me);
+        // `known` may have gained a ban since the last review. The peer has not shown that one, and content must not
+        // slip out in between.
+        needs_no_proof || (self.cleared.contains(&peer) && self.required.covers(known, self.me))
     }
 
+    /// Makes the bans in `known` the required ones.
     fn require(&mut self, known: &Register) {
         if self.required.has_decisions_of(known) {
             return;
         }
+        // All evidence so far says nothing about a new ban. Letting a peer back in leaves it valid.
         if !self.required.covers(known, self.me) {
             self.proofs.clear();
             self.cleared.clear();
-            self.was_covered = false;
+            self.had_all_bans = false;
             self.reminded = None;
         }
         self.required.clone_from(known);
         self.reviewed = None;
     }
 
-    /// Returns true if a roster has all bans, and then clears the peers that have it or a later version.
+    /// Returns true if a roster has all required bans. It is then a proof, which clears the peers that have shown its
+    /// version or a later one of the same epoch.
     fn examine(&mut self, roster: &Roster) -> bool {
         if !roster.register().covers(&self.required, self.me) {
             return false;
         }
         let RosterVersion { epoch, version } = roster.version;
-        if self.proofs.get(&epoch).is_none_or(|first| version < *first) {
+        if self.proofs.get(&epoch).is_none_or(|earliest| version < *earliest) {
             self.proofs.insert(epoch, version);
+            // A later epoch proves nothing, because its leader may have missed the removal.
             let holders = self.shown.iter().filter(|(_, shown)| shown.epoch == epoch && version <= shown.version);
             self.cleared.extend(holders.map(|(peer, _)| *peer));
         }

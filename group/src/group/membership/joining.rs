@@ -1,8 +1,18 @@
-//! The way into a group (pure).
+//! Decides what a peer does until it is a member: ask to join, found a group, or give up.
 //!
-//! A new peer with an address to join through never founds a group before it has reached somebody. It learns of the
-//! group from the peers that it reaches. Then it asks the leader for admission, each heartbeat, until it is a member.
-//! Peers that reach only each other for [`GO_ALONE_AFTER`] make a group: the one that ranks highest founds it.
+//! A *newcomer* starts with *seeds*, the addresses to join through. Suppose that host c has the seeds a and b:
+//!
+//! - If it reaches a member, it gets the *roster*, the leader's list of the group, which names the leader. It asks that
+//!   leader for admission every heartbeat, until it is welcomed or refused.
+//! - If a and b are newcomers too, as when all three start together, they wait [`GO_ALONE_AFTER`] for a group to show
+//!   itself. Then the one of the highest rank founds it, and the others join.
+//! - If it reaches nobody, it gives up after the join timeout. It does not found a group, because a mistyped address
+//!   would then silently make a second one.
+//! - But if c is *returning*, with a history on its disk, it goes on alone. Otherwise the first host to come back after
+//!   a power cut could not start.
+//!
+//! The join timeout is meant to catch a group that does not answer. So it starts again whenever there is a sign that
+//! the group is merely slow. This module sends nothing itself: the caller carries out each [`Step`].
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,23 +25,30 @@ use crate::group::settings::Settings;
 use crate::name::Name;
 use crate::roster::{Change, Roster, RosterVersion, UserId};
 
-/// The time for which peers that reach only each other wait for a group to show itself.
+/// How long a peer waits for an existing group to show itself before it founds one, if it has reached only newcomers,
+/// or is returning and has dialled all seeds in vain. A member that is slow to answer gets this time to prevent a
+/// second group.
 const GO_ALONE_AFTER: Duration = Duration::from_secs(2);
 
-/// The size of a group from which a newcomer asks no less often, so that it still has several tries.
+/// The larger the group, the less often a newcomer asks, so that a crowd does not starve the leader. Above this size
+/// the interval stops growing, so that the newcomer still has several tries before it gives up.
 const MAX_STRETCH_SIZE: usize = 100;
 
 /// The longest wait for an answer from a member whose link is alive. The largest welcome needs that long at 8 kbit/s.
 const MAX_WELCOME_TIME: Duration = Duration::from_secs(300);
 
-/// The next step of a newcomer.
+/// What a newcomer is to do next.
 #[derive(Clone, Debug)]
 pub(super) enum Step {
-    /// Found a group.
+    /// Found a group, or go on alone with the stored one.
     Found,
     GiveUp,
-    /// Ask this leader for admission, as a former member if true, and the others for theirs.
-    Ask(Option<PeerId>, bool),
+    /// Ask the leader, if one is known, for admission, and ask the other peers whether they have a newer roster.
+    Ask {
+        leader: Option<PeerId>,
+        /// True to ask as a former member, for which the leader takes the name back from a gateway's user.
+        as_former_member: bool,
+    },
 }
 
 /// The state of a peer on its way into a group.
@@ -40,34 +57,41 @@ pub(super) struct Joining {
     me: PeerId,
     priority: u16,
     heartbeat: Duration,
-    /// The deadline for becoming a member; a founder is one at once.
-    deadline: Instant,
+    /// The time at which the join timeout last started.
     began: Instant,
-    /// The most members that it has seen on a roster, plus those that it reached then.
+    /// The time at which the join timeout ends. It always moves together with `began`.
+    deadline: Instant,
+    /// The greatest sum so far of the members in the roster and the members reached. Its growth is a sign of progress.
     progress: usize,
-    /// True while it may not join, and so does not give up either.
+    /// True while this peer may not join yet, and so does not time out either.
     is_waiting: bool,
-    /// True if it was a member before. Then it goes on alone rather than not at all.
-    returns: bool,
-    /// True if it never founds a group, and has no deadline.
+    /// True if this peer has a history, and so goes on alone rather than not at all.
+    is_returning: bool,
+    /// True if this peer never founds a group, and waits for one without a deadline.
     joins_only: bool,
-    /// The last error of each address, if there was one.
+    /// The seeds, each with the error of its last failed dial.
     attempts: BTreeMap<Address, Option<DialError>>,
     /// The reached peers that are in no group either, with their priorities.
     newcomers: BTreeMap<PeerId, u16>,
     /// The reached peers that are in a group, each with the time of its last answer.
     members: BTreeMap<PeerId, Instant>,
-    /// The time since which it has reached newcomers only.
-    alone_since: Option<Instant>,
-    /// The newest roster that it has heard of. It names the leader to ask.
+    /// The time since which this peer has reached some newcomers, and no member.
+    only_newcomers_since: Option<Instant>,
+    /// The newest roster that this peer has heard of. It names the leader to ask.
     roster: Option<Roster>,
-    /// The next time at which it asks the leader.
+    /// The next time to ask the leader.
     ask_at: Instant,
-    /// The leader that it asked last. The roster changes many times while others join: only another leader is a reason
-    /// to ask at once.
+    /// The leader that was asked last.
     asked: Option<PeerId>,
-    /// The last leader that refused it because a user has its name, and whether that leader can rename the user.
-    refused_by: Option<(Option<PeerId>, bool)>,
+    last_refusal: Option<NameInUse>,
+}
+
+/// A leader's refusal of this peer because a gateway's user has its name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct NameInUse {
+    leader: Option<PeerId>,
+    /// False if that leader is too old to rename the user.
+    can_rename: bool,
 }
 
 impl Joining {
@@ -76,129 +100,140 @@ impl Joining {
             me: settings.me.id,
             priority: settings.me.priority,
             heartbeat: settings.heartbeat,
-            deadline: now + settings.join_timeout,
             began: now,
+            deadline: now + settings.join_timeout,
             progress: 0,
             is_waiting: false,
-            returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
+            is_returning: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             joins_only,
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             newcomers: BTreeMap::new(),
             members: BTreeMap::new(),
-            alone_since: None,
+            only_newcomers_since: None,
             roster: None,
             ask_at: now,
             asked: None,
-            refused_by: None,
+            last_refusal: None,
         }
     }
 
+    /// Returns the newest roster that this peer has heard of.
     pub(super) fn roster(&self) -> Option<&Roster> {
         self.roster.as_ref()
-    }
-
-    pub(super) fn reaches_a_member(&self) -> bool {
-        !self.members.is_empty()
     }
 
     pub(super) fn version(&self) -> Option<RosterVersion> {
         self.roster.as_ref().map(|roster| roster.version)
     }
 
-    /// Notes that a reached peer is in a group, or in none.
-    pub(super) fn handle_peer(&mut self, peer: PeerId, priority: u16, in_group: bool, now: Instant) {
-        if in_group {
-            self.newcomers.remove(&peer);
-            self.members.insert(peer, now);
-            self.alone_since = None;
-        } else if !self.members.contains_key(&peer) {
-            self.newcomers.insert(peer, priority);
-            if self.members.is_empty() {
-                self.alone_since.get_or_insert(now);
-            }
+    pub(super) fn reaches_a_member(&self) -> bool {
+        !self.members.is_empty()
+    }
+
+    /// Notes that a peer has said that it is in a group.
+    pub(super) fn handle_member(&mut self, peer: PeerId, now: Instant) {
+        self.newcomers.remove(&peer);
+        self.members.insert(peer, now);
+        self.only_newcomers_since = None;
+    }
+
+    /// Notes that a peer has said that it is in no group.
+    pub(super) fn handle_newcomer(&mut self, peer: PeerId, priority: u16, now: Instant) {
+        // A member does not become a newcomer again while it stays reachable, so this is an outdated message.
+        if self.members.contains_key(&peer) {
+            return;
+        }
+        self.newcomers.insert(peer, priority);
+        if self.members.is_empty() {
+            self.only_newcomers_since.get_or_insert(now);
         }
     }
 
     /// Notes that a peer is reachable. If it is the leader, this newcomer asks it at once.
     pub(super) fn handle_reachable(&mut self, peer: PeerId, now: Instant) {
-        if self.roster.as_ref().is_some_and(|roster| roster.leader() == peer) {
+        if self.leader() == Some(peer) {
             self.ask_at = now;
         }
     }
 
-    /// Forgets a lost peer, and the roster. Perhaps only that peer knew the group of this roster. The newcomer asks the
-    /// remaining peers anew.
+    /// Notes that a peer has become unreachable.
     pub(super) fn handle_lost(&mut self, peer: PeerId, now: Instant) {
         self.newcomers.remove(&peer);
         self.members.remove(&peer);
-        self.alone_since = match (self.members.is_empty(), self.newcomers.is_empty()) {
-            (true, false) => Some(self.alone_since.unwrap_or(now)),
-            _ => None,
-        };
+        if self.members.is_empty() && !self.newcomers.is_empty() {
+            self.only_newcomers_since.get_or_insert(now);
+        } else {
+            self.only_newcomers_since = None;
+        }
+        // The lost peer may have been the only way to the roster's group. If the roster were kept, its version could
+        // hide the lower one of a group that is still in reach. The remaining peers are asked again.
         self.roster = None;
     }
 
-    /// Notes the error of an address.
+    /// Notes that a dial to a seed has failed.
     pub(super) fn handle_failure(&mut self, address: Address, error: DialError) {
         self.attempts.insert(address, Some(error));
     }
 
-    /// Takes a roster, if it is newer. Returns false otherwise.
+    /// Adopts a roster if it is the newest so far, and returns true if it is.
     pub(super) fn handle_roster(&mut self, roster: Roster, now: Instant) -> bool {
         let is_newer = self.version().is_none_or(|mine| roster.version > mine);
         if is_newer {
             self.roster = Some(roster);
-            self.hurry_to_another_leader(now);
+            self.ask_if_leader_is_new(now);
         }
         is_newer
     }
 
-    /// Follows a change of the roster. Returns false if it starts from another version.
+    /// Applies a change to the roster. Returns false, and does nothing, if it does not fit the version at hand.
     pub(super) fn handle_change(&mut self, change: &Change, now: Instant) -> bool {
-        let follows = self.roster.as_mut().is_some_and(|roster| roster.follow(change));
-        if follows {
-            self.hurry_to_another_leader(now);
+        let is_applied = self.roster.as_mut().is_some_and(|roster| roster.follow(change));
+        if is_applied {
+            self.ask_if_leader_is_new(now);
         }
-        follows
+        is_applied
     }
 
-    fn hurry_to_another_leader(&mut self, now: Instant) {
-        if self.asked != self.roster.as_ref().map(Roster::leader) {
-            self.ask_at = now;
-        }
+    /// Returns true if this peer goes on asking although the leader says that its name is in use. It does if it has
+    /// been a member before, unless another member has the name. A guest must not be able to keep a host out.
+    pub(super) fn insists_on(&self, name: &Name) -> bool {
+        let was_last_holder = |roster: &Roster| roster.register().last_holder(name.as_str()) == Some(self.me);
+        let was_member = self.is_returning || self.roster.as_ref().is_some_and(was_last_holder);
+        was_member && !self.holder_of(name).is_some_and(UserId::is_member)
     }
 
-    /// Handles a refusal of its name. Returns true if it goes on asking, which a returning member does unless another
-    /// member has the name. A leader that does not remember it renames the user once it asks as a former member. Under an
-    /// older leader it waits, however long that takes.
-    pub(super) fn insists_on(&mut self, name: &Name, can_rename: bool, now: Instant) -> bool {
-        let is_owner = |roster: &Roster| roster.register().last_holder(name.as_str()) == Some(self.me);
-        let holder = self.roster.as_ref().and_then(|roster| roster.holder(name.as_str()));
-        if !(self.returns || self.roster.as_ref().is_some_and(is_owner)) || holder.is_some_and(UserId::is_member) {
-            return false;
+    /// Handles a refusal of a name on which this peer [insists](Self::insists_on).
+    ///
+    /// If the leader `can_rename` the user who has the name, this peer asks as a former member from here on, which
+    /// makes the leader do so. Under an older leader it waits for the user to go, however long that takes.
+    pub(super) fn handle_name_in_use(&mut self, name: &Name, can_rename: bool, now: Instant) {
+        // This peer's roster is behind the leader's, so the holder may yet be a member. The next refusal decides.
+        if self.holder_of(name).is_none() {
+            return;
         }
-        // Without a holder, this peer's roster is behind the leader's, and the next refusal decides.
-        if holder.is_some() {
-            if self.refused_by.replace((self.asked, can_rename)) != Some((self.asked, can_rename)) && !can_rename {
-                warn!(
-                    "a guest or gateway client has the name {name}, and the leader is too old to rename them: this member \
-                     waits until they leave or take another name"
-                );
-            }
-            (self.deadline, self.began) = (now + (self.deadline - self.began), now);
+        let refusal = NameInUse { leader: self.asked, can_rename };
+        // Each request is refused again, but one warning for each leader is enough.
+        if !can_rename && self.last_refusal != Some(refusal) {
+            warn!(
+                "a guest or gateway client has the name {name}, and the leader is too old to rename them: this member \
+                 waits until they leave or take another name"
+            );
         }
-        true
+        self.last_refusal = Some(refusal);
+        self.restart_timeout(now);
     }
 
-    /// Returns the last error of each address.
+    /// Returns the seeds, each with the error of its last failed dial.
     pub(super) fn attempts(&self) -> Vec<(Address, Option<DialError>)> {
         self.attempts.clone().into_iter().collect()
     }
 
+    /// Returns true if the join timeout has ended.
     pub(super) fn is_overdue(&self, now: Instant) -> bool {
         self.deadline <= now
     }
 
+    /// Takes the place of [`next_step`](Self::next_step) while this peer may not join. It still wakes every heartbeat.
     pub(super) fn wait(&mut self, now: Instant) {
         self.is_waiting = true;
         if self.ask_at <= now {
@@ -206,100 +241,157 @@ impl Joining {
         }
     }
 
-    /// Starts the time to join again. Returns true if there is no address to join through.
-    pub(super) fn begin_anew(&mut self, returns: bool, now: Instant) -> bool {
-        (self.deadline, self.began, self.ask_at) = (now + (self.deadline - self.began), now, now);
-        (self.returns, self.is_waiting) = (returns, false);
-        // The others were not up yet, which says nothing about them now.
-        self.attempts.values_mut().for_each(|error| _ = error.take_if(|error| !error.is_final()));
-        self.attempts.is_empty()
+    /// Ends a [wait](Self::wait), and gives this peer its whole time to join again. It may have gained a history
+    /// meanwhile, by founding a group with fixed voters.
+    pub(super) fn begin_anew(&mut self, has_history: bool, now: Instant) {
+        self.restart_timeout(now);
+        self.ask_at = now;
+        self.is_returning = has_history;
+        self.is_waiting = false;
+        // Dials may have failed only because the others were not up yet. If those errors counted, this peer would soon
+        // go on alone.
+        for error in self.attempts.values_mut() {
+            error.take_if(|error| !error.is_final());
+        }
     }
 
-    /// Returns the step that is due.
+    /// Returns the step that is due, if any.
     pub(super) fn next_step(&mut self, now: Instant) -> Option<Step> {
-        // The time for which the process was suspended does not count.
-        let pause = now.saturating_duration_since(self.ask_at + self.heartbeat);
-        (self.deadline, self.began) = (self.deadline + pause, self.began + pause);
-        self.ask_at += pause;
-        // Nor does the time in which the group is busy with others. That ends, because the group's size is limited.
-        let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
-        let needs_longer = self.is_overdue(now) && (self.joins_only || self.may_be_receiving(now));
-        if self.progress < progress || needs_longer {
-            self.progress = self.progress.max(progress);
-            self.deadline = now + (self.deadline - self.began);
-            self.began = now;
-        }
+        self.extend_timeout(now);
+        // This comes first, because a returning member goes on alone where a new one would give up.
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
-            for (address, error) in &self.attempts {
-                if let Some(error) =
-                    error.as_ref().filter(|error| error.is_final() || matches!(error, DialError::NoPeer(_)))
-                    && *error != DialError::Refused(Refusal::Oneself)
-                {
-                    warn!("going on without the member at {address}: {error}");
-                }
-            }
-            Some(Step::Found)
-        } else if self.has_failed(now) {
-            Some(Step::GiveUp)
-        } else if self.founds_at().is_some_and(|due| due <= now) {
+            self.warn_of_unusable_seeds();
+            return Some(Step::Found);
+        }
+        if self.has_failed(now) {
+            return Some(Step::GiveUp);
+        }
+        if self.founds_at().is_some_and(|due| due <= now) {
             info!("no group answers: this member starts one");
-            Some(Step::Found)
-        } else if self.ask_at <= now {
-            let size = self.roster.as_ref().map_or(0, |roster| roster.members().count());
-            self.ask_at = now + overlay::stretch(self.heartbeat, size.min(MAX_STRETCH_SIZE));
-            self.asked = self.roster.as_ref().map(Roster::leader);
-            Some(Step::Ask(self.asked, self.refused_by == Some((self.asked, true))))
-        } else {
-            None
+            return Some(Step::Found);
+        }
+        if now < self.ask_at {
+            return None;
+        }
+        let size = self.roster.as_ref().map_or(0, |roster| roster.members().count());
+        self.ask_at = now + overlay::stretch(self.heartbeat, size.min(MAX_STRETCH_SIZE));
+        self.asked = self.leader();
+        // A former member whose name another member has is renamed instead of refused. So this peer asks as one only
+        // after this very leader has refused it because of a user.
+        let as_former_member = self.last_refusal == Some(NameInUse { leader: self.asked, can_rename: true });
+        Some(Step::Ask { leader: self.asked, as_former_member })
+    }
+
+    /// Returns the next time at which a step may be due.
+    pub(super) fn poll_timeout(&self) -> Instant {
+        if self.is_waiting {
+            return self.ask_at;
+        }
+        let due = self.deadline.min(self.ask_at);
+        self.founds_at().map_or(due, |founds_at| due.min(founds_at))
+    }
+
+    fn leader(&self) -> Option<PeerId> {
+        self.roster.as_ref().map(Roster::leader)
+    }
+
+    fn holder_of(&self, name: &Name) -> Option<UserId> {
+        self.roster.as_ref()?.holder(name.as_str())
+    }
+
+    /// Asks at once if the roster names another leader than was asked last. Other changes are no reason to ask ahead of
+    /// time, because there are many of them while a crowd joins.
+    fn ask_if_leader_is_new(&mut self, now: Instant) {
+        if self.asked != self.leader() {
+            self.ask_at = now;
         }
     }
 
-    /// Returns true if a long message, such as the welcome, seems to be on its way over a thin link. A member answers
-    /// every heartbeat, so if one is silent although its link is alive, its answers are queued behind something.
-    fn may_be_receiving(&self, now: Instant) -> bool {
-        self.members.values().any(|answered_at| (self.heartbeat * 2..MAX_WELCOME_TIME).contains(&(now - *answered_at)))
+    /// Starts the whole join timeout again. Its length is the time from `began` to `deadline`.
+    fn restart_timeout(&mut self, now: Instant) {
+        self.deadline = now + (self.deadline - self.began);
+        self.began = now;
     }
 
-    /// Returns the moment at which this peer founds the group, if nothing changes. For a while it has reached only
-    /// newcomers, and none ranks higher.
+    /// Moves the deadline for each delay that does not mean that the group fails to answer.
+    fn extend_timeout(&mut self, now: Instant) {
+        // A call that is more than a heartbeat late shows that this process was suspended. That time does not count.
+        let pause = now.saturating_duration_since(self.ask_at + self.heartbeat);
+        self.began += pause;
+        self.deadline += pause;
+        self.ask_at += pause;
+
+        // When a hundred members start at once, the leader needs longer than the timeout to admit them all. Waiting
+        // while the group grows cannot go on for ever, because its size is limited.
+        let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
+        let needs_longer = self.is_overdue(now) && (self.joins_only || self.may_be_receiving(now));
+        if progress > self.progress || needs_longer {
+            self.progress = self.progress.max(progress);
+            self.restart_timeout(now);
+        }
+    }
+
+    /// Returns true if a long message, such as the welcome, seems to be on its way over a slow link. A member answers
+    /// every heartbeat, so if one is silent although its link is alive, its answers are queued behind something.
+    fn may_be_receiving(&self, now: Instant) -> bool {
+        let telling_silence = self.heartbeat * 2..MAX_WELCOME_TIME;
+        self.members.values().any(|answered_at| telling_silence.contains(&(now - *answered_at)))
+    }
+
+    /// Returns the time at which this peer founds a group for the newcomers that it reaches, if nothing changes.
     fn founds_at(&self) -> Option<Instant> {
         if self.joins_only {
             return None;
         }
-        let outranks =
-            |(peer, priority): (&PeerId, &u16)| (self.priority, Reverse(self.me)) > (*priority, Reverse(*peer));
-        let since = self.alone_since.filter(|_| self.newcomers.iter().all(outranks))?;
-        Some(since + GO_ALONE_AFTER)
+        let since = self.only_newcomers_since?;
+        // Only one of them should found, so all apply the same rule: the highest priority, and then the lowest id.
+        let own_rank = (self.priority, Reverse(self.me));
+        let ranks_highest = self.newcomers.iter().all(|(peer, priority)| own_rank > (*priority, Reverse(*peer)));
+        if ranks_highest { Some(since + GO_ALONE_AFTER) } else { None }
     }
 
-    /// Returns true if a returning member has reached no group in time, and goes on alone with what it has.
+    /// Returns true if this is a returning member that has reached no group in time, and goes on with what it has.
     fn goes_on_alone(&self, now: Instant) -> bool {
-        let has_tried_all = self.newcomers.is_empty() && self.attempts.values().all(Option::is_some);
-        let is_due = self.deadline <= now || has_tried_all && self.began + GO_ALONE_AFTER <= now;
-        self.returns && self.members.is_empty() && is_due && !self.is_turned_away()
+        // A member that is turned away knows that its group is running, and must not lead a second one beside it.
+        if !self.is_returning || self.reaches_a_member() || self.is_turned_away() {
+            return false;
+        }
+        let is_nobody_there = self.newcomers.is_empty() && self.has_every_seed_failed();
+        self.is_overdue(now) || (is_nobody_there && self.began + GO_ALONE_AFTER <= now)
     }
 
-    /// Returns true if a member of the group refuses this very peer.
+    /// Returns true if the time is up, or if nobody is in reach and further dials are useless.
+    fn has_failed(&self, now: Instant) -> bool {
+        let reaches_nobody = self.newcomers.is_empty() && self.members.is_empty();
+        let is_unwelcome = self.has_every_seed_failed() && self.is_turned_away();
+        // Errors such as a wrong secret end a new peer at once. A returning member goes on alone instead.
+        let is_final = |error: &Option<DialError>| error.as_ref().is_some_and(DialError::is_final);
+        let has_no_usable_seed = !self.is_returning && self.attempts.values().all(is_final);
+        self.is_overdue(now) || (reaches_nobody && (is_unwelcome || has_no_usable_seed))
+    }
+
+    fn has_every_seed_failed(&self) -> bool {
+        self.attempts.values().all(Option::is_some)
+    }
+
+    /// Returns true if a seed refuses this very peer, as removed or as missing from its list of allowed ids.
     fn is_turned_away(&self) -> bool {
         let refuses = |error: &DialError| matches!(error, DialError::Refused(Refusal::Barred | Refusal::NotAllowed));
         self.attempts.values().flatten().any(refuses)
     }
 
-    /// Returns true once there is no more hope: time is up, or every address refused for good.
-    fn has_failed(&self, now: Instant) -> bool {
-        let nobody = self.newcomers.is_empty() && self.members.is_empty();
-        let is_final = |error: &Option<DialError>| error.as_ref().is_some_and(DialError::is_final);
-        let is_tried = self.attempts.values().all(Option::is_some);
-        let is_hopeless = is_tried && self.is_turned_away() || !self.returns && self.attempts.values().all(is_final);
-        nobody && is_hopeless || self.deadline <= now
-    }
-
-    pub(super) fn poll_timeout(&self) -> Instant {
-        if self.is_waiting {
-            return self.ask_at;
+    /// Warns of each seed at which something answers with which this member cannot link, since its group may be there.
+    fn warn_of_unusable_seeds(&self) {
+        for (address, error) in &self.attempts {
+            let Some(error) = error else { continue };
+            // The first release hangs up on another version without a refusal, which looks as if it were no peer.
+            let is_unusable = error.is_final() || matches!(error, DialError::NoPeer(_));
+            // All hosts may share one list of seeds, so it is no mistake that one leads to this member itself.
+            if is_unusable && *error != DialError::Refused(Refusal::Oneself) {
+                warn!("going on without the member at {address}: {error}");
+            }
         }
-        self.founds_at().into_iter().fold(self.deadline.min(self.ask_at), Instant::min)
     }
 }
 
@@ -337,7 +429,7 @@ mod tests {
         joining.handle_roster(Roster::new(epoch, Timestamp::from_millis(0), Default::default()), start);
         let gives_up = |at: &u32| {
             // It reaches a further member each second, up to the thirtieth.
-            (1..=(*at).min(30)).for_each(|nth| joining.handle_peer(peer(nth.into()), 0, true, start + second * *at));
+            (1..=(*at).min(30)).for_each(|nth| joining.handle_member(peer(nth.into()), start + second * *at));
             matches!(joining.next_step(start + second * *at), Some(Step::GiveUp))
         };
         assert_eq!((1..100).find(gives_up), Some(40));

@@ -1,7 +1,22 @@
-//! This peer's way through a group: it joins or founds one, takes part, maybe leads, and leaves.
+//! Takes this peer through a group: it joins or founds one, takes part, perhaps leads, and leaves.
+//!
+//! The *roster* is the leader's list of everybody in the group. Suppose that host a leads, and host c starts with the
+//! address of b:
+//!
+//! 1. As a *newcomer*, c gets the roster from b, learns from it that a leads, and sends `Join` to a (`joining`).
+//! 2. Host a enters c into the roster, sends the change to b, and sends c a `Welcome` with the whole roster and the
+//!    latest messages (`exchange`). In a large group it first waits for more newcomers (`applicants`).
+//! 3. As a member, c keeps its copy of the roster up to date. If it is elected, it takes the roster over for its
+//!    *epoch*, its term as the leader.
+//! 4. When c is stopped, it gives up its vote and the lead before it goes (`departure`).
+//!
+//! The roster also carries the *decisions* to *ban* a removed peer or to let it back in, and a peer gets no content
+//! until it is *cleared* by showing that it knows all bans (`clearance`). This file holds the stage that this peer is
+//! in, and passes each input to the part that handles it in that stage.
 
 mod applicants;
 mod clearance;
+mod departure;
 mod exchange;
 mod joining;
 
@@ -24,40 +39,36 @@ use crate::event::{Event, Via};
 use crate::message::{Join, Message, Welcome};
 use crate::roster::{Change, Roster, RosterVersion};
 
-/// The longest wait of a leaving leader for its successor, in answer timeouts: the yield, the claim, and as much again.
-const SUCCESSION: u32 = 2;
-
-/// The longest wait for the log to go on without a leaving voter, unless the voters are fixed. With the rest, a departure
-/// takes less than two seconds.
-const VOTER_REMOVAL_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// The stages of a membership.
+/// How far this peer is on its way through the group.
 #[derive(Clone, Debug)]
 enum Stage {
     Joining(Box<Joining>),
     Member,
-    /// The log may take until this moment to go on without this voter.
+    /// It waits for the log to go on without its vote, at most until this time.
     Leaving(Instant),
-    /// The member waits for a successor until this moment.
+    /// It has left the election, and a former leader waits for its successor, at most until this time.
     HandingOver(Instant),
+    /// It has left, was removed, or never got in.
     Gone,
 }
 
-/// The membership of this peer.
+/// This peer's stage in the group, and its part in the protocols that keep the roster.
 #[derive(Clone, Debug)]
 pub(super) struct Membership {
     heartbeat: Duration,
     timeout: Duration,
     stage: Stage,
     exchange: Exchange,
+    /// The requests to join that this peer, as the leader of a large group, has yet to answer.
     applicants: Applicants,
-    /// The next time at which a member that its leader's roster lacks asks for admission.
+    /// The next time at which this member asks for admission again, while its leader's roster lacks it.
     rejoin_at: Option<Instant>,
-    /// True if this peer leaves because somebody removes it.
+    /// True if this peer is leaving because somebody removes it.
     is_unwanted: bool,
 }
 
 impl Membership {
+    /// Begins as a newcomer. With `joins_only`, it never founds a group, and waits for one however long that takes.
     pub(super) fn new(settings: &Settings, joins_only: bool, now: Instant) -> Self {
         Self {
             heartbeat: settings.heartbeat,
@@ -70,7 +81,7 @@ impl Membership {
         }
     }
 
-    /// Returns true if the group has admitted this peer, and it has not left.
+    /// Returns true if the group has admitted this peer, and it has not finished leaving.
     pub(super) fn is_member(&self) -> bool {
         matches!(self.stage, Stage::Member) || self.is_leaving()
     }
@@ -79,7 +90,7 @@ impl Membership {
         matches!(self.stage, Stage::Leaving(_) | Stage::HandingOver(_))
     }
 
-    /// Returns the next moment at which work is due; none once the peer is out of the group.
+    /// Returns the next moment at which work is due, or `None` once the peer is out of the group.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         let stage = match &self.stage {
             Stage::Joining(joining) => Some(joining.poll_timeout()),
@@ -92,7 +103,8 @@ impl Membership {
 
     // The exchange of rosters.
 
-    /// Greets a peer that is reachable now. A newcomer asks its leader at once.
+    /// Shows a newly reachable peer the version of this peer's roster. A newcomer that has been waiting for a link to
+    /// the leader asks for admission at once.
     pub(super) fn handle_reachable(&mut self, peer: PeerId, members: &mut Members, cx: &mut Context) {
         self.send_version(peer, members, cx);
         if let Stage::Joining(joining) = &mut self.stage {
@@ -100,7 +112,7 @@ impl Membership {
         }
     }
 
-    /// Handles the version of a peer's roster; a newcomer has none.
+    /// Handles the version of a peer's roster, which is `None` if that peer is a newcomer.
     pub(super) fn handle_version(
         &mut self,
         from: PeerId,
@@ -114,45 +126,48 @@ impl Membership {
         let Stage::Joining(joining) = &mut self.stage else {
             return self.exchange.handle_version(from, theirs, members, cx);
         };
-        // It sends no version. Its own says none even if it has heard of a roster, so each answer would bring another.
-        joining.handle_peer(
-            from,
-            members.peers().info(from).map_or(0, |info| info.priority),
-            theirs.is_some(),
-            cx.now.instant,
-        );
-        if let Some(theirs) = theirs.filter(|_| theirs > joining.version()) {
+        // Unlike a member, a newcomer never answers with its own version. That is `None` even if it has heard of a
+        // roster, so a member would answer in turn, and the two would never stop.
+        let Some(theirs) = theirs else {
+            let priority = members.peers().info(from).map_or(0, |info| info.priority);
+            return joining.handle_newcomer(from, priority, cx.now.instant);
+        };
+        joining.handle_member(from, cx.now.instant);
+        if Some(theirs) > joining.version() {
             self.exchange.pull_newer(from, theirs, members, cx);
         }
     }
 
-    /// Handles a whole roster.
+    /// Handles a whole roster, which may come from this group or from another.
     pub(super) fn handle_roster(&mut self, from: PeerId, roster: Roster, members: &mut Members, cx: &mut Context) {
         self.exchange.end_pull(from);
+        // A roster beyond the limits might not fit into the welcome that this peer would send as a leader.
         if !roster.is_sound() {
             return;
         }
-        let lacks_any = admission::compare_decisions(from, &roster, members);
+        // The decisions in a roster count even if its version is old, because this peer's leader may have missed them.
+        let lacks_decisions = admission::compare_decisions(from, &roster, members);
         self.exchange.clearance.handle_roster(from, &roster, members.known_register());
         if members.leads() {
             admission::recall_decisions(members, cx);
-            if lacks_any && roster.leader() != from {
-                // The followers of another leader learn the rest from this one.
+            // The sender may follow a leader that this group has removed, and with which this peer will never link. The
+            // two groups can become one only if that leader's followers learn of the removal.
+            if lacks_decisions && roster.leader() != from {
                 self.exchange.send_roster(from);
             }
         }
-        match &mut self.stage {
-            Stage::Joining(joining) => {
-                if joining.handle_roster(roster, cx.now.instant) {
-                    joining.roster().into_iter().for_each(|roster| members.reach_leader(roster, &mut cx.outbox));
-                }
-            }
-            _ => self.exchange.handle_roster(from, roster, members, cx),
+        let Stage::Joining(joining) = &mut self.stage else {
+            return self.exchange.handle_roster(from, roster, members, cx);
+        };
+        let is_adopted = joining.handle_roster(roster, cx.now.instant);
+        if is_adopted && let Some(roster) = joining.roster() {
+            members.reach_leader(roster, &mut cx.outbox);
         }
     }
 
     /// Handles a change of the roster from the leader.
     pub(super) fn handle_change(&mut self, from: PeerId, change: &Change, members: &mut Members, cx: &mut Context) {
+        // Only the leader of an epoch may make versions in it. Otherwise one version could stand for two rosters.
         if change.to.epoch.leader != from {
             return;
         }
@@ -160,9 +175,11 @@ impl Membership {
         let Stage::Joining(joining) = &mut self.stage else {
             return self.exchange.handle_change(from, change, members, cx);
         };
-        if joining.handle_change(change, cx.now.instant) {
-            joining.roster().into_iter().for_each(|roster| members.reach_leader(roster, &mut cx.outbox));
+        let is_applied = joining.handle_change(change, cx.now.instant);
+        if is_applied && let Some(roster) = joining.roster() {
+            members.reach_leader(roster, &mut cx.outbox);
         } else if Some(change.to) > joining.version() {
+            // This newcomer lacks the version that the change starts from, so it needs the whole roster.
             self.exchange.pull(from, cx);
         }
     }
@@ -172,12 +189,12 @@ impl Membership {
         self.exchange.send_version(to, members, cx);
     }
 
-    /// Sends that version to all peers in reach.
+    /// Sends the version of this peer's roster to all peers in reach.
     pub(super) fn send_versions(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.send_versions(members, cx);
     }
 
-    /// Sends that version to all peers in reach, or to one of them in a large mesh.
+    /// Sends the version of this peer's roster to all peers in reach, or to a random one if there are many.
     pub(super) fn gossip_version(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.gossip_version(members, cx);
     }
@@ -187,7 +204,7 @@ impl Membership {
         self.exchange.send_roster(to);
     }
 
-    /// Sends the leader's edits to everybody, and whatever a new ban calls for.
+    /// Sends the pending edits, rosters and welcomes, and then whatever it takes to get everybody cleared after a ban.
     pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.publish(members, cx);
         if self.is_member() {
@@ -195,20 +212,22 @@ impl Membership {
         }
     }
 
-    /// Returns true if a peer is not removed, and has shown that it knows who is.
+    /// Returns true if a peer may be sent content: it is not removed, and has shown that it knows who is.
     pub(super) fn is_cleared(&self, peer: PeerId, members: &Members) -> bool {
         let known = members.known_register();
         !known.is_surely_barred(peer) && self.exchange.clearance.is_cleared(peer, known)
     }
 
-    /// Compares rosters and histories with random peers, if it is time.
+    /// Does the periodic work that is due: it compares the roster and the history with random peers, and asks members
+    /// that are not cleared for their rosters.
     pub(super) fn compare(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.compare(members, cx);
         self.exchange.inquire(members, cx);
     }
 
+    /// Moves the next comparison, so that it can coincide with a heartbeat and needs no wake-up of its own.
     pub(super) fn reschedule_comparison(&mut self, to: impl FnOnce(Instant) -> Instant) {
-        self.exchange.reschedule(to);
+        self.exchange.compare_at = to(self.exchange.compare_at);
     }
 
     /// Notes that a peer is out of reach.
@@ -222,45 +241,45 @@ impl Membership {
 
     // Joining, and staying a member.
 
-    /// Notes that an address to join through failed. Returns false if that no longer matters.
+    /// Notes that an address to join through failed. Returns false if this peer is not joining any more.
     pub(super) fn handle_seed_failed(&mut self, address: Address, error: DialError) -> bool {
         let Stage::Joining(joining) = &mut self.stage else { return false };
         joining.handle_failure(address, error);
         true
     }
 
-    /// Takes the step that is due. A newcomer asks to join, founds a group or gives up. A member that its leader's
-    /// roster lacks asks for admission again. Returns true if this peer founds a group.
+    /// Takes the step that is due. A newcomer asks to join, founds a group or gives up. A member answers the requests
+    /// that it has held back, and asks for admission again if necessary. Returns true if this peer founds a group.
     pub(super) fn pursue(&mut self, members: &mut Members, cx: &mut Context) -> bool {
-        let step = match &mut self.stage {
-            Stage::Joining(joining) => joining.next_step(cx.now.instant),
+        match &mut self.stage {
+            Stage::Joining(joining) => match joining.next_step(cx.now.instant) {
+                Some(Step::Found) => {
+                    found(members, cx);
+                    return true;
+                }
+                Some(Step::GiveUp) => self.give_up(cx),
+                Some(Step::Ask { leader, as_former_member }) => {
+                    if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
+                        if let Some(heard) = joining.roster() {
+                            exchange::show_bans(heard, leader, members, cx);
+                        }
+                        let join = Join { name: members.name().clone(), member: as_former_member };
+                        cx.outbox.send(leader, Message::Join(join));
+                    }
+                    // The leader may be unknown, or may have changed. Members answer with their roster's version.
+                    self.exchange.gossip_version(members, cx);
+                }
+                None => {}
+            },
             Stage::Member => {
                 for applicant in self.applicants.take_due(cx.now.instant) {
                     self.exchange.answer_join(applicant.peer, applicant.join, members, cx);
                 }
                 self.pursue_readmission(members, cx);
-                None
             }
-            _ => None,
-        };
-        let founds = matches!(step, Some(Step::Found));
-        match step {
-            Some(Step::Found) => found(members, cx),
-            Some(Step::GiveUp) => self.give_up(cx),
-            Some(Step::Ask(leader, as_member)) => {
-                if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
-                    if let Stage::Joining(joining) = &self.stage
-                        && let Some(heard) = joining.roster()
-                    {
-                        exchange::show_bans(heard, leader, members, cx);
-                    }
-                    cx.outbox.send(leader, Message::Join(request(members, as_member)));
-                }
-                self.exchange.gossip_version(members, cx);
-            }
-            None => {}
+            Stage::Leaving(_) | Stage::HandingOver(_) | Stage::Gone => {}
         }
-        founds
+        false
     }
 
     pub(super) fn is_joining(&self) -> bool {
@@ -277,17 +296,20 @@ impl Membership {
         matches!(&self.stage, Stage::Joining(joining) if joining.is_overdue(now))
     }
 
-    /// Lets a newcomer wait, in place of [`pursue`](Self::pursue), while it may not join.
+    /// Keeps a newcomer waiting while it may not join, as before a group with fixed voters is founded. Call it in place
+    /// of [`pursue`](Self::pursue).
     pub(super) fn wait(&mut self, now: Instant) {
         if let Stage::Joining(joining) = &mut self.stage {
             joining.wait(now);
         }
     }
 
-    /// Gives a newcomer that has waited its whole time again. Returns true if it has no address to join through.
+    /// Gives a newcomer its whole time to join again, after it was kept waiting. Returns true if it should found the
+    /// group at once, because it has a history and no address to join through.
     pub(super) fn begin_anew(&mut self, has_history: bool, now: Instant) -> bool {
         let Stage::Joining(joining) = &mut self.stage else { return false };
-        joining.begin_anew(has_history, now) && has_history
+        joining.begin_anew(has_history, now);
+        has_history && joining.attempts().is_empty()
     }
 
     /// Ends a newcomer's attempt to join.
@@ -298,26 +320,37 @@ impl Membership {
         }
     }
 
+    /// Asks for admission again while the leader's roster lacks this member. That happens if the leader has dropped it
+    /// during a silence, or if its group has met another and follows that one's leader.
     fn pursue_readmission(&mut self, members: &mut Members, cx: &mut Context) {
-        let is_lacking = members.roster().is_some() && !members.lists_run_of(members.me().id);
-        let leader = members.election().leader().filter(|leader| {
-            *leader != members.me().id && members.roster().is_some_and(|roster| roster.leader() == *leader)
-        });
-        let (true, Some(leader)) = (is_lacking, leader) else {
-            if self.rejoin_at.take().is_some() && !is_lacking {
+        let me = members.me().id;
+        let is_unlisted = members.roster().is_some() && !members.lists_run_of(me);
+        if !is_unlisted {
+            if self.rejoin_at.is_some() {
+                self.rejoin_at = None;
                 members.report(MembersEvent::Readmitted);
             }
             return;
+        }
+        // A former leader's roster does not tell whether the present leader lists this member.
+        let rosters_leader = members.roster().map(Roster::leader);
+        let leader = members.election().leader().filter(|leader| *leader != me && Some(*leader) == rosters_leader);
+        let Some(leader) = leader else {
+            self.rejoin_at = None;
+            return;
         };
-        // A leader that takes in a whole roster keeps the order of its members, so it gets a moment for that.
+        // The first request waits for a heartbeat too. The leader may be about to take in this member's whole former
+        // group, which keeps their order of joining, whereas single requests would not.
         let next = cx.now.instant + self.heartbeat;
-        if *self.rejoin_at.get_or_insert(next) <= cx.now.instant {
+        let due = *self.rejoin_at.get_or_insert(next);
+        if due <= cx.now.instant {
             self.rejoin_at = Some(next);
-            cx.outbox.send(leader, Message::Join(request(members, true)));
+            cx.outbox.send(leader, Message::Join(Join { name: members.name().clone(), member: true }));
         }
     }
 
-    /// Handles the leader's refusal of a newcomer. `can_rename` is false for a leader of version 0.1.1 or before.
+    /// Handles the leader's refusal of this newcomer's name, which ends the attempt unless the name is rightly its own.
+    /// `can_rename` is false for a leader of version 0.1.1 or before, which cannot take a name from a gateway's user.
     pub(super) fn handle_refused(
         &mut self,
         refusal: NameRefusal,
@@ -325,12 +358,12 @@ impl Membership {
         members: &Members,
         cx: &mut Context,
     ) {
-        if let Stage::Joining(joining) = &mut self.stage
-            && !(refusal == NameRefusal::InUse && joining.insists_on(members.name(), can_rename, cx.now.instant))
-        {
-            self.stage = Stage::Gone;
-            cx.outbox.push(Output::Refused(refusal));
+        let Stage::Joining(joining) = &mut self.stage else { return };
+        if refusal == NameRefusal::InUse && joining.insists_on(members.name()) {
+            return joining.handle_name_in_use(members.name(), can_rename, cx.now.instant);
         }
+        self.stage = Stage::Gone;
+        cx.outbox.push(Output::Refused(refusal));
     }
 
     /// Handles the leader's welcome. Returns true if this peer is a member because of it.
@@ -342,12 +375,16 @@ impl Membership {
         cx: &mut Context,
     ) -> bool {
         let Welcome { roster, absent, baseline, decided, recent } = welcome;
-        let Stage::Joining(_) = self.stage else {
+        // A member gets a welcome when it is readmitted, or when its first one is repeated. It needs only the roster.
+        if !self.is_joining() {
             self.handle_roster(from, roster, members, cx);
             return false;
-        };
+        }
         let me = members.me().id;
-        let Some(home) = roster.home(me).filter(|_| roster.is_sound()) else { return false };
+        let Some(home) = roster.home(me) else { return false };
+        if !roster.is_sound() {
+            return false;
+        }
         let rank = Rank { priority: home.priority, seniority: home.own.seniority, peer: me };
         let epoch = roster.version.epoch;
         self.exchange.clearance.handle_version(from, roster.version);
@@ -363,10 +400,10 @@ impl Membership {
     fn become_member(&mut self, members: &mut Members, cx: &Context) {
         self.stage = Stage::Member;
         self.exchange.compare_later(cx.now.instant);
-        // A leader learns from the others' promises what its own log lacks. So any member of the history that should
-        // stand may lead.
-        let stands = cx.timeline.history().log().stands();
-        members.election_mut().handle_caught_up(stands, cx.now.instant);
+        // A member need not have the whole log to lead, because in Paxos a new leader learns what it lacks from the
+        // voters' promises. It must only not know of another history that the group prefers to its own.
+        let may_lead = cx.timeline.history().log().stands();
+        members.election_mut().handle_caught_up(may_lead, cx.now.instant);
     }
 
     // Leading.
@@ -376,13 +413,14 @@ impl Membership {
         let Some(election::Event::Leader { leader, epoch, reason }) = members.election_mut().poll_event() else {
             return false;
         };
-        // To the election, a member that returns and finds nobody is a founder too.
+        // To the election, a member that returns and finds nobody is a founder too. But an epoch above the first shows
+        // that the group existed before, so people are not told that it was founded.
         let returns = reason == election::Reason::Founded && epoch.is_some_and(|epoch| epoch.counter > 1);
         let reason = if returns { election::Reason::Leaderless } else { reason };
         let cause = reason.display_with(|peer| members.peers().name_of(peer)).to_string();
         info!(?leader, ?epoch, cause, "leader changed");
         cx.timeline.history_mut().handle_leader(leader, cx.now.instant);
-        let (Some(id), Some(epoch)) = (leader, epoch) else {
+        let Some((id, epoch)) = leader.zip(epoch) else {
             members.announce_no_leader(&mut cx.outbox);
             return true;
         };
@@ -390,11 +428,12 @@ impl Membership {
         if id == members.me().id {
             self.begin_epoch(epoch, members, cx);
         } else if let Some(roster) = members.roster() {
+            // The leader may have led for long, as when this peer has just joined. Its roster says since when.
             if roster.version.epoch == epoch {
                 since = roster.led_since;
             }
             if roster.leader() == members.me().id && members.peers().reaches(id) {
-                // A former leader hands over its roster, so that nobody in it is lost.
+                // This peer led before, perhaps another group. The new leader takes in the members that it lacks.
                 self.exchange.send_roster(id);
             } else {
                 self.exchange.send_version(id, members, cx);
@@ -408,11 +447,12 @@ impl Membership {
     fn begin_epoch(&mut self, epoch: Epoch<PeerId>, members: &mut Members, cx: &mut Context) {
         self.exchange.begin_epoch(epoch, members, cx);
         if !members.lists_run_of(members.me().id) {
-            let founds = matches!(self.stage, Stage::Joining(_));
+            let founds = self.is_joining();
             admission::admit_oneself(members, cx);
             if founds {
                 self.become_member(members, cx);
-                // Otherwise the log begins by itself, once it knows that none of those disks has a history.
+                // A reachable peer with a disk may have a history, which a new, empty one could displace. In that case
+                // the log begins by itself, once it knows that none of those disks has one.
                 if !members.peers().reaches_a_disk() {
                     cx.timeline.history_mut().begin(cx.now.instant);
                 }
@@ -423,80 +463,19 @@ impl Membership {
                 begin(members, cx);
             }
         }
+        // The former leader may have missed a removal, or may have ended before it dropped an absent member.
         admission::recall_decisions(members, cx);
-        // From now on it is this leader's task to drop members that were away for too long.
         admission::drop_overdue(members, cx);
     }
 
-    /// Handles a request to join.
+    /// Handles a request to join. The leader of a large group holds it back, to admit several newcomers at once.
     pub(super) fn handle_join(&mut self, from: PeerId, join: Join, members: &mut Members, cx: &mut Context) {
+        // A peer that is listed already only needs its welcome again, which costs the others nothing.
         if members.leads() && members.peers().reachable().len() > FANOUT && !members.lists_run_of(from) {
             self.applicants.add(from, join, cx.now.instant);
         } else {
             self.exchange.answer_join(from, join, members, cx);
         }
-    }
-
-    // Leaving.
-
-    /// Begins to leave. Returns false if this peer is no member, or leaves already.
-    pub(super) fn leave(&mut self, members: &mut Members, cx: &mut Context) -> bool {
-        let is_member = matches!(self.stage, Stage::Member);
-        if is_member {
-            let patience = if cx.timeline.history().log().fixed_voters().is_some() {
-                // The log knows whether a spare is worth waiting for, and ends the wait itself.
-                history::SEAT_TIMEOUT + self.timeout
-            } else if self.is_unwanted {
-                // A removed member cannot come back, so a vote that it takes along is lost for good.
-                history::LEAVE_TIMEOUT
-            } else {
-                VOTER_REMOVAL_TIMEOUT
-            };
-            cx.timeline.history_mut().leave(cx.now.instant);
-            self.stage = Stage::Leaving(cx.now.instant + patience);
-        } else if let Stage::Joining(_) = self.stage {
-            self.end(Output::Depart, members, cx);
-        }
-        is_member
-    }
-
-    /// Begins to leave as the leader that somebody removes. The others are to lose neither their log nor time, so the
-    /// next leader bars this peer.
-    pub(super) fn give_way(&mut self, members: &mut Members, cx: &mut Context) {
-        self.is_unwanted = true;
-        self.leave(members, cx);
-    }
-
-    /// Leaves the election once the log can go on without this voter, or time is up. Returns true if that is now: a
-    /// leader then hands over.
-    pub(super) fn hand_over(&mut self, has_left_log: bool, members: &mut Members, now: Instant) -> bool {
-        let is_alone = members.partners().is_empty();
-        let is_late = matches!(self.stage, Stage::Leaving(until) if until <= now);
-        let is_due = is_late || matches!(self.stage, Stage::Leaving(_) if has_left_log || is_alone);
-        if is_due {
-            let is_awaited = members.election().is_leader() && !is_alone;
-            members.election_mut().handle_leave(now);
-            let patience = if is_awaited { self.timeout / 5 * SUCCESSION } else { Duration::ZERO };
-            self.stage = Stage::HandingOver(now + patience);
-        }
-        is_due
-    }
-
-    /// Ends the departure once another member leads.
-    pub(super) fn finish_departure(&mut self, members: &mut Members, cx: &mut Context) {
-        let has_successor = !members.election().is_leader() && members.election().leader().is_some();
-        if let Stage::HandingOver(until) = self.stage
-            && (until <= cx.now.instant || members.partners().is_empty() || has_successor)
-        {
-            self.end(if self.is_unwanted { Output::Expelled } else { Output::Depart }, members, cx);
-        }
-    }
-
-    /// Ends the membership at once.
-    pub(super) fn end(&mut self, how: Output, members: &mut Members, cx: &mut Context) {
-        self.publish(members, cx);
-        self.stage = Stage::Gone;
-        cx.outbox.end(how);
     }
 }
 
@@ -508,21 +487,17 @@ pub(super) fn found(members: &mut Members, cx: &Context) {
 
 /// Notifies the application that this peer is a member, and has joined.
 fn announce(members: &Members, cx: &mut Context) {
-    // The event of the election follows later. The roster already says who leads.
+    // The election reports the leader only later, so the list takes it from the roster.
     cx.outbox.admit(members.list(members.roster().map(Roster::leader)));
     let PeerInfo { id, address, .. } = members.me().clone();
+    // This is false if the name last belonged to another peer.
     let known = members.roster().and_then(|roster| roster.home(id)).is_none_or(|home| home.own.is_known);
     cx.outbox.emit(Event::Joined { id, name: members.name().clone(), address, via: Via::Peer, known });
     cx.timeline.report_quorum(members.peers(), &mut cx.outbox);
 }
 
-/// Delivers the lines from before this peer was a member.
+/// Gives the application the messages from before this peer joined, and then tells the other parts that it has.
 pub(super) fn begin(members: &mut Members, cx: &mut Context) {
     cx.timeline.deliver_earlier(&mut cx.outbox);
     members.report(MembersEvent::Begun);
-}
-
-/// Returns this peer's request for admission. `member` is true if it was a member before.
-fn request(members: &Members, member: bool) -> Join {
-    Join { name: members.name().clone(), member }
 }
