@@ -1,4 +1,20 @@
-//! Phase 1: a future leader gathers promises.
+//! Phase 1 of Paxos: a future leader gathers promises, and with them the entries that it lacks.
+//!
+//! Suppose that b is elected after the leader a has died, and that only a and c had stored Ana's last message. Before b
+//! may lead, it takes a *ballot*, a number above those of all earlier leaders:
+//!
+//! 1. It writes the ballot to its own disk, and then sends `Prepare` to the voters, again at each heartbeat.
+//! 2. The voter c *promises* to accept nothing under a lower ballot. Its log is greater than b's, by ballot and then
+//!    length, so the promise brings Ana's message. A long promise comes in pieces, and b asks for each with `More`.
+//! 3. If c knows of *decided*, or final, entries that b lacks, b fetches those first.
+//!
+//! This module collects the promises, and notices when one can no longer be completed. `choice` says whether they are
+//! enough, and which log to continue.
+//!
+//! The voters are named by entries of the log, called *configurations*. The last decided one and all later ones are
+//! *live*, and each needs a quorum. A *takeover* needs none: a person has declared the missing voters dead, and whoever
+//! answers in time begins a new *history* of the log. Comments cite the [invariants of the log](crate::log#invariants)
+//! by number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -14,26 +30,29 @@ use crate::log::message::{LogMessage, Prepare, Promise};
 use crate::log::paxos::choice::{Promises, is_ahead};
 use crate::log::peers::doubts::Doubted;
 use crate::log::peers::{HistorySource, Peers};
-use crate::log::replica::Replica;
 use crate::log::replica::acceptor::LogState;
+use crate::log::replica::{Disclosure, Replica};
 
-/// The state between `Prepare` and enough promises.
+/// The state of a peer that has taken a ballot, and does not have enough promises for it yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Preparing<P> {
     ballot: Ballot<P>,
-    /// The promises by peer. The own one is among them once it is on disk.
+    /// The promises by peer, as far as they have arrived. This peer's own is among them once it is on disk.
     promises: BTreeMap<P, Promise<P>>,
-    /// The time until which a takeover waits for members that do not answer. `None` without a takeover.
-    takeover: Option<Instant>,
-    /// True if the rest of a promise will never come.
+    /// The time until which a takeover waits for members that do not answer. It is `None` unless this is a takeover.
+    takeover_deadline: Option<Instant>,
+    /// True if something that this peer needs from a promiser will never come.
     is_withdrawn: bool,
+    /// The time at which to repeat the requests that have had no answer.
     next_beat: Instant,
 }
 
 impl<P: Peer> Preparing<P> {
-    /// Begins to gather promises for `ballot`. A takeover gives up on silent members at `takeover`.
-    pub(crate) fn new(ballot: Ballot<P>, takeover: Option<Instant>, next_beat: Instant) -> Self {
-        Self { ballot, promises: BTreeMap::new(), takeover, is_withdrawn: false, next_beat }
+    /// Begins to gather promises for `ballot`.
+    pub(crate) fn new(ballot: Ballot<P>, attempt: Attempt, clock: Clock) -> Self {
+        let takeover_deadline = if attempt == Attempt::Takeover { Some(clock.now + TAKEOVER_TIMEOUT) } else { None };
+        let next_beat = clock.now + clock.heartbeat;
+        Self { ballot, promises: BTreeMap::new(), takeover_deadline, is_withdrawn: false, next_beat }
     }
 
     pub(crate) fn ballot(&self) -> Ballot<P> {
@@ -53,96 +72,118 @@ impl<P: Peer> Preparing<P> {
     }
 
     fn takes_over(&self) -> bool {
-        self.takeover.is_some()
+        self.takeover_deadline.is_some()
     }
 
     pub(crate) fn into_promises(self) -> BTreeMap<P, Promise<P>> {
         self.promises
     }
 
+    /// Returns the promises so far, in the form from which a log is chosen.
     pub(super) fn promises<'a>(&'a self, me: P, doubted: &'a Doubted<P>) -> Promises<'a, P> {
         Promises { me, by_peer: &self.promises, doubted, attempt: self.attempt() }
     }
 
-    /// Notes that a peer no longer has the log that it promised. That matters if a part of the promise is missing.
+    /// Notes that a peer can no longer send the log that it promised. That matters only if a part of it is still
+    /// missing.
     pub(crate) fn note_withdrawn(&mut self, peer: P) {
         self.is_withdrawn |= self.promises.get(&peer).is_some_and(|promised| !promised.is_complete());
     }
 
-    /// Notes the loss of a peer at once, since it may be back with less on its disk before the next look.
+    /// Remembers if the loss of a peer has broken off this attempt. Checking later would not do, because the peer may
+    /// be back by then with less on its disk, and this one would keep asking it for entries that it no longer has.
     pub(crate) fn handle_unreachable(&mut self, replica: &Replica<P>, peers: &Peers<P>) {
         self.is_withdrawn = self.is_broken_off(replica, peers);
     }
 
-    /// Treats the log of a peer that has diverged like one of another history: it is neither adopted nor counted.
+    /// Makes sure that the log of a peer is neither adopted nor counted, because that peer has decided other entries
+    /// than this one. Its log is treated like one of another history, which a promiser withholds.
     pub(super) fn disregard(&mut self, peer: P) {
         if let Some(promise) = self.promises.get_mut(&peer) {
             promise.withheld = true;
         }
     }
 
-    /// Takes the promise of this peer, which is now on disk.
+    /// Adds this peer's own promise, once it is on disk. It needs no entries, since they are all here.
     pub(crate) fn take_own(&mut self, me: P, replica: &Replica<P>) {
-        self.promises.insert(me, replica.promise_for(self.ballot, replica.len(), false));
+        self.promises.insert(me, replica.promise_for(self.ballot, replica.len(), Disclosure::Offered));
     }
 
-    /// Takes the promise of another peer, or a piece of it. Returns false if it is of no use.
+    /// Adds the promise of another peer, or a piece of it. Returns false if it cannot be an answer to this peer's
+    /// request.
     pub(crate) fn take(&mut self, from: P, theirs: Promise<P>, replica: &Replica<P>) -> bool {
-        // The leader asked only for entries after an index in its own log. So the entries of a log that is ahead begin
-        // there.
-        let mine = (replica.acceptor().accepted(), replica.len());
-        let asked_for = theirs.from <= replica.len().max(replica.decided()) || (theirs.accepted, theirs.len) <= mine;
-        let known = self.promises.get_mut(&from);
-        if theirs.accepted >= Some(self.ballot) || !(theirs.withheld || asked_for || known.is_some()) {
+        // A promise reports a log from before this ballot. Nothing has been accepted under this one yet.
+        if theirs.accepted >= Some(self.ballot) {
             return false;
         }
-        match known {
-            Some(known) if theirs.accepted != known.accepted => self.note_withdrawn(from),
-            Some(known) if theirs.from == known.reaches() => known.entries.extend(theirs.entries),
-            Some(_) => {}
-            None => _ = self.promises.insert(from, theirs),
+        let Some(known) = self.promises.get_mut(&from) else {
+            let is_usable = theirs.withheld || leaves_no_gap(&theirs, replica);
+            if is_usable {
+                self.promises.insert(from, theirs);
+            }
+            return is_usable;
+        };
+        if theirs.accepted != known.accepted {
+            // The promiser's log has changed between two pieces, so they must not be joined.
+            self.note_withdrawn(from);
+        } else if theirs.from == known.reaches() {
+            // Only the very next piece is of use. A lost one is requested again at the next heartbeat.
+            known.entries.extend(theirs.entries);
         }
         true
     }
 
-    /// Asks all voters of every live configuration that have not answered, and later again. Nobody is asked before the
-    /// own promise is on disk.
+    /// Asks the peers that have not answered for their promises, and the others for the pieces that are missing.
     pub(crate) fn ask(&mut self, replica: &Replica<P>, peers: &Peers<P>, clock: Clock, effects: &mut Effects<P>) {
         self.next_beat = clock.now + clock.heartbeat;
-        // Invariant 5: the own promise is among them only once the ballot is on disk.
-        if !self.promises.contains_key(&peers.me()) {
+        // Invariant 5: nobody may hear of the ballot before it is on disk. After a crash this peer could otherwise take
+        // it again with another log, and count a promise that left out the entries of the first.
+        if !self.has_promise_of(peers.me()) {
             return;
         }
-        let mut asked: BTreeSet<P> = if self.takes_over() {
+        let awaited = self.awaited(replica, peers);
+        effects.send_all(awaited.into_iter().collect(), LogMessage::Prepare(self.request(replica)));
+        for peer in self.promises.keys() {
+            self.ask_more(*peer, replica, effects);
+        }
+    }
+
+    /// Returns the peers whose promises may be needed, and have not arrived.
+    fn awaited(&self, replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
+        let mut awaited: BTreeSet<P> = if self.takes_over() {
+            // The new voters are picked from all that answer.
             peers.members().reachable().collect()
         } else {
+            // A witness is any member with a newer log. Beside that log, the promise of a voter that dropped its own
+            // can count.
             replica.live_voters().into_iter().chain(merge::witnesses(replica, peers)).collect()
         };
-        // The voters of the greatest log will be live too.
-        let promised = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
-        asked.extend(promised.flat_map(|(_, config)| config.voters.iter().copied()));
-        asked.retain(|peer| !self.promises.contains_key(peer));
-        // A promiser omits the entries that this peer claims to have, so it claims no log that it cannot compare.
+        // A promised log may have configurations that this peer lacks. If that log is chosen, they need quorums too.
+        let promised_configs = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
+        awaited.extend(promised_configs.flat_map(|(_, config)| config.voters.iter().copied()));
+        awaited.retain(|peer| !self.has_promise_of(*peer));
+        awaited
+    }
+
+    /// Returns the request for a promise. It describes this peer's log, so that a promiser can omit what is here
+    /// already.
+    fn request(&self, replica: &Replica<P>) -> Prepare<P> {
+        // An accepted log that ends before the entries in memory may or may not agree with the decided ones. If this
+        // peer claimed it, a promiser of the same ballot would omit the very entries by which its log can be checked.
         let is_comparable = replica.acceptor().state() != LogState::Compacted;
-        let accepted = if is_comparable { replica.acceptor().accepted() } else { None };
-        let len = if is_comparable { replica.len() } else { replica.decided() };
-        let prepare = LogMessage::Prepare(Prepare {
+        Prepare {
             ballot: self.ballot,
             person: self.takes_over(),
             chain: replica.decided_history(),
             regime: replica.accepted_history(),
             config_index: replica.prefix().config_index(),
             decided: replica.decided(),
-            len,
-            accepted,
-        });
-        effects.send_all(asked.into_iter().collect(), prepare);
-        for peer in self.promises.keys() {
-            self.ask_more(*peer, replica, effects);
+            len: if is_comparable { replica.len() } else { replica.decided() },
+            accepted: if is_comparable { replica.acceptor().accepted() } else { None },
         }
     }
 
-    /// Asks a peer for the rest of its promise, if its log is ahead of this one.
+    /// Asks a peer for the next piece of its promise, if its log is ahead of this one.
     pub(crate) fn ask_more(&self, peer: P, replica: &Replica<P>, effects: &mut Effects<P>) {
         if let Some(known) = self.promises.get(&peer)
             && !known.is_complete()
@@ -152,35 +193,53 @@ impl<P: Peer> Preparing<P> {
         }
     }
 
-    /// Returns a promiser that knows entries to be decided which this peer lacks, and their history.
+    /// Returns a reachable promiser that knows entries to be decided which this peer lacks, and their history.
     ///
-    /// Neither of the two need have accepted these entries: other voters may have decided them since, under a greater
-    /// ballot. The decided entries show which configurations are live, and so which promises a log needs.
+    /// Such entries need not be in any promised log, because other voters may have decided them under a greater ballot.
+    /// They also show which configurations are live, and so whose promises are needed.
     pub(crate) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<HistorySource<P>> {
-        let mut reachable = self.promises.iter().filter(|(peer, _)| peers.members().is_reachable(**peer));
-        reachable.find_map(|(peer, promised)| {
-            Some(HistorySource { history: merge::longer_prefix(promised, replica)?, peer: *peer })
-        })
+        for (&peer, promised) in &self.promises {
+            if peers.members().is_reachable(peer)
+                && let Some(history) = merge::longer_prefix(promised, replica)
+            {
+                return Some(HistorySource { history, peer });
+            }
+        }
+        None
     }
 
-    /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach or has
-    /// moved on: the rest of its promise, or the entries that it knows to be decided.
+    /// Returns true if this peer waits in vain for a promiser that is out of reach or has moved on. It may need the
+    /// rest of that promise, or entries that the promiser knows to be decided. Only a new ballot lets it go on without
+    /// them.
     pub(crate) fn is_broken_off(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
         let is_lost = |peer: P| peer != peers.me() && !peers.members().is_reachable(peer);
-        let mut lost = self.promises.iter().filter(|(peer, _)| is_lost(**peer));
-        self.is_withdrawn
-            || lost.any(|(_, promised)| !promised.is_complete() || merge::longer_prefix(promised, replica).is_some())
+        let owes_entries =
+            |promised: &Promise<P>| !promised.is_complete() || merge::longer_prefix(promised, replica).is_some();
+        self.is_withdrawn || self.promises.iter().any(|(peer, promised)| is_lost(*peer) && owes_entries(promised))
     }
 
     /// Starts a takeover's wait for promises anew.
     pub(crate) fn postpone(&mut self, now: Instant) {
-        self.takeover = self.takeover.map(|_| now + TAKEOVER_TIMEOUT);
+        if let Some(deadline) = &mut self.takeover_deadline {
+            *deadline = now + TAKEOVER_TIMEOUT;
+        }
     }
 
-    /// Returns true once the own promise is durable. A takeover also waits a while for all reachable peers.
+    /// Returns true if a log may be chosen from the promises so far. That needs at least this peer's own.
     pub(super) fn may_choose(&self, peers: &Peers<P>, now: Instant) -> bool {
-        let is_silent = |peer: P| !self.promises.contains_key(&peer);
-        let waits = self.takeover.is_some_and(|until| now < until) && peers.members().reachable().any(is_silent);
-        !is_silent(peers.me()) && !waits
+        // A takeover needs no quorum. If it did not wait, it would leave out the entries and votes of all the others.
+        let is_early = self.takeover_deadline.is_some_and(|deadline| now < deadline);
+        if is_early && peers.members().reachable().any(|peer| !self.has_promise_of(peer)) {
+            return false;
+        }
+        self.has_promise_of(peers.me())
     }
+}
+
+/// Returns true if the first piece of a promise begins within the leader's log, or is of a log that the leader does not
+/// need.
+///
+/// A greater log that began any later could not be put together, because the entries between the two would be missing.
+fn leaves_no_gap<P: Peer>(theirs: &Promise<P>, own: &Replica<P>) -> bool {
+    theirs.from <= own.len().max(own.decided()) || theirs.rank() <= (own.acceptor().accepted(), own.len())
 }

@@ -1,7 +1,24 @@
-//! The proposer: prepares a ballot, establishes a log under it, and appends entries.
+//! Takes an elected peer through Paxos: it prepares a ballot, establishes a log under it, and then appends entries.
+//!
+//! Suppose that b is elected after the leader a has died. Ana's last message may be *decided*, that is, final, although
+//! b has never seen it. So b must not simply append to its own log:
+//!
+//! 1. [`Proposer::prepare`] takes a *ballot*, a number above those of all earlier leaders, and writes it to disk.
+//! 2. [`Proposer::on_own_promise`] then asks the voters to *promise* that they will accept nothing under a lower
+//!    ballot.
+//! 3. [`Proposer::on_promise`] collects the answers, which bring the entries that b lacks.
+//! 4. [`Proposer::establish`] waits for a quorum, accepts the greatest promised log under the new ballot, and *syncs*
+//!    the voters, which replace their logs by it. Any two quorums share a voter, so that log has Ana's message.
+//! 5. [`Proposer::propose`] appends new entries, and [`Proposer::on_accepted`] decides those that a quorum has stored.
+//!
+//! Steps 1 to 4 are phase 1 of Paxos, and step 5 is phase 2. If b hears of a greater ballot at any point, it gives up
+//! its own.
+//!
+//! In a *takeover*, a person has declared the missing voters dead. Its leader needs no quorum, and appends a *fork*, an
+//! entry that begins a new *history* of the log with other voters. A voter is *in doubt* if its disk may have lost
+//! promises or votes. Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use tracing::{debug, info};
 
@@ -10,7 +27,7 @@ use crate::log::clock::Clock;
 use crate::log::effects::{AfterSync, Effects, Review};
 use crate::log::entries::Entries;
 use crate::log::entry::{Entry, Peer};
-use crate::log::limits::{FORGOTTEN_ROUNDS, TAKEOVER_TIMEOUT};
+use crate::log::limits::FORGOTTEN_ROUNDS;
 use crate::log::merge::takeover::{self, Attempt};
 use crate::log::message::{Promise, dropped};
 use crate::log::output::{Alarm, LogEvent};
@@ -41,59 +58,80 @@ pub(crate) struct Proposer<'a, P> {
 }
 
 impl<P: Peer> Proposer<'_, P> {
-    /// Ends the lead if this peer has promised another ballot. Does the same if it has seen a greater one than its own,
-    /// and soon prepares again with one that is greater still. Its ballot is a fencing token for the outside world, and
-    /// must not be below any that a member here has seen.
+    /// Gives up this peer's ballot if it knows of a greater one. While it stays elected, it then prepares a new one.
     pub(crate) fn outbid(&mut self) {
         let Some(own) = self.lead.ballot() else { return };
         let acceptor = self.replica.acceptor();
         if acceptor.promised() != Some(own) {
+            // Appending to its own log would break the promise that this peer has since made to another leader.
             self.lead.end();
         } else if acceptor.seen() > Some(own) {
+            // Paxos would allow it to go on for as long as a quorum follows. But the ballot is also a fencing token for
+            // the outside world, and so must not be below any that a member has seen.
             self.lead.end();
-            self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
+            self.retry_soon();
         }
     }
 
-    /// Gives up a ballot that cannot end a voter's doubt, or that has served to decide a takeover.
+    /// Puts off the next ballot for a moment, after a greater one has superseded this peer's.
+    fn retry_soon(&mut self) {
+        self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
+    }
+
+    /// Gives up a ballot that has not been superseded, but no longer serves.
+    ///
+    /// A voter in doubt takes part only in a ballot that was taken in the knowledge of its doubt (invariant 8). So it
+    /// can recover only if the leader takes a new one.
     pub(crate) fn review_ballot(&mut self) {
-        let doubted = self.peers.doubts.all();
         match &self.lead.role {
-            Role::Preparing(preparing) if self.lead.doubted != *doubted => self.prepare(preparing.attempt()),
+            Role::Following => {}
+            Role::Preparing(preparing) => {
+                if self.lead.doubted != *self.peers.doubts.all() {
+                    self.prepare(preparing.attempt());
+                }
+            }
             Role::Leading(leading) => {
-                // A spare's doubt can wait until it is needed, since a new ballot interrupts the leader's work.
-                let is_needed =
-                    |peer: &P| *peer == self.peers.me() || leading.targets(self.replica, self.peers).contains(peer);
-                let has_new_doubt =
-                    doubted.iter().any(|(peer, doubt)| self.lead.doubted.get(peer) != Some(doubt) && is_needed(peer));
+                // A takeover's ballot may be below the fencing tokens that were issued before a restore. Once the fork
+                // is decided, it makes way for a ballot that is stamped with the time.
                 let has_taken_over = self.lead.is_provisional(self.replica)
                     && self.replica.decided_history() == self.replica.accepted_history();
-                if has_new_doubt || has_taken_over {
+                if has_taken_over || self.has_new_doubt(leading) {
                     self.lead.end();
                 }
             }
-            Role::Following | Role::Preparing(_) => {}
         }
     }
 
-    /// Begins or repeats phase 1, if that is due.
+    /// Returns true if this leader or one of its followers has come into doubt since the ballot was taken.
+    fn has_new_doubt(&self, leading: &Leading<P>) -> bool {
+        // The doubt of any other member can wait until it is to vote, since a new ballot interrupts the leader's work.
+        let is_needed = |peer: &P| *peer == self.peers.me() || leading.targets(self.replica, self.peers).contains(peer);
+        let doubted = self.peers.doubts.all();
+        doubted.iter().any(|(peer, doubt)| self.lead.doubted.get(peer) != Some(doubt) && is_needed(peer))
+    }
+
+    /// Begins phase 1, or repeats its requests, if that is due. The log calls this after every input.
     pub(crate) fn advance(&mut self) -> Need<P> {
+        // A peer is suspended while a voter refuses it as a removed member. It then leads nothing, not even a takeover.
         if self.peers.is_suspended {
             self.lead.end();
             self.lead.retry_at = None;
             return Need::Nothing;
         }
-        let is_due = |at: Instant| at <= self.clock.now;
+        let now = self.clock.now;
         match &mut self.lead.role {
-            Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {
-                if !self.lead.is_held_back && self.lead.retry_at.is_none_or(is_due) {
+            Role::Following => {
+                if self.lead.wants_to_lead() && self.lead.retry_at.is_none_or(|at| at <= now) {
                     self.prepare(Attempt::Ordinary);
                 }
                 Need::Nothing
             }
-            Role::Preparing(preparing) if is_due(preparing.next_beat()) => {
-                if let Some(peer) = preparing.promises(self.peers.me(), &self.lead.doubted).incomparable(self.replica) {
-                    // The status makes that peer catch up, and its next promise shows the result.
+            Role::Preparing(preparing) if preparing.next_beat() <= now => {
+                let promises = preparing.promises(self.peers.me(), &self.lead.doubted);
+                if let Some(peer) = promises.incomparable(self.replica) {
+                    // The greatest log begins before the entries in memory, so this peer cannot tell whether it is
+                    // stale. A status makes its promiser catch up and compare them, and its next promise shows the
+                    // result.
                     let attempt = preparing.attempt();
                     self.peers.report(peer, self.replica, self.effects);
                     self.prepare(attempt);
@@ -102,15 +140,14 @@ impl<P: Peer> Proposer<'_, P> {
                 preparing.ask(self.replica, self.peers, self.clock, self.effects);
                 self.establish()
             }
-            _ => Need::Nothing,
+            Role::Preparing(_) | Role::Leading(_) => Need::Nothing,
         }
     }
 
-    /// Takes a ballot above every one seen, and asks all voters of every live configuration once that is on disk.
+    /// Begins phase 1 with a ballot above every one that this peer has heard of. Does nothing if its log is empty.
     pub(crate) fn prepare(&mut self, attempt: Attempt) {
         self.lead.retry_at = None;
         let me = self.peers.me();
-        let now = self.clock.now;
         let acceptor = self.replica.acceptor();
         let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.statuses().seen());
         let Some(mut ballot) = takeover::next_ballot(seen, attempt, me, self.replica, self.lead.wall_clock) else {
@@ -118,21 +155,22 @@ impl<P: Peer> Proposer<'_, P> {
         };
         self.lead.doubted.clone_from(self.peers.doubts.all());
         if !self.lead.doubted.is_empty() {
-            // Invariants 2 and 3: an absent leader may still hold a promise that its voter has forgotten.
+            // Invariants 2 and 3: a voter in doubt may have forgotten a promise that an absent leader still counts on.
+            // Nobody here knows that ballot, so this one skips far enough to be above it.
             ballot.round = ballot.round.saturating_add(FORGOTTEN_ROUNDS);
         }
         let takes_over = attempt == Attempt::Takeover;
         debug!(?ballot, takes_over, "preparing");
         self.replica.promise(ballot, self.effects);
-        let until = takes_over.then(|| now + TAKEOVER_TIMEOUT);
-        self.lead.role = Role::Preparing(Preparing::new(ballot, until, now + self.clock.heartbeat));
-        // Invariants 3 and 5: a leader that forgot its ballot in a crash could take it again for another log, and
-        // promises for its first use would count for the second.
+        self.lead.role = Role::Preparing(Preparing::new(ballot, attempt, self.clock));
+        // Invariants 3 and 5: the voters are asked only once the ballot is on disk. A leader that forgot it in a crash
+        // could take it again for another log, and promises for its first use would count for the second.
         self.effects.disk.after_writes(AfterSync::OwnPromise(ballot));
     }
 
-    /// Asks the voters, now that the own promise is on disk.
+    /// Asks the voters for their promises, once this peer's own is on disk.
     pub(crate) fn on_own_promise(&mut self, ballot: Ballot<P>) -> Need<P> {
+        // This peer may have given up the ballot while the disk was writing it.
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return Need::Nothing;
         };
@@ -141,12 +179,15 @@ impl<P: Peer> Proposer<'_, P> {
         }
         preparing.take_own(self.peers.me(), self.replica);
         preparing.ask(self.replica, self.peers, self.clock, self.effects);
+        // This peer may be a quorum by itself.
         self.establish()
     }
 
     /// Takes a promise, and establishes a log if that was the last one missing.
     pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Need<P> {
-        if let Some(leading) = self.lead.leading_mut().filter(|leading| leading.ballot() == theirs.ballot)
+        // Phase 1 ends with the first quorum, so the other promises come late. Their senders need a sync all the same.
+        if let Some(leading) = self.lead.leading_mut()
+            && leading.ballot() == theirs.ballot
             && theirs.chain == self.replica.decided_history()
         {
             leading.sync_promiser(from, &theirs, self.peers, self.replica, self.clock, self.effects);
@@ -154,12 +195,14 @@ impl<P: Peer> Proposer<'_, P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return Need::Nothing;
         };
-        let brings_config = theirs.entries.configs(theirs.from).next().is_some();
-        if preparing.ballot() != theirs.ballot || !preparing.take(from, theirs, self.replica) {
+        let names_voters = theirs.entries.configs(theirs.from).next().is_some();
+        let is_taken = preparing.ballot() == theirs.ballot && preparing.take(from, theirs, self.replica);
+        if !is_taken {
             dropped("Promise", from, "it does not answer the current prepare");
             return Need::Nothing;
         }
-        if brings_config {
+        if names_voters {
+            // The promised log needs a quorum of those voters too, and they may not have been asked yet.
             preparing.ask(self.replica, self.peers, self.clock, self.effects);
         } else {
             preparing.ask_more(from, self.replica, self.effects);
@@ -167,14 +210,18 @@ impl<P: Peer> Proposer<'_, P> {
         self.establish()
     }
 
-    /// Establishes a log if there are enough promises for one.
+    /// Ends phase 1 if there are enough promises to choose a log.
     pub(crate) fn establish(&mut self) -> Need<P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return Need::Nothing;
         };
-        self.peers.divergence.peers().for_each(|peer| preparing.disregard(peer));
+        // Adopting the log of a peer that has decided other entries would spread the damage.
+        for peer in self.peers.divergence.peers() {
+            preparing.disregard(peer);
+        }
         if preparing.is_broken_off(self.replica, self.peers) {
-            // A late piece of that promise must not count as a whole one, so the next promises are for another ballot.
+            // The rest of a promise will not come. If this peer merely forgot its beginning, a late piece could pass
+            // for a whole promise, so it starts again with another ballot.
             let attempt = preparing.attempt();
             self.prepare(attempt);
             return Need::Nothing;
@@ -183,24 +230,31 @@ impl<P: Peer> Proposer<'_, P> {
         if let Some(source) = preparing.knows_more(self.replica, self.peers) {
             return Need::CatchUp(source);
         }
+        // A takeover forks after what its leader knows to be decided. After a restore, an empty host that did not wait
+        // would fork halfway through the backup, and lose the rest.
         if preparing.attempt() == Attempt::Takeover && takeover::must_catch_up(self.replica, self.peers) {
             preparing.postpone(self.clock.now);
             return Need::Nothing;
         }
-        if preparing.may_choose(self.peers, self.clock.now)
-            && let Some(choice) = choose_log(preparing.promises(self.peers.me(), &self.lead.doubted), self.replica)
-            && let Role::Preparing(preparing) = std::mem::replace(&mut self.lead.role, Role::Following)
-        {
-            self.conclude(preparing, choice);
+        if !preparing.may_choose(self.peers, self.clock.now) {
+            return Need::Nothing;
+        }
+        let promises = preparing.promises(self.peers.me(), &self.lead.doubted);
+        if let Some(choice) = choose_log(promises, self.replica) {
+            self.conclude(choice);
         }
         Need::Nothing
     }
 
-    /// Ends phase 1: accepts the chosen log under the own ballot and leads it, or gives up.
-    fn conclude(&mut self, preparing: Preparing<P>, choice: Choice<P>) {
+    /// Ends phase 1. Accepts the chosen log under this peer's ballot and leads it, or else goes back to following.
+    fn conclude(&mut self, choice: Choice<P>) {
+        let former_role = std::mem::replace(&mut self.lead.role, Role::Following);
+        let Role::Preparing(preparing) = former_role else { return };
         let ballot = preparing.ballot();
         let decided = self.replica.decided();
         let prior = match choice {
+            // Even an unchanged log is accepted anew. Votes count only under one ballot, and the next leader ranks the
+            // logs by theirs.
             Choice::Keep(prior) => {
                 self.replica.accept(ballot, self.replica.len(), Entries::default(), self.effects);
                 prior
@@ -215,8 +269,7 @@ impl<P: Peer> Proposer<'_, P> {
             }
             Choice::Retry => {
                 debug!(?ballot, "superseded while preparing");
-                self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
-                return;
+                return self.retry_soon();
             }
             Choice::Alarm => {
                 self.lead.is_stopped = true;
@@ -225,12 +278,14 @@ impl<P: Peer> Proposer<'_, P> {
         };
         let attempt = preparing.attempt();
         let promises = preparing.into_promises();
-        self.lead.found_fork =
-            attempt == Attempt::Ordinary && self.peers.founders.is_some() && self.replica.has_undecided_fork();
+        // An ordinary leader that finds a fork in its log completes the takeover of an earlier ballot.
+        let has_fixed_voters = self.peers.founders.is_some();
+        self.lead.found_fork = attempt == Attempt::Ordinary && has_fixed_voters && self.replica.has_undecided_fork();
         match attempt {
             Attempt::Ordinary => self.become_leader(ballot, prior, promises),
             Attempt::Takeover => {
-                // Invariant 3: the fork rewrites the log in this same step, before anybody sees it under this ballot.
+                // Invariant 3: one ballot must not have two different logs. So the fork rewrites the log in this same
+                // step, before anybody sees it under this ballot.
                 takeover::begin(ballot, &promises, self.replica, self.peers, self.effects);
                 // The undecided entries have moved behind the fork, so no follower can keep its copy of them.
                 self.become_leader(ballot, Prior::NONE, promises);
@@ -247,34 +302,44 @@ impl<P: Peer> Proposer<'_, P> {
             leading.sync_promiser(peer, &promise, self.peers, self.replica, self.clock, self.effects);
         }
         self.lead.role = Role::Leading(leading);
+        // The undecided entries that this leader has inherited count as proposed, so it goes on after their messages.
         self.lead.proposed = Some(self.replica.applied_to_all());
         self.effects.review(Review::Voters);
+        // Invariant 5: like any other vote, the leader's own counts only once the entries are on its disk.
         self.effects.acknowledge_when_written(me, ballot, self.replica.len());
     }
 
-    /// Appends the next entries to the log. Returns false, and changes nothing, if this peer does not lead or the log
-    /// has no room. It does the same if the exactly-once table would not apply all of them next.
+    /// Appends a few entries to the log, and returns true if it did.
+    ///
+    /// It changes nothing if this peer does not lead, if the log has no room, or if the entries are not the next ones
+    /// of their author.
     pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
-        let index = self.replica.len() + 1;
+        // The fork may be decided elsewhere with new writes after it, which a pending old one would overwrite.
         let must_wait = matches!(piece, Piece::Lines(_)) && self.lead.resumes_takeover(self.replica);
         if must_wait || !self.lead.has_room(self.replica) {
             return false;
         }
+        // The deduplication table has the number of the next message in each session, which is one run of an author.
         let Some(table) = &mut self.lead.proposed else {
             return false;
         };
         let is_awaited = match &piece {
             Piece::Lines(lines) => table.awaits(lines),
-            Piece::Other(entry) => !matches!(**entry, Entry::Skip { session, next } if table.next(session) >= next),
+            Piece::Other(entry) => match **entry {
+                // A skip gives up on the messages below `next`, which is pointless if none of them is outstanding.
+                Entry::Skip { session, next } => table.next(session) < next,
+                _ => true,
+            },
         };
         if !is_awaited {
             return false;
         }
-        table.fold(&piece, index);
+        table.fold(&piece, self.replica.len() + 1);
         self.append(piece)
     }
 
-    /// Appends entries to the log if this peer leads, even if the log has no room. Returns true if it did.
+    /// Appends entries to the log if this peer leads, and returns true if it did. It ignores whether the log has room,
+    /// since a change of the voters may be what lets a full log decide again.
     pub(crate) fn append(&mut self, piece: Piece<P>) -> bool {
         let Some(ballot) = self.lead.leading().map(Leading::ballot) else {
             return false;
@@ -286,7 +351,7 @@ impl<P: Peer> Proposer<'_, P> {
         true
     }
 
-    /// Sends a follower the entries that its log lacks.
+    /// Answers a follower's request for a sync.
     pub(crate) fn on_ask(&mut self, from: P, ballot: Ballot<P>, theirs: Reported<P>) {
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == ballot
@@ -299,8 +364,10 @@ impl<P: Peer> Proposer<'_, P> {
         }
     }
 
-    /// Counts an acknowledgement.
+    /// Counts a peer's acknowledgement that it has stored the first `len` entries of the log of `ballot`.
     pub(crate) fn on_accepted(&mut self, from: P, ballot: Ballot<P>, len: u64) {
+        // The log of another ballot may have other entries. A length beyond this log would count for entries that are
+        // proposed later, and which the sender does not have.
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == ballot
             && len <= self.replica.len()

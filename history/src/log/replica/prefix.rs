@@ -1,10 +1,27 @@
-//! The decided prefix of the log. It only grows, unless the peer switches histories.
+//! The *prefix*: the entries of the log that this peer knows to be decided, and all that follows from them.
+//!
+//! A group may have decided a million entries, while host a keeps only those after index 990,000 in memory. That index
+//! is the *base*. Host a must still be able to answer for the whole log, so the prefix keeps these results up to date:
+//!
+//! - The *running hash* covers all entries up to an index. By comparing it, a and b see whether their logs agree.
+//! - The *configuration* is the latest entry that names the voters.
+//! - The *deduplication table* has the number of each author's next message. If Ana's message is in the log twice, it
+//!   takes effect only once.
+//! - The *lineage* lists the *histories* that the log has passed through. Founding a group begins one, and so does each
+//!   takeover, in which some members go on without a quorum.
+//!
+//! Within a history the prefix only grows. It is cut back only when this peer gives up its history for another. The
+//! results cannot be computed backwards, so they are also kept as of the base, from where they can be computed again.
+//!
+//! Entries are stored in *pieces*, each a batch of one author's messages or a single entry of another kind. Their
+//! *weight* is roughly their size in bytes. Indexes count from 1, so an index is also the length of the log up to it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::checkpoint::Checkpoint;
 use super::lookahead::Lookahead;
 use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Peer, RunningHash};
@@ -17,20 +34,23 @@ use crate::{Applied, Regime};
 /// The decided entries in memory, and a summary of those before them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Prefix<P> {
-    /// The regimes of this prefix, derived from its entries or from a snapshot of them.
+    /// The histories of this prefix, derived from its entries or from a snapshot of them.
     lineage: Lineage<P>,
+    /// The index of the last entry that is not in memory.
     base: u64,
+    /// The running hash at `base`.
     base_hash: RunningHash,
-    /// The exactly-once table at `base`.
+    /// The deduplication table at `base`.
     base_applied: Applied,
     /// The entries after `base`.
     entries: Entries<P>,
-    /// The running hash at the end of each piece, and its index. The prefix works out those between.
-    hashes: VecDeque<(u64, RunningHash)>,
+    /// The running hash at the end of each piece. One within a piece is computed when it is needed.
+    checkpoints: VecDeque<Checkpoint>,
+    /// The running hashes that were computed in advance, for entries that are not decided yet.
     pub(super) lookahead: Lookahead<P>,
-    /// The last configuration at or before `base`, and all later ones.
+    /// The last configuration at or before `base`, and all later ones, by index.
     configs: BTreeMap<u64, Config<P>>,
-    /// The exactly-once table after all entries.
+    /// The deduplication table after all entries.
     applied: Applied,
 }
 
@@ -42,7 +62,7 @@ impl<P: Peer> Prefix<P> {
             base_hash: RunningHash::default(),
             base_applied: Applied::default(),
             entries: Entries::default(),
-            hashes: VecDeque::new(),
+            checkpoints: VecDeque::new(),
             lookahead: Lookahead::new(),
             configs: BTreeMap::new(),
             applied: Applied::default(),
@@ -62,8 +82,8 @@ impl<P: Peer> Prefix<P> {
         }
     }
 
-    /// Appends the next entries. Returns the number of the first ones that the exactly-once table does not apply. It
-    /// applies the others.
+    /// Appends the next decided entries. Returns how many at the start of the piece do not take effect, for example
+    /// because they are repeats. All the others do.
     pub(crate) fn push(&mut self, piece: Piece<P>) -> u64 {
         let index = self.decided() + 1;
         if let Piece::Other(entry) = &piece {
@@ -77,19 +97,25 @@ impl<P: Peer> Prefix<P> {
         let hash = self.lookahead.take(self.hash(), &piece, self.decided() + piece.count());
         let repeated = self.applied.fold(&piece, index);
         self.entries.push(piece);
-        self.hashes.push_back((self.decided(), hash));
+        self.checkpoints.push_back(Checkpoint { index: self.decided(), hash });
         repeated
     }
 
-    /// Removes the entries after `len`, which is not below the base, and returns them.
+    /// Rolls back the entries after the index `len`, which is not below the base, and returns them.
     pub(crate) fn cut(&mut self, len: u64) -> Entries<P> {
-        let hash = self.hash_at(len);
+        // The cut may fall within a piece, whose remainder then needs a checkpoint of its own.
+        let last_hash = self.hash_at(len);
         let cut = self.entries.split_off(len.saturating_sub(self.base));
-        self.hashes.retain(|(index, _)| *index < len);
-        self.hashes.extend(hash.filter(|_| self.base < len).map(|hash| (len, hash)));
+        self.checkpoints.retain(|checkpoint| checkpoint.index < len);
+        if self.base < len
+            && let Some(hash) = last_hash
+        {
+            self.checkpoints.push_back(Checkpoint { index: len, hash });
+        }
         self.lookahead.clear();
         self.lineage.cut(len);
         self.configs.split_off(&(len + 1));
+        // The table cannot undo an entry, so it is built again from the base.
         self.applied = self.base_applied.clone();
         for (index, piece) in self.entries.indexed(self.base) {
             self.applied.fold(piece, index);
@@ -97,24 +123,28 @@ impl<P: Peer> Prefix<P> {
         cut
     }
 
-    /// Drops the entries up to `base` from memory. Lines that share a batch with later ones stay.
-    pub(crate) fn trim(&mut self, base: u64) {
-        if base <= self.base {
+    /// Drops the pieces from memory that end at or before the index `up_to`. They stay decided.
+    pub(crate) fn trim(&mut self, up_to: u64) {
+        // This is called after every input, and usually there is nothing to drop.
+        if up_to <= self.base {
             return;
         }
-        let leaving = self.entries.last_cut(base - self.base);
-        let base = self.base + leaving;
-        let Some(hash) = (leaving > 0).then(|| self.hash_at(base)).flatten() else {
+        let leaving = self.entries.last_cut(up_to - self.base);
+        if leaving == 0 {
             return;
-        };
+        }
+        let base = self.base + leaving;
+        let Some(hash) = self.hash_at(base) else { return };
         while let Some(piece) = self.entries.pop_front(base - self.base) {
             self.base_applied.fold(&piece, self.base + 1);
             self.base += piece.count();
         }
         self.base_hash = hash;
-        self.hashes.drain(..self.hashes.partition_point(|(index, _)| *index <= base));
-        if let Some((last, _)) = self.config_at(self.base) {
-            self.configs = self.configs.split_off(&last);
+        let passed = self.checkpoints.partition_point(|checkpoint| checkpoint.index <= base);
+        self.checkpoints.drain(..passed);
+        // The configuration in force at the base stays, because it names the voters until a later one does.
+        if let Some((in_force, _)) = self.config_at(self.base) {
+            self.configs = self.configs.split_off(&in_force);
         }
     }
 
@@ -124,17 +154,17 @@ impl<P: Peer> Prefix<P> {
 
     /// Returns the least base that leaves no more than this weight in memory.
     pub(crate) fn base_for(&self, weight: usize) -> u64 {
-        let mut left = self.entries.weight();
+        let mut remaining = self.entries.weight();
         for (index, piece) in self.indexed() {
-            if left <= weight {
+            if remaining <= weight {
                 return index - 1;
             }
-            left -= piece.weight();
+            remaining -= piece.weight();
         }
         self.decided()
     }
 
-    /// Returns the history of the prefix.
+    /// Returns the history of the last decided entry.
     pub(crate) fn regime(&self) -> Option<Regime<P>> {
         self.lineage.regime()
     }
@@ -143,15 +173,17 @@ impl<P: Peer> Prefix<P> {
         &self.lineage
     }
 
+    /// Returns the number of decided entries, including those that have left memory.
     pub(crate) fn decided(&self) -> u64 {
         self.base + self.entries.len()
     }
 
+    /// Returns the running hash of all decided entries.
     pub(crate) fn hash(&self) -> RunningHash {
-        self.hashes.back().map_or(self.base_hash, |(_, hash)| *hash)
+        self.checkpoints.back().map_or(self.base_hash, |checkpoint| checkpoint.hash)
     }
 
-    /// Returns the running hash at an index, if it is in memory.
+    /// Returns the running hash of the first `len` entries, unless that index is before the base or not decided.
     pub(crate) fn hash_at(&self, len: u64) -> Option<RunningHash> {
         if len < self.base || self.decided() < len {
             return None;
@@ -159,10 +191,15 @@ impl<P: Peer> Prefix<P> {
         if len == self.decided() {
             return Some(self.hash());
         }
-        let known = self.hashes.partition_point(|(index, _)| *index <= len);
-        let known = known.checked_sub(1).and_then(|last| self.hashes.get(last)).copied();
-        let (from, hash) = known.unwrap_or((self.base, self.base_hash));
-        Some(self.between(from, len).fold(hash, |hash, piece| piece.hash_after(hash)))
+        let known = self.last_checkpoint_by(len);
+        Some(self.between(known.index, len).fold(known.hash, |hash, piece| piece.hash_after(hash)))
+    }
+
+    /// Returns the last known hash at or before an index that is not below the base.
+    fn last_checkpoint_by(&self, index: u64) -> Checkpoint {
+        let count = self.checkpoints.partition_point(|checkpoint| checkpoint.index <= index);
+        let last = count.checked_sub(1).and_then(|position| self.checkpoints.get(position));
+        last.copied().unwrap_or(Checkpoint { index: self.base, hash: self.base_hash })
     }
 
     /// Returns the entry at an index, counted from 1, if it is in memory.
@@ -170,7 +207,7 @@ impl<P: Peer> Prefix<P> {
         self.entries.get(index.checked_sub(self.base + 1)?)
     }
 
-    /// Returns a message with the entries after `from`, as many as fit. Returns none if the prefix is empty.
+    /// Returns a catch-up batch of as many entries after `from` as fit one message, or `None` if nothing is decided.
     pub(crate) fn batch(&self, from: u64) -> Option<Lesson<P>> {
         let hash = self.hash_at(from);
         let entries = within_message(self.after(from));
@@ -192,7 +229,7 @@ impl<P: Peer> Prefix<P> {
         self.entries.range(from.saturating_sub(self.base)..to.saturating_sub(self.base))
     }
 
-    /// Returns the exactly-once table after all entries.
+    /// Returns the deduplication table after all entries.
     pub(crate) fn applied(&self) -> &Applied {
         &self.applied
     }
@@ -202,7 +239,8 @@ impl<P: Peer> Prefix<P> {
         self.configs.last_key_value().map(|(at, config)| (*at, config))
     }
 
-    /// Returns a snapshot of the whole prefix, without the application's state.
+    /// Returns a snapshot, from which another peer can continue this prefix without its entries. The caller adds the
+    /// application's state. Returns `None` if nothing is decided.
     pub(crate) fn snapshot(&self) -> Option<Snapshot<P>> {
         let (config_index, config) = self.config()?;
         Some(Snapshot {
@@ -227,17 +265,18 @@ impl<P: Peer> Prefix<P> {
     }
 }
 
-/// Returns as many of the entries as fit one message, but at least the first ones.
+/// Returns as many of the pieces as fit one message, but at least the first.
 pub(crate) fn within_message<P>(pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
     within(MAX_MESSAGE_BYTES, pieces)
 }
 
-/// Returns the first pieces, up to a weight. The very first always fits.
+/// Returns the first pieces, up to a weight and to the number of entries that a message may have.
 pub(crate) fn within<P>(weight: usize, pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
     let mut entries = Entries::default();
     for piece in pieces {
         let is_full =
             entries.weight() + piece.weight() > weight || entries.len() + piece.count() > MAX_MESSAGE_ENTRIES as u64;
+        // The first piece is taken in any case, or one that is too heavy would never be sent.
         if is_full && !entries.is_empty() {
             break;
         }

@@ -1,13 +1,22 @@
-//! One case for each row of the table.
+//! Tests which log a new leader continues, with one case for each row of the table in `choice.rs`.
+//!
+//! A log is written as letters, such as `Cab`: a configuration of the voters 0, 1 and 2, and then two entries. A
+//! replica is given by the round of the ballot under which it accepted its log, that log, and the *prefix* that it
+//! knows to be decided. So `(1, "Cx", "Ca")` accepted `x` in round 1, and later learnt that `a` was decided in its
+//! place. Round 0 means no ballot.
+//!
+//! Peer 0 is the leader. It must continue the greatest promised log, by ballot and then length, because that has every
+//! entry which a quorum has stored. But it must never continue a log that contradicts its prefix.
 
 use bytes::Bytes;
 
 use super::*;
 use crate::Regime;
 use crate::log::effects::Effects;
+use crate::log::replica::Disclosure;
 use crate::log::{Config, Durable, Entry, Fork, Piece};
 
-/// Each letter is an entry, and `C` a configuration of three voters.
+/// Returns one entry for each letter. `C` is a configuration of three voters.
 fn entries(letters: &str) -> Entries<u8> {
     let entry = |letter| match letter {
         b'C' => Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }),
@@ -35,7 +44,7 @@ fn replica(round: u64, log: &str, prefix: &str) -> Replica<u8> {
 }
 
 fn promises(replicas: &[&Replica<u8>]) -> BTreeMap<u8, Promise<u8>> {
-    (0..).zip(replicas.iter().map(|replica| replica.promise_for(ballot(9).unwrap(), 1, false))).collect()
+    (0..).zip(replicas.iter().map(|replica| replica.promise_for(ballot(9).unwrap(), 1, Disclosure::Offered))).collect()
 }
 
 fn choose(by_peer: &BTreeMap<u8, Promise<u8>>, own: &Replica<u8>) -> Option<Choice<u8>> {
@@ -46,12 +55,18 @@ fn choose(by_peer: &BTreeMap<u8, Promise<u8>>, own: &Replica<u8>) -> Option<Choi
 fn the_greatest_log_is_compared_with_the_prefix() {
     let adopt = |start, letters, prior| Choice::Adopt { start, entries: entries(letters), prior };
     for (own, other, choice) in [
+        // The greater ballot wins, even against a longer log.
         ((2, "Cab", "Ca"), (1, "Cxyz", "C"), Choice::Keep(Prior { ballot: ballot(2), len: 3 })),
         ((1, "Cxyz", "C"), (2, "Ca", "C"), adopt(1, "a", Prior { ballot: ballot(2), len: 2 })),
+        // The leader's own log contradicts its prefix, so no earlier ballot vouches for the result.
         ((1, "Cx", "Ca"), (2, "Cab", "C"), adopt(2, "b", Prior::NONE)),
+        // The greatest log ends within the prefix.
         ((1, "C", "CabC"), (2, "Ca", "C"), Choice::Truncate),
+        // Earlier voters may have decided the last configuration without these.
         ((1, "C", "CaC"), (2, "Cxyz", "C"), Choice::Truncate),
+        // An old version has erased the ballot of the log that would have been the greatest.
         ((0, "Cab", "Cab"), (2, "Cxyz", "C"), Choice::Truncate),
+        // Nothing explains these conflicts, so a voter has lost entries.
         ((1, "C", "Cab"), (2, "Cxyz", "C"), Choice::Alarm),
         ((0, "C", "Cab"), (2, "Cxyz", "C"), Choice::Alarm),
         ((2, "Cxyz", "Cab"), (1, "C", "C"), Choice::Alarm),
@@ -91,6 +106,7 @@ fn installed(prefix: &str) -> Replica<u8> {
     own
 }
 
+/// A takeover forks the log without a quorum. It has failed if another entry was decided at the index of its fork.
 #[test]
 fn no_log_of_a_failed_takeover_is_chosen() {
     let hash = replica(1, "C", "C").prefix().hash();
@@ -109,6 +125,7 @@ fn no_log_of_a_failed_takeover_is_chosen() {
     }
 }
 
+/// A promise that includes decided indexes usually shows a stale log, but not if they were decided in another history.
 #[test]
 fn decisions_in_another_history_do_not_make_a_promised_log_stale() {
     let leader = installed("Cab");

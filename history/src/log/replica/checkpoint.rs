@@ -1,0 +1,16 @@
+//! An index of the log together with its running hash.
+//!
+//! The *running hash* at an index is the hash of the entry there and of the running hash before it, so it covers the
+//! whole log up to that index. If hosts a and b have the same one at index 40, their first 40 entries are the same.
+//! From that checkpoint, the hash at 42 takes only entries 41 and 42, even if the earlier ones have left memory.
+
+use crate::log::entry::RunningHash;
+
+/// An index at which the running hash is known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Checkpoint {
+    /// The index of the last entry that the hash covers. Indexes count from 1, so this is also the number of those
+    /// entries.
+    pub(crate) index: u64,
+    pub(crate) hash: RunningHash,
+}
