@@ -1,0 +1,121 @@
+//! Decides whether a member that cannot get into a group with fixed voters waits, gives up, or goes on alone.
+//!
+//! Such a group is identified by its *charter*, the ids of its founders, and the gate keeps peers with another history,
+//! the *foreigners*, apart. Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and
+//! c. What stands in its way is an [`Obstacle`], which is shown to the operator:
+//!
+//! - If b and c are not up yet, and the three are to found a group, waiting helps.
+//! - If b and c are foreigners, it does not, so a gives up and says why.
+//! - But if a was *restored* from a backup, which gives it a new charter, b and c may just be hosts of the old group.
+//!   Then a may have the only good copy of the history, and goes on without them.
+
+use overlay::{Address, DialError, PeerId, Refusal};
+use tracing::warn;
+
+use super::{Gate, LOG_TARGET, MAX_REFUSED};
+use crate::group::context::Context;
+use crate::group::membership::Membership;
+use crate::service::{Charter, Obstacle, Relation};
+
+impl Gate {
+    /// Returns false while this member may not join a group. It is then made to wait, or to give up.
+    pub(crate) fn allows_join(&mut self, membership: &mut Membership, cx: &mut Context) -> bool {
+        if !membership.is_joining() {
+            return true;
+        }
+        // A returning member goes on alone soon after all its seeds have failed. A seed at which another group answers
+        // counts as failed, or the member would wait for it until its whole time to join is over.
+        for (peer, advertised) in self.foreigners.addresses().filter(|(peer, _)| !self.shuts_out(*peer)) {
+            for address in self.bootstrap.addresses_of(peer).chain([advertised]) {
+                membership.handle_seed_failed(address.clone(), other_history());
+            }
+        }
+
+        // A member is deserted if it cannot found a group, and all that offered it a charter have gone. With
+        // `--join-only` it is meant to wait however long that takes.
+        let is_deserted = self.bootstrap.is_deserted() && !self.bootstrap.joins_only();
+        let is_hopeless = is_deserted || self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
+        // A closed gate lacks a charter, or a peer's word for the number of voters. Some peer may still supply that, so
+        // the member waits out its time to join. Otherwise it faces another history, which will never become its own.
+        let is_closed = self.is_closed();
+        let is_shut_out = is_hopeless && (!is_closed || membership.is_overdue(cx.now.instant));
+        // The wait for a peer's word has a limit of its own, which starts when `is_overdue` is first called.
+        let gives_up = is_shut_out || self.resize.is_overdue(cx.now.instant);
+        if gives_up {
+            membership.give_up(cx);
+        } else if is_closed {
+            membership.wait(cx.now.instant);
+        }
+        !is_hopeless && !is_closed
+    }
+
+    /// Notes that a dial to a seed has failed. Returns the error by which the attempt to join should judge that seed.
+    ///
+    /// `NotAllowed` normally means that the group does not want this member, which then gives up. But foreigners answer
+    /// with it too, and their refusal must not end a member whose own group would have it.
+    pub(crate) fn handle_seed_failed(&mut self, address: &Address, error: DialError) -> DialError {
+        self.bootstrap.handle_failed(address);
+        if error != DialError::Refused(Refusal::NotAllowed) {
+            return error;
+        }
+        // This member is refusing some peer, so the refusal is probably mutual.
+        if !self.refused_until.is_empty() {
+            return other_history();
+        }
+        // A host of the old group may refuse a restored member without ever showing its charter: it may have met an
+        // earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts.
+        let is_restored = self.charter().is_some_and(Charter::is_restored);
+        if !is_restored || self.member_addresses.contains(address) {
+            return error;
+        }
+        let why = "it is from before the restore, or its list of allowed members lacks this id";
+        if self.warned_addresses.len() < MAX_REFUSED && !self.warned_addresses.contains(address) {
+            self.warned_addresses.insert(address.clone());
+            warn!(target: LOG_TARGET, "the member at {address} refuses this one: {why}");
+        }
+        DialError::Connect(why.into())
+    }
+
+    /// Returns what keeps this member out of its group, with true if waiting will not help.
+    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+        if let Some(current) = self.resize.mismatch() {
+            return Some((Obstacle::OwnVoters(current), true));
+        }
+        // Several groups offer a charter. Waiting helps, because the operator can stop the wrong one.
+        if self.bootstrap.is_torn() {
+            let groups = self.bootstrap.groups_on_offer();
+            let descriptions = groups.iter().map(|(charter, peers)| self.describe_offer(charter, peers));
+            return Some((Obstacle::SeveralGroups(descriptions.collect()), false));
+        }
+        let Some(addresses) = self.bootstrap.leads_only_to(|peer| self.shuts_out(peer)) else {
+            return self.bootstrap.obstacle();
+        };
+        // All seeds lead to foreigners. If they were restored from this group's backup, the advice is more specific.
+        let restored = self.bootstrap.leads_only_to(|peer| self.relation_of(peer) == Some(Relation::Restored));
+        Some((restored.map_or(Obstacle::Foreign(addresses), Obstacle::Restored), true))
+    }
+
+    /// Returns true if this member should give up when all its seeds lead to peers like this one.
+    fn shuts_out(&self, peer: PeerId) -> bool {
+        if !self.refused_until.contains_key(&peer) {
+            return false;
+        }
+        if self.relation_of(peer) == Some(Relation::Restored) {
+            // This member was left behind by a restore. A laptop goes on, so that its owner can read the advice and
+            // export the chat.
+            return !self.is_laptop;
+        }
+        // A restored member goes on, because it may have the only copy of the history.
+        !self.charter().is_some_and(Charter::is_restored)
+    }
+
+    /// Returns what a foreigner's group is to this member's, if both have a charter.
+    fn relation_of(&self, peer: PeerId) -> Option<Relation> {
+        Some(self.charter()?.relation_of(self.foreigners.charter_of(peer)?))
+    }
+}
+
+/// Returns the error for a seed at which a foreigner answers. Unlike a refusal, it does not end the attempt to join.
+fn other_history() -> DialError {
+    DialError::Connect("it has another history".into())
+}
