@@ -60,7 +60,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
         Err((error, name)) => {
             debug!(%error, "connection without a usable hello");
             if error == DialError::Refused(Refusal::Leaving) {
-                shared.peering(|peering, _| peering.handle_copy());
+                shared.update_peering(|peering, _| peering.handle_copy());
             }
             other(name.as_deref().unwrap_or_default()).rejected(clause(&error));
             return;
@@ -74,7 +74,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
     let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
     let limit = usual + (patience - shared.timeout);
-    if let Err(refusal) = shared.peering(|peering, now| peering.handle_hello(info, expected, token, now)) {
+    if let Err(refusal) = shared.update_peering(|peering, now| peering.handle_hello(info, expected, token, now)) {
         debug!(%peer, %refusal, "refused");
         other(&name).rejected(refusal);
         let latest = lock(&shared.certificates).get(peer).cloned();
@@ -88,7 +88,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     match consent.unwrap_or(Err(DialError::TimedOut)) {
         Ok(handshaken) => shared.handle_up(handshaken, token, patience),
         Err(error) => {
-            shared.peering(|peering, _| peering.handle_withdrawal(peer, token));
+            shared.update_peering(|peering, _| peering.handle_withdrawal(peer, token));
             debug!(%peer, %error, "the dialler decided otherwise");
             if !is_probe || error != DialError::Refused(Refusal::Duplicate) {
                 other(&name).closed(clause(&error));

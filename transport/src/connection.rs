@@ -46,16 +46,16 @@ pub(crate) struct NextHop {
 
 impl Shared {
     /// Gives access to the overlay, for look-ups and for changes that cause no messages or events.
-    pub(crate) fn overlay<T>(&self, look: impl FnOnce(&mut Overlay) -> T) -> T {
+    pub(crate) fn with_overlay<T>(&self, look: impl FnOnce(&mut Overlay) -> T) -> T {
         look(&mut lock(&self.overlay))
     }
 
     /// Returns the way to a peer: over its link if there is one, and otherwise by the route of the overlay.
-    pub(crate) fn way(&self, to: PeerId) -> Option<NextHop> {
+    pub(crate) fn next_hop(&self, to: PeerId) -> Option<NextHop> {
         if let Some(link) = self.link(to) {
             return Some(NextHop { link, relay: None });
         }
-        match self.overlay(|overlay| overlay.route(to))? {
+        match self.with_overlay(|overlay| overlay.route(to))? {
             // The link has just ended, or is just coming up.
             Route::Direct => None,
             Route::Through(neighbour, relay) => Some(NextHop { link: self.link(neighbour)?, relay: Some(relay) }),
@@ -99,8 +99,8 @@ impl Shared {
     }
 
     /// Passes an input to the overlay, and sends the messages and emits the events that follow.
-    pub(crate) fn reach(&self, input: impl FnOnce(&mut Overlay)) {
-        self.overlay(|overlay| {
+    pub(crate) fn update_overlay(&self, input: impl FnOnce(&mut Overlay)) {
+        self.with_overlay(|overlay| {
             input(overlay);
             while let Some((to, message)) = overlay.poll_transmit() {
                 self.send_links(&to, message);
@@ -109,7 +109,7 @@ impl Shared {
                 let lost = if let overlay::Event::Unreachable { peer, .. } = event { Some(peer) } else { None };
                 self.emit(event.into());
                 if let Some(peer) = lost {
-                    self.peering(|peering, _| peering.handle_unreachable(peer));
+                    self.update_peering(|peering, _| peering.handle_unreachable(peer));
                 }
             }
         });
@@ -136,7 +136,7 @@ impl Shared {
     /// Runs a link until it ends: announces it, handles everything that arrives on it, and reports its end.
     pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, origin: Origin) {
         let peer = link.peer.id;
-        let mut outlet = self.outlet();
+        let mut events = self.event_sender();
         self.begin_link(&link, origin);
         let mut reader = Reader::new(link.clone(), opener);
         let mut is_announced = true;
@@ -150,21 +150,21 @@ impl Shared {
                 // These were sent before the two ends started over. They are dropped, as if the connection had closed.
                 Received::Frames(_) | Received::Relayed(..) | Received::Links(_) if is_stale => {}
                 Received::Frames(frames) => {
-                    let has_application = outlet.emit_frames(peer, frames).await;
+                    let has_application = events.emit_frames(peer, frames).await;
                     if !has_application {
                         link.end(Unreachable::Left);
                     }
                 }
-                Received::Relayed(class, frame) => self.relay(&link, class, frame, &mut outlet).await,
+                Received::Relayed(class, frame) => self.relay(&link, class, frame, &mut events).await,
                 Received::Links(_) if self.is_leftover(&link) => {}
                 Received::Links(links) => self.handle_links(peer, links).await,
                 Received::Hash(hash) => {
                     let now = Instant::now();
-                    self.reach(|overlay| overlay.handle_hash(peer, hash, now));
-                    link.answer_ping(|| self.overlay(Overlay::table_hash), now);
+                    self.update_overlay(|overlay| overlay.handle_hash(peer, hash, now));
+                    link.answer_ping(|| self.with_overlay(Overlay::table_hash), now);
                 }
                 Received::Farewell { farewell, version } => {
-                    self.reach(|overlay| overlay.handle_farewell(peer, farewell, version, Instant::now()));
+                    self.update_overlay(|overlay| overlay.handle_farewell(peer, farewell, version, Instant::now()));
                     link.end(Unreachable::Left);
                 }
                 // A suspected link went down for its silence, whatever closed the connection afterwards.
@@ -172,7 +172,7 @@ impl Shared {
             }
         };
         info!(%peer, name = link.peer.name, %reason, "link ended");
-        if self.peering(|peering, _| peering.is_leaving()) {
+        if self.update_peering(|peering, _| peering.is_leaving()) {
             link.other().closed("this member left");
         } else {
             link.other().closed(reason);
@@ -195,7 +195,7 @@ impl Shared {
         if is_admitted {
             link.record_acceptance();
         }
-        if origin == Origin::Renewal && self.overlay(|overlay| overlay.is_reachable(peer)) {
+        if origin == Origin::Renewal && self.with_overlay(|overlay| overlay.is_reachable(peer)) {
             // Messages on the old link may be lost. A change of the path is what tells the layers above of that.
             self.emit(Event::Path { peer, direct: false });
             self.emit(Event::Path { peer, direct: true });
@@ -209,7 +209,8 @@ impl Shared {
     /// and a greeting behind, and either could bring it back for a moment.
     fn is_leftover(&self, link: &Link) -> bool {
         let peer = link.peer.id;
-        link.stream().is_read_closed() && self.overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))
+        link.stream().is_read_closed()
+            && self.with_overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))
     }
 
     /// Takes a link out of the overlay while it is suspected, and puts it back once it has recovered. `is_announced`
@@ -223,12 +224,13 @@ impl Shared {
             self.announce_down(link, Unreachable::Silent);
             self.redial(link, Unreachable::Silent);
             // A mesh that is closing would otherwise wait for this link to end.
-            if self.decide(|peering, _| peering.is_leaving()) {
+            if self.with_peering(|peering, _| peering.is_leaving()) {
                 link.end(Unreachable::Silent);
             }
         } else if !is_suspected && !is_announced {
             // The link has recovered. It counts again only if the rules for links still accept it.
-            let is_resumed = link.is_up() && self.peering(|peering, now| peering.handle_resumed(&link.peer, now));
+            let is_resumed =
+                link.is_up() && self.update_peering(|peering, now| peering.handle_resumed(&link.peer, now));
             if !is_resumed {
                 link.end(Unreachable::Silent);
                 return false;
@@ -249,7 +251,7 @@ impl Shared {
         // A *run* is one life of a peer's process. The overlay soon forgets a run that has ended, but its certificate
         // stays and keeps earlier runs out.
         let latest = lock(&self.certificates).run_of(link.peer.id);
-        self.reach(|overlay| match latest {
+        self.update_overlay(|overlay| match latest {
             Some(later) if later > link.peer.incarnation => overlay.handle_outdated_link(&link.peer, later),
             _ => overlay.handle_link_up(&link.peer, Instant::now()),
         });
@@ -257,7 +259,7 @@ impl Shared {
     }
 
     fn announce_down(self: &Arc<Self>, link: &Link, reason: Unreachable) {
-        self.reach(|overlay| overlay.handle_link_down(link.peer.id, reason, Instant::now()));
+        self.update_overlay(|overlay| overlay.handle_link_down(link.peer.id, reason, Instant::now()));
         self.announce_when_due();
     }
 
@@ -265,12 +267,12 @@ impl Shared {
     async fn handle_links(self: &Arc<Self>, from: PeerId, links: Links) {
         let admitted = lock(&self.certificates).admit(links);
         if let Some(message) = admitted {
-            let due_before = self.overlay(|overlay| overlay.gathered_at());
-            self.reach(|overlay| overlay.handle_message(from, message, Instant::now()));
-            if self.overlay(|overlay| overlay.gathered_at()) != due_before {
+            let due_before = self.with_overlay(|overlay| overlay.gathered_at());
+            self.update_overlay(|overlay| overlay.handle_message(from, message, Instant::now()));
+            if self.with_overlay(|overlay| overlay.gathered_at()) != due_before {
                 self.announce_when_due();
             }
-            self.overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer)));
+            self.with_overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer)));
         }
         // Checking signatures takes time, and the other tasks on this thread must not wait for a long series of checks.
         runtime::yield_now().await;
@@ -281,16 +283,16 @@ impl Shared {
     fn announce_when_due(self: &Arc<Self>) {
         // The flag changes only under the overlay's lock. Otherwise the task could find nothing due and end, just as
         // this call decides to rely on it.
-        let is_running = self.overlay(|_| self.announcing.swap(true, Ordering::SeqCst));
+        let is_running = self.with_overlay(|_| self.announcing.swap(true, Ordering::SeqCst));
         if is_running {
             self.announcement_changed.give();
             return;
         }
         let shared = self.clone();
         runtime::spawn_on_event_loop(async move {
-            while let Some(due) = shared.overlay(|overlay| shared.next_announcement(overlay)) {
+            while let Some(due) = shared.with_overlay(|overlay| shared.next_announcement(overlay)) {
                 select(pin!(runtime::sleep_until(due)), pin!(shared.announcement_changed.given())).await;
-                shared.reach(|overlay| overlay.handle_timeout(Instant::now()));
+                shared.update_overlay(|overlay| overlay.handle_timeout(Instant::now()));
             }
         });
     }
@@ -304,15 +306,15 @@ impl Shared {
     }
 
     /// Delivers or forwards a relayed frame.
-    async fn relay(&self, link: &Link, class: Class, frame: Bytes, outlet: &mut EventSender) {
+    async fn relay(&self, link: &Link, class: Class, frame: Bytes, events: &mut EventSender) {
         let Ok((header, message)) = relay::split(frame) else {
             link.end(Unreachable::Malformed);
             return;
         };
-        match self.overlay(|overlay| overlay.judge(header)) {
+        match self.with_overlay(|overlay| overlay.judge(header)) {
             Verdict::Deliver(from) => {
                 if let Some(message) = self.open(from, class, message) {
-                    outlet.emit_frames(from, vec![message]).await;
+                    events.emit_frames(from, vec![message]).await;
                 }
             }
             Verdict::Forward(to, header) => {

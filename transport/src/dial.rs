@@ -14,7 +14,7 @@ use crate::connection_log::OtherEnd;
 use crate::handshake;
 use crate::lock::lock;
 use crate::runtime::{self, TcpStream};
-use crate::shared::Shared;
+use crate::shared::{DueDials, Shared};
 
 /// The number of timeouts within which a handshake must end. The peer that accepted the connection is there, but may
 /// have many others to answer first.
@@ -24,12 +24,12 @@ const PATIENCE: u32 = 4;
 pub(crate) async fn dial_all(shared: Arc<Shared>) {
     let mut gone = shared.gone();
     loop {
-        let (actions, due) = shared.due_dials();
+        let DueDials { actions, next_due } = shared.due_dials();
         for action in actions {
             runtime::spawn_on_event_loop(carry_out(shared.clone(), action));
         }
         let timer = async {
-            match due {
+            match next_due {
                 Some(due) => runtime::sleep_until(due).await,
                 None => future::pending().await,
             }
@@ -44,7 +44,7 @@ async fn carry_out(shared: Arc<Shared>, action: Action) {
     match action {
         Action::Resolve(address) => {
             let found = runtime::resolve(&address).await.map_err(|error| error.to_string());
-            shared.peering(|peering, now| peering.handle_resolved(&address, found, now));
+            shared.update_peering(|peering, now| peering.handle_resolved(&address, found, now));
         }
         Action::Connect(connection) => {
             let reached = connect(&shared, &connection).await;
@@ -52,9 +52,10 @@ async fn carry_out(shared: Arc<Shared>, action: Action) {
                 shared.wait_for_application().await;
             }
             // Nobody comes into reach meanwhile who is about to be reported as gone.
-            shared.overlay(|overlay| {
+            shared.with_overlay(|overlay| {
                 let is_reachable = |peer| overlay.is_reachable(peer);
-                shared.peering(|peering, now| peering.handle_dialled(connection.dial, reached, is_reachable, now));
+                shared
+                    .update_peering(|peering, now| peering.handle_dialled(connection.dial, reached, is_reachable, now));
             });
         }
     }
@@ -90,11 +91,11 @@ async fn greet(
         }
     })?;
     let peer = handshaken.hello.peer.id;
-    if let Some(refusal) = shared.peering(|peering, _| peering.refusal(peer)) {
+    if let Some(refusal) = shared.update_peering(|peering, _| peering.refusal(peer)) {
         handshake::refuse(handshaken.wire, &shared.local, refusal, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
-    if shared.decide(|peering, _| peering.is_stranger(&handshaken.hello.peer, expected)) {
+    if shared.with_peering(|peering, _| peering.is_stranger(&handshaken.hello.peer, expected)) {
         handshake::refuse(handshaken.wire, &shared.local, Refusal::Unexpected, None).await;
         return Err((DialError::Refused(Refusal::Unexpected), Some(peer)));
     }

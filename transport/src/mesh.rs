@@ -1,4 +1,16 @@
-//! The mesh as the layers above see it: listen, dial, send, close.
+//! The interface of this crate: [`Mesh`] listens, dials, sends and closes.
+//!
+//! Suppose that Ben joins Ana's group. His member calls [`Mesh::listen`], and gives Ana's address to
+//! [`Mesh::add_seed`]. The mesh dials it and makes a *link*, an encrypted connection. Once [`Events`] reports Ana's
+//! member as reachable, [`Mesh::send`] takes messages for it. In the end [`Mesh::close`] says goodbye, so that Ana sees
+//! that Ben has left and not failed.
+//!
+//! A *neighbour* is a peer to which this one has a link. Any other peer is *reachable* if neighbours can relay to it. A
+//! *run* is one life of a peer's process. A *ticket* is the secret of a one-time invitation, and its *bearer* the
+//! newcomer who shows it (see `tickets`). "The layers above" are the users of this crate.
+//!
+//! Most methods only pass a request on to the state in `shared`. A message goes from here through `connection`, which
+//! picks the link, to `link`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -7,6 +19,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, Shared as SharedFuture, select};
@@ -27,7 +40,8 @@ use crate::shared::Shared;
 use crate::tickets::Ticket;
 use crate::{accept, clock, dial, renewal, supervisor};
 
-/// The longest batch that is written in place, in bytes. Longer ones go to the writers, which hold up no caller.
+/// The longest batch that the caller encrypts and writes itself, in bytes. Longer ones go to the links' writer tasks,
+/// so that they do not hold up the caller.
 const IN_PLACE_BYTES: usize = 8 * 1024;
 
 /// The path to one peer.
@@ -43,7 +57,7 @@ pub struct LinkStatus {
     pub accepts: Vec<SecretId>,
 }
 
-/// A signal for waiting tasks: they wake when its sender is dropped.
+/// A signal that is given once, by dropping the sender. Any clone of the mesh can give it.
 type Switch = Arc<Mutex<Option<oneshot::Sender<()>>>>;
 
 /// One member's end of the mesh. Clones are the same mesh.
@@ -52,7 +66,7 @@ pub struct Mesh {
     shared: Arc<Shared>,
     /// The port on which the mesh listens.
     port: u16,
-    /// The signal that the mesh begins to close: it dials and accepts nobody any longer.
+    /// The signal that the mesh begins to close. From then on it dials and accepts nobody.
     close: Switch,
     /// The signal that the mesh has been closed.
     gone: Switch,
@@ -68,14 +82,15 @@ impl Mesh {
     /// The operating system refuses the address, or a setting is invalid.
     pub async fn listen(config: Config) -> Result<(Self, Events), ListenError> {
         config.validate()?;
-        let listener =
-            runtime::bind(config.listen).map_err(|source| ListenError::Bind { address: config.listen, source })?;
-        let local = listener.local_addr().map_err(|source| ListenError::Bind { address: config.listen, source })?;
+        let cannot_bind = |source| ListenError::Bind { address: config.listen, source };
+        let listener = runtime::bind(config.listen).map_err(cannot_bind)?;
+        let local = listener.local_addr().map_err(cannot_bind)?;
         let addresses = Addresses { listening: local, advertised: config.advertise.clone() };
         let (close, closing) = oneshot::channel();
         let (gone, is_gone) = oneshot::channel();
         let (outlet, events) = events(closing);
         let shared = Arc::new(Shared::new(addresses, &config, outlet, is_gone));
+        // Three tasks serve the mesh. The first owns the listener, so its end tells `close` that the port is free.
         let (bound, unbound) = oneshot::channel();
         let accepting = accept::accept(shared.clone(), listener);
         runtime::spawn_on_event_loop(accepting.map(|()| drop(bound)));
@@ -122,19 +137,19 @@ impl Mesh {
 
     /// Returns the reachable members that this peer cannot dial.
     pub fn undialable(&self) -> Vec<PeerId> {
-        self.shared.decide(|peering, _| peering.undialable())
+        self.shared.with_peering(|peering, _| peering.undialable())
     }
 
     /// Dials a member of an earlier run, and accepts no stranger at its address. Until it is linked, failures are
     /// reported
     /// as those of a seed.
     pub fn remember(&self, peer: PeerId, address: Address) {
-        self.shared.peering(|peering, now| peering.remember(peer, address, now));
+        self.shared.update_peering(|peering, now| peering.remember(peer, address, now));
     }
 
     /// Replaces the further addresses at which a known member is dialled.
     pub fn set_alternates(&self, peer: PeerId, addresses: &[Address]) {
-        self.shared.peering(|peering, now| peering.set_alternates(peer, addresses, now));
+        self.shared.update_peering(|peering, now| peering.set_alternates(peer, addresses, now));
     }
 
     /// Returns the port on which this peer listens, whatever address others dial.
@@ -144,12 +159,12 @@ impl Mesh {
 
     /// Dials an address until it leads to a peer, and again whenever that peer is lost.
     pub fn add_seed(&self, address: Address) {
-        self.shared.peering(|peering, now| peering.add_seed(address, now));
+        self.shared.update_peering(|peering, now| peering.add_seed(address, now));
     }
 
     /// Stops dialling an address. A link that is up stays.
     pub fn remove_seed(&self, address: &Address) {
-        self.shared.peering(|peering, _| peering.remove_seed(address));
+        self.shared.update_peering(|peering, _| peering.remove_seed(address));
     }
 
     /// Dials a member until it is linked, and again whenever it is lost, ever more rarely. The dials end when the
@@ -158,17 +173,17 @@ impl Mesh {
     /// If two members hear of each other at the same time, the higher id leaves the lower one the first dial for half a
     /// second. With `eager` the mesh dials at once all the same, for a peer that has not heard of this one.
     pub fn add_member(&self, peer: PeerId, address: Address, eager: bool) {
-        self.shared.peering(|peering, now| peering.add_member(peer, address, eager, now));
+        self.shared.update_peering(|peering, now| peering.add_member(peer, address, eager, now));
     }
 
     /// Replaces the voters, which are dialled every few seconds for as long as they are missing.
     pub fn set_voters(&self, voters: BTreeSet<PeerId>) {
-        self.shared.decide(|peering, _| peering.set_voters(voters));
+        self.shared.with_peering(|peering, _| peering.set_voters(voters));
     }
 
     /// Stops dialling a member. A link that is up stays.
     pub fn forget_member(&self, peer: PeerId) {
-        self.shared.peering(|peering, _| peering.forget_member(peer));
+        self.shared.update_peering(|peering, _| peering.forget_member(peer));
     }
 
     /// Returns the secrets that this peer accepts.
@@ -216,7 +231,8 @@ impl Mesh {
         &self,
         save: impl FnOnce(Vec<Ticket>) -> F,
     ) -> Result<(), E> {
-        // The bearers are taken first, so that all their tickets are saved as used.
+        // The bearers are taken before the tickets are read, so the ticket of each is saved as used. One who comes in
+        // between waits for the next save.
         let bearers = lock(&self.shared.bearers).as_mut().map(std::mem::take).unwrap_or_default();
         save(self.tickets()).await?;
         for bearer in bearers {
@@ -227,22 +243,22 @@ impl Mesh {
 
     /// Replaces the peers that the group has removed. Their links end at once, and nothing leads to them any longer.
     pub fn set_barred(&self, barred: BTreeSet<PeerId>) {
-        self.shared.peering(|peering, now| peering.set_barred(barred.clone(), now));
-        self.shared.reach(|overlay| overlay.set_barred(barred, Instant::now()));
+        self.shared.update_peering(|peering, now| peering.set_barred(barred.clone(), now));
+        self.shared.update_overlay(|overlay| overlay.set_barred(barred, Instant::now()));
         self.shared.end_unwelcome_links();
     }
 
     /// Replaces the list of the only peers that may be linked; `None` allows everybody. Other links end at once. Their
     /// peers stay in reach while others have links to them.
     pub fn set_allowed(&self, allowed: Option<BTreeSet<PeerId>>) {
-        self.shared.peering(|peering, now| peering.set_allowed(allowed, now));
+        self.shared.update_peering(|peering, now| peering.set_allowed(allowed, now));
         self.shared.end_unwelcome_links();
     }
 
     /// Replaces the peers whose history cannot be mixed with this one's. They are refused like peers that are not
     /// allowed.
     pub fn set_foreign(&self, foreign: BTreeSet<PeerId>) {
-        self.shared.peering(|peering, now| peering.set_foreign(foreign, now));
+        self.shared.update_peering(|peering, now| peering.set_foreign(foreign, now));
         self.shared.end_unwelcome_links();
     }
 
@@ -251,14 +267,14 @@ impl Mesh {
         self.shared.local.versions.require(overlay::LEVEL_2_VERSION);
     }
 
-    /// Does the same for level 3.
+    /// From now on makes no new links with releases that do not understand level 3: see [`overlay::LEVEL_3_VERSION`].
     pub fn require_level_3(&self) {
         self.shared.local.versions.require(overlay::LEVEL_3_VERSION);
     }
 
     /// Returns the peer to which a seed last led.
     pub fn found_at(&self, seed: &Address) -> Option<PeerId> {
-        self.shared.decide(|peering, _| peering.found_at(seed))
+        self.shared.with_peering(|peering, _| peering.found_at(seed))
     }
 
     /// Sends a message to one peer, over its link or through others. The message arrives at most once. It is lost if a
@@ -268,8 +284,8 @@ impl Mesh {
     ///
     /// Nothing was sent: the peer is unreachable, the queue of the link to it is full, or the message is too long.
     pub fn send(&self, to: PeerId, class: Class, message: &[u8]) -> Result<(), SendError> {
-        let way = self.shared.way(to).ok_or(SendError::NotLinked)?;
-        self.shared.dispatch(&way, class, message, Instant::now())
+        let hop = self.shared.next_hop(to).ok_or(SendError::NotLinked)?;
+        self.shared.dispatch(&hop, class, message, Instant::now())
     }
 
     /// Sends an urgent message to each of several peers, as [`Mesh::send`] does. A peer that is unreachable, or whose
@@ -278,9 +294,9 @@ impl Mesh {
         let now = Instant::now();
         // This may be a leader's heartbeat. Pings that are nearly due then share its wake-up and its write.
         self.shared.beat.signal_beat();
-        for way in to.iter().filter_map(|peer| self.shared.way(*peer)) {
+        for hop in to.iter().filter_map(|peer| self.shared.next_hop(*peer)) {
             // The message is lost to that peer, as documented. If the queue stays stuck, the link goes down.
-            let _ = self.shared.dispatch(&way, Class::Urgent, message, now);
+            let _ = self.shared.dispatch(&hop, Class::Urgent, message, now);
         }
     }
 
@@ -289,16 +305,22 @@ impl Mesh {
     pub fn multicast(&self, to: &[PeerId], batch: Batch) {
         let now = Instant::now();
         let chunks = batch.into_chunks();
-        for NextHop { link, relay } in to.iter().filter_map(|peer| self.shared.way(*peer)) {
+        for hop in to.iter().filter_map(|peer| self.shared.next_hop(*peer)) {
             // On an error the batch is lost to that peer, as documented.
-            let _ = match (relay, &chunks[..]) {
-                (Some(relay), chunks) => match self.shared.seal_for(relay.to, Class::Bulk) {
-                    Some(seal) => link.send_chunks(&Batch::relayed(chunks, relay, seal).into_chunks(), now),
-                    None => Err(SendError::NotLinked),
-                },
-                (None, [chunk]) if chunk.len() <= IN_PLACE_BYTES => link.send_chunk_in_place(chunk, now),
-                (None, chunks) => link.send_chunks(chunks, now),
-            };
+            let _ = self.send_chunks(&hop, &chunks, now);
+        }
+    }
+
+    /// Sends the chunks of a batch to one peer.
+    fn send_chunks(&self, hop: &NextHop, chunks: &[Bytes], now: Instant) -> Result<(), SendError> {
+        if let Some(relay) = hop.relay {
+            // Relays must not read the messages, so this peer gets a copy that is encrypted for it alone.
+            let seal = self.shared.seal_for(relay.to, Class::Bulk).ok_or(SendError::NotLinked)?;
+            return hop.link.send_chunks(&Batch::relayed(chunks, relay, seal).into_chunks(), now);
+        }
+        match chunks {
+            [chunk] if chunk.len() <= IN_PLACE_BYTES => hop.link.send_chunk_in_place(chunk, now),
+            _ => hop.link.send_chunks(chunks, now),
         }
     }
 
@@ -314,7 +336,7 @@ impl Mesh {
 
     /// Returns every reachable peer and the path to it, sorted by id.
     pub fn links(&self) -> Vec<LinkStatus> {
-        let reached = self.shared.overlay(|overlay| {
+        let reached = self.shared.with_overlay(|overlay| {
             let status = |peer: &PeerInfo| {
                 let through = match overlay.route(peer.id)? {
                     Route::Direct => None,
@@ -332,12 +354,12 @@ impl Mesh {
     /// Returns true if a peer has heard this one within a timeout, as far as the first link on the way to it proves.
     /// Otherwise the peer may have given this one up, although this one still reaches it.
     pub fn is_heard_by(&self, peer: PeerId) -> bool {
-        self.shared.way(peer).is_some_and(|hop| hop.link.is_heard(Instant::now()))
+        self.shared.next_hop(peer).is_some_and(|hop| hop.link.is_heard(Instant::now()))
     }
 
     /// Returns the neighbours of this peer and of each reachable peer. All of them know the same.
     pub fn edges(&self) -> BTreeMap<PeerId, BTreeSet<PeerId>> {
-        self.shared.overlay(|overlay| overlay.edges())
+        self.shared.with_overlay(|overlay| overlay.edges())
     }
 
     /// Returns the traffic since the start.
@@ -372,7 +394,7 @@ impl Mesh {
 
     /// Ends the mesh at once, without a goodbye, as if the process had ended: for an application that cannot go on.
     pub fn abort(&self) {
-        self.shared.peering(|peering, _| peering.leave());
+        self.shared.update_peering(|peering, _| peering.leave());
         drop(lock(&self.close).take());
         for link in self.shared.connections() {
             link.end(Unreachable::Ended);
@@ -381,11 +403,13 @@ impl Mesh {
         drop(lock(&self.gone).take());
     }
 
-    /// Adds what this peer's own link tells of the other end.
+    /// Adds the round trip and the accepted secrets, which are known only of a neighbour.
     fn with_link(&self, status: LinkStatus) -> LinkStatus {
-        match self.shared.link(status.peer.id).filter(|_| status.through.is_none()) {
-            Some(link) => LinkStatus { round_trip: link.round_trip(), accepts: link.accepts(), ..status },
-            None => status,
+        match self.shared.link(status.peer.id) {
+            Some(link) if status.through.is_none() => {
+                LinkStatus { round_trip: link.round_trip(), accepts: link.accepts(), ..status }
+            }
+            _ => status,
         }
     }
 
@@ -393,12 +417,14 @@ impl Mesh {
     /// afterwards. The stream of events ends too. The mesh does not wait for the application to read it, and drops
     /// frames that find no room there.
     pub async fn close(&self, farewell: Farewell, limit: Duration) {
-        self.shared.peering(|peering, _| peering.leave());
+        // New links are stopped first, or one could come up behind the goodbyes and get none.
+        self.shared.update_peering(|peering, _| peering.leave());
         drop(lock(&self.close).take());
         let _ = self.unbound.clone().await;
-        let version = self.shared.overlay(Overlay::leave);
+        let version = self.shared.with_overlay(Overlay::leave);
         let links = self.shared.connections();
         for link in &links {
+            // A link that has timed out is not waited for.
             if link.is_usable() { link.say_goodbye(farewell, version) } else { link.end(Unreachable::Silent) }
         }
         // The other end answers a goodbye by closing the connection: by then it has read everything.

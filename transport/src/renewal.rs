@@ -24,7 +24,7 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
     shared.tickets_changed.give();
     shared.connections().iter().for_each(|link| link.send_control(&accepts));
     for link in outdated(shared) {
-        shared.peering(|peering, now| peering.renew(&link.peer, now));
+        shared.update_peering(|peering, now| peering.renew(&link.peer, now));
     }
     let shared = shared.clone();
     runtime::spawn_on_event_loop(async move {

@@ -1,8 +1,19 @@
-//! The state that the tasks of one mesh share: its links, and the connections that may become links.
+//! Holds the state that the tasks of one mesh share, and turns finished handshakes into links.
 //!
-//! Every change happens under one lock, which no task holds across a wait. A task may take it while it holds the lock
-//! of the overlay, but not the other way round. A task that holds the lock of the door, the certificates or the keys
-//! takes no other.
+//! When host b dials host a, the connection passes through three stages at a. It is *silent* until b has proved the
+//! group's secret, and *greeted* until both ends have agreed to use it. Both stages are bounded, so that strangers
+//! cannot use up a's descriptors. Then [`Shared::establish`] makes it the *link* to b, and starts the two tasks that
+//! write and read it. There is at most one link to each peer, so a new one replaces the old.
+//!
+//! The decisions are made by two state machines without I/O. [`Peering`] says whom to dial, and which connection
+//! becomes the link. [`Overlay`] says who is reachable, and `connection` drives it. A *run* is one life of a peer's
+//! process. A link is *suspected* when it has timed out but is still open.
+//!
+//! # Locks
+//!
+//! The links and [`Peering`] are under one lock, that of the [`Registry`], so that the two cannot disagree. No task
+//! holds it across a wait. To avoid deadlocks, a task may take it while it holds the lock of the overlay, but not the
+//! other way round. A task that holds the lock of the door, the certificates or the relay keys takes no other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Shutdown, SocketAddr};
@@ -35,7 +46,7 @@ use crate::signal::Signal;
 use crate::strangers::{MAX_GREETED, MAX_SILENT, Strangers};
 use crate::wire::Wire;
 
-/// The interval at which the mesh checks on an application that is far behind.
+/// The interval at which a task checks whether an application that is far behind with its events has caught up.
 const APPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The state that the tasks of one mesh share.
@@ -46,21 +57,22 @@ pub(crate) struct Shared {
     pub(crate) door: Mutex<Door>,
     pub(crate) certificates: Mutex<Certificates>,
     pub(crate) relay_keys: Mutex<RelayKeys>,
+    /// The configured interval of pings. `beat` has the one that applies at the mesh's present size.
     pub(crate) heartbeat: Duration,
     pub(crate) timeout: Duration,
     pub(crate) congestion: Arc<Congestion>,
     pub(crate) beat: Arc<Heartbeat>,
     pub(crate) meter: Arc<Meter>,
     pub(crate) overlay: Mutex<Overlay>,
-    /// True while a task announces gathered links.
+    /// True while a task waits to announce the changes of links that the overlay has gathered.
     pub(crate) announcing: AtomicBool,
-    /// The signal for that task that something may be due sooner.
+    /// The signal for the announcing task that something may be due sooner.
     pub(crate) announcement_changed: Signal,
     /// The signal that there may be something to dial.
     pub(crate) dialling: Signal,
     /// The signal that a one-time invitation was made or used, or that the secrets have changed.
     pub(crate) tickets_changed: Signal,
-    /// The bearers that wait until the use of their tickets is saved, or `None` if nobody saves tickets.
+    /// The newcomers that wait until the use of their one-time invitations is saved, or `None` if nobody saves that.
     pub(crate) bearers: Mutex<Option<Vec<oneshot::Sender<()>>>>,
     /// The peers whose links are recorded as accepted, or `None` if all are.
     pub(crate) members: Mutex<Option<BTreeSet<PeerId>>>,
@@ -71,6 +83,7 @@ pub(crate) struct Shared {
     gone: SharedFuture<oneshot::Receiver<()>>,
 }
 
+/// The links, the connections that may become links, and the rules that decide between them.
 #[derive(Debug)]
 struct Registry {
     /// The rules by which this peer dials others and links them. It knows of the `links` that are not suspected.
@@ -80,6 +93,7 @@ struct Registry {
     silent: Strangers<TcpStream>,
     /// Connections that got an answer, but are not links yet.
     greeted: Strangers<TcpStream>,
+    /// The last token given out. A token is the number by which an accepted connection is known until it is a link.
     next_token: u64,
 }
 
@@ -88,6 +102,14 @@ struct Registry {
 enum Role {
     Dialler,
     Acceptor,
+}
+
+/// The work of the dialling task.
+pub(crate) struct DueDials {
+    /// What is due at once.
+    pub(crate) actions: Vec<Action>,
+    /// The time at which something is due next.
+    pub(crate) next_due: Option<Instant>,
 }
 
 /// How a link came about.
@@ -99,11 +121,12 @@ pub(crate) enum Origin {
     Renewal,
 }
 
+/// A link in the registry.
 #[derive(Debug)]
 struct Entry {
     link: Arc<Link>,
-    /// A future that resolves after the link's last event.
-    told: SharedFuture<oneshot::Receiver<()>>,
+    /// Resolves once the link's task has emitted its last event.
+    finished: SharedFuture<oneshot::Receiver<()>>,
 }
 
 /// Closes a connection to make room for another.
@@ -114,7 +137,7 @@ fn close(stream: Option<TcpStream>) {
     }
 }
 
-/// Tells a stranger that too many wait here, if the connection takes that at once.
+/// Tells a stranger that too many connections wait here. It does not wait if the socket takes nothing.
 fn excuse(mut stream: &TcpStream) {
     let _ = stream.write(&PlainRefusal::Busy.to_bytes(PROTOCOL_VERSION)).now_or_never();
 }
@@ -169,12 +192,13 @@ impl Shared {
         self.events.emit(event);
     }
 
-    /// Returns a way for frames to the layers above.
-    pub(crate) fn outlet(&self) -> EventSender {
+    /// Returns a sender of messages to the application. Each link has its own, and so its own place in their queue.
+    pub(crate) fn event_sender(&self) -> EventSender {
         self.events.clone()
     }
 
-    /// Waits while the application is far behind with the events.
+    /// Waits while the application is far behind with the events, so that no more pile up. A mesh that is closing does
+    /// not wait.
     pub(crate) async fn wait_for_application(&self) {
         while self.events.is_full() && self.closing().peek().is_none() {
             runtime::sleep(APPLICATION_POLL_INTERVAL).await;
@@ -189,22 +213,24 @@ impl Shared {
     // Dials.
 
     /// Passes an input to the rules of dialling, emits the events that follow, and wakes the task that dials.
-    pub(crate) fn peering<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
-        let decided = self.decide(input);
+    pub(crate) fn update_peering<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
+        let decided = self.with_peering(input);
         self.dialling.give();
         decided
     }
 
-    /// Returns all actions that are due, and the time at which something is due next.
-    pub(crate) fn due_dials(&self) -> (Vec<Action>, Option<Instant>) {
-        self.decide(|peering, now| {
+    /// Returns the look-ups and dials that are due.
+    pub(crate) fn due_dials(&self) -> DueDials {
+        self.with_peering(|peering, now| {
             peering.handle_timeout(now);
-            (std::iter::from_fn(|| peering.poll_action()).collect(), peering.poll_timeout())
+            let actions = std::iter::from_fn(|| peering.poll_action()).collect();
+            DueDials { actions, next_due: peering.poll_timeout() }
         })
     }
 
-    /// Like [`peering`](Self::peering), for an input that causes no dial.
-    pub(crate) fn decide<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
+    /// Gives access to the rules of dialling, for a look-up or an input that causes no dial, and emits the events that
+    /// follow.
+    pub(crate) fn with_peering<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
         let mut registry = lock(&self.registry);
         let decided = input(&mut registry.peering, Instant::now());
         while let Some(event) = registry.peering.poll_event() {
@@ -215,9 +241,13 @@ impl Shared {
 
     /// Warns, once, if this peer has a link to another machine but advertises a loopback address.
     pub(crate) fn check_advertised(&self, own_end: Option<SocketAddr>) {
-        let Some(own_end) = own_end.filter(|own_end| !own_end.ip().is_loopback()) else { return };
+        let Some(own_end) = own_end else { return };
         let address = &self.local.info.address;
-        if address.is_local() && !self.addresses.are_learnt() && !self.is_warned.swap(true, Ordering::Relaxed) {
+        if own_end.ip().is_loopback() || !address.is_local() || self.addresses.are_learnt() {
+            return;
+        }
+        let was_warned = self.is_warned.swap(true, Ordering::Relaxed);
+        if !was_warned {
             warn!(
                 "members on other machines cannot dial {address}, and lose this one with the member it joined through: start it \
                  with --bind {}",
@@ -233,13 +263,15 @@ impl Shared {
         let mut registry = lock(&self.registry);
         registry.next_token += 1;
         let token = registry.next_token;
-        let closed = registry.silent.arrive(token, from.ip().into(), stream);
-        closed.iter().for_each(excuse);
-        close(closed);
+        let evicted = registry.silent.arrive(token, from.ip().into(), stream);
+        if let Some(stream) = &evicted {
+            excuse(stream);
+        }
+        close(evicted);
         token
     }
 
-    /// Notes that a connection has said hello.
+    /// Notes that a connection has proved a secret, so that a flood of silent ones cannot push it out any longer.
     pub(crate) fn greeted(&self, token: u64) {
         let mut registry = lock(&self.registry);
         if let Some((source, stream)) = registry.silent.remove(token) {
@@ -257,7 +289,8 @@ impl Shared {
     /// Makes an accepted connection the link, as its dialler decided, unless a later run of the peer was quicker.
     pub(crate) fn handle_up(self: &Arc<Self>, handshaken: Handshaken, token: u64, patience: Duration) {
         let mut registry = lock(&self.registry);
-        if registry.peering.handle_up(&handshaken.hello.peer, token, Instant::now()) {
+        let is_link = registry.peering.handle_up(&handshaken.hello.peer, token, Instant::now());
+        if is_link {
             self.establish(registry, handshaken, Role::Acceptor, patience);
         }
     }
@@ -265,7 +298,8 @@ impl Shared {
     /// Makes a dialled connection the link after the other end's consent. Hands it back if another one stays.
     pub(crate) fn handle_consent(self: &Arc<Self>, handshaken: Handshaken, patience: Duration) -> Option<Handshaken> {
         let mut registry = lock(&self.registry);
-        if !registry.peering.handle_consent(&handshaken.hello.peer, Instant::now()) {
+        let is_link = registry.peering.handle_consent(&handshaken.hello.peer, Instant::now());
+        if !is_link {
             return Some(handshaken);
         }
         self.establish(registry, handshaken, Role::Dialler, patience);
@@ -280,10 +314,12 @@ impl Shared {
         registry.links.values().filter(|entry| entry.link.is_up()).map(|entry| entry.link.clone()).collect()
     }
 
+    /// Returns the links that carry messages: those that are open and not suspected.
     pub(crate) fn links(&self) -> Vec<Arc<Link>> {
         self.connections().into_iter().filter(|link| link.is_usable()).collect()
     }
 
+    /// Returns the link to a peer, if it carries messages.
     pub(crate) fn link(&self, peer: PeerId) -> Option<Arc<Link>> {
         let registry = lock(&self.registry);
         registry.links.get(&peer).filter(|entry| entry.link.is_usable()).map(|entry| entry.link.clone())
@@ -292,13 +328,18 @@ impl Shared {
     /// Ends the links to peers that may not be linked any longer.
     pub(crate) fn end_unwelcome_links(&self) {
         for link in self.connections() {
-            let reason = self.peering(|peering, _| peering.end_of(link.peer.id));
-            reason.into_iter().for_each(|reason| link.end(reason));
+            let reason = self.update_peering(|peering, _| peering.end_of(link.peer.id));
+            if let Some(reason) = reason {
+                link.end(reason);
+            }
         }
     }
 
-    /// Makes a connection the link to its peer. It replaces an older link to the same peer, and has `patience` for its
-    /// first proof.
+    /// Makes a connection the link to its peer, in place of any older one. The link has `patience` to prove itself for
+    /// the first time.
+    ///
+    /// The caller passes the lock under which it decided, so that no other connection can come between the decision and
+    /// its effect.
     fn establish(
         self: &Arc<Self>,
         mut registry: MutexGuard<'_, Registry>,
@@ -319,29 +360,33 @@ impl Shared {
         let neighbour = Neighbour { peer: hello.peer, secret, accepts: hello.accepts };
         let link = Arc::new(Link::new(neighbour, stream, sealer, common, now));
         link.liveness().extend(now + patience);
-        let (emit, told) = oneshot::channel();
-        let entry = Entry { link: link.clone(), told: told.shared() };
+        let (is_emitting, finished) = oneshot::channel();
+        let entry = Entry { link: link.clone(), finished: finished.shared() };
         let replaced = registry.links.insert(link.peer.id, entry);
         let origin = match &replaced {
             Some(old) => self.replace(&old.link, &link, role),
             None => Origin::New,
         };
+        // The confirmation must be the first frame. Under the lock, no other task can find the link and send on it.
         if role == Role::Dialler {
             link.confirm();
         }
+        // The overlay's lock, which the next line takes, must not be taken under this one.
         drop(registry);
-        link.ping(self.overlay(Overlay::table_hash), now);
-        // The writer starts at once: the other end waits for the decision, however busy the application is.
+        link.ping(self.with_overlay(Overlay::table_hash), now);
+        // The writer starts at once, because the other end waits for the decision however busy the application is.
         let writer = link.clone();
         runtime::spawn_on_event_loop(async move { writer.write().await });
         let shared = self.clone();
         runtime::spawn_on_event_loop(async move {
+            // The old link reports its end first. Afterwards, that report would take the new link out of the overlay.
             if let Some(old) = replaced {
-                let _ = old.told.await;
+                let _ = old.finished.await;
             }
             shared.run_link(link.clone(), opener, origin).await;
+            // The entry is found by the link and not by the peer, because a newer link may have taken its place.
             lock(&shared.registry).links.retain(|_, entry| !Arc::ptr_eq(&entry.link, &link));
-            drop(emit);
+            drop(is_emitting);
         });
     }
 
@@ -377,10 +422,12 @@ impl Shared {
 
     /// Dials the peer of a link that has gone down, unless another link has replaced it.
     pub(crate) fn redial(&self, link: &Arc<Link>, reason: Unreachable) {
-        let (peer, health) = (link.peer.id, link.liveness().health(Instant::now()));
+        let peer = link.peer.id;
+        let health = link.liveness().health(Instant::now());
         self.meter.note_end(reason);
         let mut registry = lock(&self.registry);
         if registry.links.get(&peer).is_some_and(|entry| Arc::ptr_eq(&entry.link, link)) {
+            // If the link was slow, the next dials get as much time as it needed.
             registry.peering.note_last_link(&link.peer, health.patience);
             registry.peering.handle_link_down(peer, reason, Instant::now());
             self.dialling.give();
@@ -389,7 +436,7 @@ impl Shared {
 
     /// Waits until every link has emitted its last event.
     pub(crate) async fn all_emitted(&self) {
-        let told: Vec<_> = lock(&self.registry).links.values().map(|entry| entry.told.clone()).collect();
-        futures::future::join_all(told).await;
+        let finished: Vec<_> = lock(&self.registry).links.values().map(|entry| entry.finished.clone()).collect();
+        futures::future::join_all(finished).await;
     }
 }

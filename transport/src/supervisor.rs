@@ -36,7 +36,7 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
     let mut next_beat = Instant::now() + shared.heartbeat;
     loop {
         let links = shared.connections();
-        shared.beat.set_size(links.len(), shared.overlay(|overlay| overlay.others()));
+        shared.beat.set_size(links.len(), shared.with_overlay(|overlay| overlay.others()));
         let first_expiry = links.iter().map(|link| link.expires()).min();
         // A link that ends during the wait must not keep its socket open until the next beat.
         drop(links);
@@ -48,7 +48,7 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
 
         let now = Instant::now();
         if wake == Wake::Beat || now >= next_beat {
-            shared.reach(|overlay| overlay.handle_timeout(now));
+            shared.update_overlay(|overlay| overlay.handle_timeout(now));
             let has_pinged = ping_links(&shared, now);
             // A beat that sent nothing leaves the timer alone, or it would put off the pings that are due next.
             if has_pinged || now >= next_beat {
@@ -79,7 +79,7 @@ async fn wait(shared: &Shared, due: Instant) -> Wake {
 
 /// Pings each link whose ping is due or nearly due. Returns true if there was one.
 fn ping_links(shared: &Shared, now: Instant) -> bool {
-    let table = shared.overlay(Overlay::table_hash);
+    let table = shared.with_overlay(Overlay::table_hash);
     let mut has_pinged = false;
     for link in &shared.connections() {
         has_pinged |= link.ping_on_beat(table, now);
