@@ -107,6 +107,22 @@
 //!
 //! Diagnostics go to `tracing`. This crate's targets begin with `node::`, like those of the program, so the filter
 //! `node=debug` selects them.
+//!
+//! # Where to read
+//!
+//! This section is for readers of the source. The protocols are in other crates, and do no I/O: `election` chooses the
+//! leader, `history` keeps the log, `group` runs both, and `member` adds the chat, locks and work. This crate connects
+//! one such member to the disk, the clock and the sockets of the crate `transport`.
+//!
+//! - **The API:** `node` has [`Node`], its other handles, and the start of a member. `settings` has [`Config`].
+//!   `events` is what the application is told, and `status` is what it can ask. `internal` is only for the program.
+//! - **The loop:** `driver` gives the member its inputs, and carries out its outputs. Its opening follows a chat
+//!   message from [`Node::say`] to the socket. `messaging` and `notice` are what other threads send to it.
+//! - **Beside the loop:** `storage` works with the data directory, and `transfer` moves files between members.
+//!   `services` has the guards of the lease, locks, request handlers and replicated state.
+//! - **Who gets in:** `admission` has secrets and invitations. `gateway` serves simple chat clients over TCP, within
+//!   the limits in `clients`.
+//! - **The machine:** `time` has the clocks, and `platform` what differs between operating systems.
 
 mod admission;
 mod clients;

@@ -107,7 +107,9 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let [name, data_dir, member, clients, founders @ ..] = arguments else { return Err(USAGE.into()) };
     let member: std::net::SocketAddr = member.parse()?;
     let mut config = Config::new(Name::from_host_name(name)?);
-    (config.bind, config.port, config.data_dir) = (member.ip(), member.port(), Some(data_dir.into()));
+    config.bind = member.ip();
+    config.port = member.port();
+    config.data_dir = Some(data_dir.into());
     config.leaders = founders.iter().map(|founder| founder.parse()).collect::<Result<_, _>>()?;
     config.priority = setting("KV_PRIORITY")?.unwrap_or(0).try_into()?;
     config.timeout = setting("KV_TIMEOUT_MS")?.map_or(config.timeout, Duration::from_millis);

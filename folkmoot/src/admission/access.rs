@@ -23,10 +23,11 @@ impl<'a> Access<'a> {
 
     /// Returns an invitation to the group through this member. A group without a secret needs none.
     pub fn invitation(self) -> Option<Invitation> {
-        let (secret, me) = (self.secrets().first().clone(), self.mesh.me());
+        let secret = self.secrets().first().clone();
+        let me = self.mesh.me();
         let is_open = secret.id() == Secret::open().id();
         let invitation = Invitation::new(self.group, secret, me.id, self.mesh.addresses());
-        invitation.ok().filter(|_| !is_open)
+        if is_open { None } else { invitation.ok() }
     }
 
     /// Returns an invitation for one newcomer, who must use it within `lifetime` while this member runs.

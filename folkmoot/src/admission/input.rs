@@ -43,7 +43,8 @@ pub fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
     } else {
         raw.push_str(str::from_utf8(bytes).ok()?);
     }
-    let (mut text, has_lf) = (Zeroizing::new(String::with_capacity(raw.len())), raw.contains('\n'));
+    let mut text = Zeroizing::new(String::with_capacity(raw.len()));
+    let has_lf = raw.contains('\n');
     text.extend(raw.split(BOM).flat_map(str::chars).map(|c| if c == '\r' && !has_lf { '\n' } else { c }));
     Some(text)
 }

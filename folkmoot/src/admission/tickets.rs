@@ -39,7 +39,8 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
     if gives == Secret::open().id() {
         return Err(InviteOnceError::Open);
     }
-    let (secret, me) = (Secret::random(), mesh.me());
+    let secret = Secret::random();
+    let me = mesh.me();
     let invitation = Invitation::once(group, secret.clone(), me.id, mesh.addresses())?;
     let ticket = Ticket { secret, state: TicketState::Open { left: lifetime, gives } };
     if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
@@ -61,7 +62,8 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()
 }
 
 async fn save_changes(path: PathBuf, mesh: Mesh) {
-    let (mut goes_on, mut has_failed) = (true, false);
+    let mut goes_on = true;
+    let mut has_failed = false;
     while goes_on {
         goes_on = mesh.tickets_changed().await;
         let file = path.clone();
@@ -129,7 +131,8 @@ fn read(line: &str, now: u64) -> Option<Ticket> {
     let state = match state.split(' ').collect::<Vec<_>>()[..] {
         ["used"] => TicketState::Used,
         [left, until, gives] => {
-            let (left, until): (u64, u64) = (left.parse().ok()?, until.parse().ok()?);
+            let left: u64 = left.parse().ok()?;
+            let until: u64 = until.parse().ok()?;
             let left = Duration::from_secs(left.min(until.saturating_sub(now)));
             TicketState::Open { left, gives: gives.parse().ok()? }
         }

@@ -116,7 +116,9 @@ impl Shared {
 
 impl Queue {
     fn push(&mut self, mut news: Item) {
-        if let (true, Item::News(news)) = (self.is_full(), &mut news) {
+        if self.is_full()
+            && let Item::News(news) = &mut news
+        {
             // Nobody takes it soon, and only the casts themselves count below.
             news.detach();
         }
@@ -291,7 +293,8 @@ impl Events {
         }
         let mut queue = self.shared.queue();
         std::mem::swap(&mut queue.news, &mut self.taken);
-        (queue.events, queue.bytes) = (0, 0);
+        queue.events = 0;
+        queue.bytes = 0;
         let discarded = std::mem::take(&mut queue.discarded);
         let ended = queue.ended;
         drop(queue);
@@ -331,7 +334,8 @@ impl Drop for Events {
         let mut queue = self.shared.queue();
         queue.abandoned = true;
         queue.news = VecDeque::new();
-        (queue.events, queue.bytes) = (0, 0);
+        queue.events = 0;
+        queue.bytes = 0;
         drop(queue);
         self.shared.drained.wake();
     }

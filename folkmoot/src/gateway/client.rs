@@ -243,7 +243,10 @@ impl Client {
     }
 
     fn half_due(&self) -> Option<Instant> {
-        self.half_since.filter(|_| !self.is_joining()).map(|since| since + FRAME_TIMEOUT)
+        if self.is_joining() {
+            return None;
+        }
+        self.half_since.map(|since| since + FRAME_TIMEOUT)
     }
 
     fn stranger_due(&self) -> Option<Instant> {
@@ -252,7 +255,11 @@ impl Client {
 
     /// Returns the reason for the client's end, once all of its frames have taken effect.
     pub(crate) fn end(&self) -> Option<&'static str> {
-        self.ended.filter(|_| !self.is_joining() && !self.parser.has_frame())
+        let reason = self.ended?;
+        if self.is_joining() || self.parser.has_frame() {
+            return None;
+        }
+        Some(reason)
     }
 
     /// Returns the client's name, while it is a member.
@@ -317,7 +324,8 @@ impl Client {
             return Step::Reply(error(&format!("you are in the chat already, as {name}")));
         }
         if self.pass == Pass::Needed {
-            let (asked, why) = (String::from_utf8_lossy(payload).into_owned(), "it said no token".to_owned());
+            let asked = String::from_utf8_lossy(payload).into_owned();
+            let why = "it said no token".to_owned();
             let reply = unusable("this gateway asks for a token: send it first, in a frame of type 6");
             return Step::Unnamed { asked, why, reply };
         }
@@ -330,7 +338,8 @@ impl Client {
             }
             Err(why) => {
                 self.budget.spend(REFUSAL_COST, now);
-                let (asked, reply) = (String::from_utf8_lossy(payload).into_owned(), unusable(&why));
+                let asked = String::from_utf8_lossy(payload).into_owned();
+                let reply = unusable(&why);
                 Step::Unnamed { asked, why, reply }
             }
         }

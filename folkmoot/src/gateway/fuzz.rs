@@ -12,7 +12,8 @@ use crate::clients::queue::queue;
 pub fn gateway(mut input: &[u8], mut now: Instant) {
     let mut gateway = Gateway::new(None);
     let clients = [1, 2].map(|port| {
-        let (id, (queue, drain)) = (PeerId::random(), queue());
+        let id = PeerId::random();
+        let (queue, drain) = queue();
         gateway.handle_input(Input::Arrived(id, ([127, 0, 0, 1], port).into(), queue), now);
         (id, drain)
     });

@@ -39,7 +39,8 @@ type Open = BTreeMap<u64, (PlainStream, Drain)>;
 /// to their last frames. Each connection holds a clone of `end` until it has written these.
 pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<Input>, end: Arc<oneshot::Sender<()>>) {
     let mut connections = FuturesUnordered::new();
-    let (mut open, lingering) = (Open::new(), MAX_CONNECTIONS.min(descriptors::for_strangers()));
+    let mut open = Open::new();
+    let lingering = MAX_CONNECTIONS.min(descriptors::for_strangers());
     let mut closed = pin!(inputs.closed().fuse());
     for number in 0.. {
         let mut accepted = pin!(next_connection("a client", || listener.accept()).fuse());

@@ -55,7 +55,8 @@ const MAX_TOGETHER: usize = 1000;
 
 /// Takes the next texts that may wait together. Stops before one that cannot be sent.
 pub(crate) fn take_together(texts: &mut Peekable<vec::IntoIter<String>>) -> Vec<String> {
-    let (mut taken, mut bytes) = (Vec::new(), 0);
+    let mut taken = Vec::new();
+    let mut bytes = 0;
     let fits = |text: &String, taken: usize, bytes: usize| {
         taken < MAX_TOGETHER && bytes + text.len() <= text::MAX_TEXT_BYTES && text::check(text).is_ok()
     };

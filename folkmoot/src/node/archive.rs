@@ -275,7 +275,8 @@ impl Archive<'_> {
 
     pub(super) async fn files_in(self, room: Option<TextFilter>, most: usize) -> Result<FileSpace, HistoryError> {
         self.await_facts().await?;
-        let ((used, quota), mut held) = (self.0.shared.files.usage(), self.0.shared.files.list());
+        let (used, quota) = self.0.shared.files.usage();
+        let mut held = self.0.shared.files.list();
         held.sort_by_key(|(_, size)| Reverse(*size));
         let mut space = FileSpace { used, quota, files: Vec::new(), more: false };
         for (id, size) in held {

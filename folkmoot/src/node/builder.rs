@@ -198,7 +198,8 @@ impl Builder {
     }
 
     fn starter<M: StateMachine>(&self, machine: M) -> (StartMachine, oneshot::Receiver<Replicated<M>>) {
-        let (path, (reply, replicated)) = (self.config.data_dir.clone().unwrap_or_default(), oneshot::channel());
+        let path = self.config.data_dir.clone().unwrap_or_default();
+        let (reply, replicated) = oneshot::channel();
         let start: StartMachine = Box::new(|driver, exchange| {
             let folder = path.join("state");
             let restore = move || {

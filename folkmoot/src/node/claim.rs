@@ -87,7 +87,8 @@ impl Node {
         &self,
         begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
     ) -> Result<Claim, ClaimError> {
-        let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
+        let node = self.clone();
+        let (reply, verdict) = oneshot::channel::<Result<Verdict, ClaimError>>();
         let claimed = self.call(move |cx| {
             let claim = cx.outputs.replies.add(Caller::Claimed(reply));
             begin(cx.member, claim, cx.now);
@@ -156,9 +157,10 @@ impl Turn {
     /// Also records that the work has begun, for which the other callers are waiting.
     #[doc(hidden)]
     pub fn begin(&mut self) {
-        if let Some(claim) =
-            self.claim.filter(|_| std::mem::replace(&mut self.progress, Progress::Begun) < Progress::Begun)
-        {
+        let Some(claim) = self.claim else { return };
+        let is_news = self.progress < Progress::Begun;
+        self.progress = Progress::Begun;
+        if is_news {
             self.node.users.notices.send(Notice::TurnBegun(claim));
         }
     }

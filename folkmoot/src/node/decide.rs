@@ -102,7 +102,8 @@ impl Node {
         if !is_request_name(name) {
             return Err(ServeError::Name(name.len()));
         }
-        let (name, handler) = (name.to_owned(), Handler::new(handler));
+        let name = name.to_owned();
+        let handler = Handler::new(handler);
         self.call(|cx| cx.handlers.serve(name, handler)).await?
     }
 
@@ -116,7 +117,8 @@ impl Node {
         if !is_request_name(name) {
             return Err(ServeError::Name(name.len()));
         }
-        let (name, (handler, requests)) = (name.to_owned(), Handler::with_stream());
+        let name = name.to_owned();
+        let (handler, requests) = Handler::with_stream();
         self.call(|cx| cx.handlers.serve(name, handler)).await?.map(|()| requests)
     }
 

@@ -55,7 +55,8 @@ impl Node {
     /// This member has left.
     pub async fn callee(&self) -> Result<Callee, Ended> {
         self.call(|cx| {
-            let (group, chat) = (cx.member.group(), cx.member.chat());
+            let group = cx.member.group();
+            let chat = cx.member.chat();
             Callee::new(group.me().id, group.name().clone(), |name| chat.is_here(name))
         })
         .await

@@ -119,7 +119,8 @@ impl Node {
     /// A setting makes no sense, a port or the data directory is not usable, or the leader refuses the name. It is also
     /// an error if nobody admits the member in time. No part of it keeps running.
     pub async fn start(config: Config) -> Result<(Self, Events), StartError> {
-        let (limit, addresses) = (config.join_timeout, config.leaders.clone());
+        let limit = config.join_timeout;
+        let addresses = config.leaders.clone();
         Self::builder(config).start().await.map_err(|error| match error {
             BuildError::Start(error) => error,
             // Without the builder's settings, only another history can be in the way.

@@ -221,7 +221,9 @@ impl<'a> Speaker<'a> {
             let is_by_user = is_by_user || Person::of(message.from_id) == Person::HOOK;
             let may_take_down = is_by_user || member.group().register().is_barred(message.from_id);
             let chat = member.chat_mut();
-            match (chat.guests().current(Person::of(message.from_id)) == speaker, by.filter(|_| may_take_down)) {
+            let is_author = chat.guests().current(Person::of(message.from_id)) == speaker;
+            let moderator = if may_take_down { by } else { None };
+            match (is_author, moderator) {
                 (true, _) if is_new => chat.charge(speaker, now.instant)?,
                 (false, None) => return Err(PostError::NotAuthor(message.from)),
                 (false, Some(by)) if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
@@ -241,7 +243,10 @@ impl<'a> Speaker<'a> {
     ///
     /// See [`KeepError`].
     pub async fn keep(self, to: &str, text: &str) -> Result<Kept, KeepError> {
-        let (from, to, text, (caller, mut attempt)) = (self.id(), to.to_owned(), text.to_owned(), oneshot::channel());
+        let from = self.id();
+        let to = to.to_owned();
+        let text = text.to_owned();
+        let (caller, mut attempt) = oneshot::channel();
         let key = self.key;
         let kept = self.node.call(move |cx| {
             let kept = cx.member.keep_once(from, &to, text, key, cx.now)?;
@@ -338,7 +343,8 @@ impl<'a> Speaker<'a> {
     /// Sends the message for a file that any member has stored.
     #[doc(hidden)]
     pub async fn announce(self, file: &Attachment, text: &str) -> Result<MessageId, SayError> {
-        let (id, mut annotation) = (file.id, self.annotation());
+        let id = file.id;
+        let mut annotation = self.annotation();
         annotation.file = Some(file.clone());
         let message = self.submit(text, annotation.clone()).await?;
         let receipt =
@@ -386,7 +392,8 @@ impl<'a> Speaker<'a> {
 
     fn annotation(self) -> Annotation {
         let mut annotation = Annotation::default();
-        (annotation.reply_to, annotation.key) = (self.reply_to, self.key.map(|key| (Person::of(self.id()), key)));
+        annotation.reply_to = self.reply_to;
+        annotation.key = self.key.map(|key| (Person::of(self.id()), key));
         annotation
     }
 

@@ -56,7 +56,9 @@ impl Stored {
         source: impl Read + Send + 'static,
         reports: bool,
     ) -> Result<Self, FileError> {
-        let (files, name, notices) = (&node.shared.files, FileName::from(name.to_owned()), node.users.notices.clone());
+        let files = &node.shared.files;
+        let name = FileName::from(name.to_owned());
+        let notices = node.users.notices.clone();
         files.check(size)?;
         let mut replied_to = None;
         if let Some(id) = reply_to {

@@ -56,7 +56,8 @@ impl Voters<'_> {
     pub async fn needs_vote_of(self, name: Name) -> Result<bool, Ended> {
         self.node
             .call(move |cx| {
-                let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
+                let log = cx.member.group().history().log();
+                let members = cx.member.group().members();
                 let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
                 log.fixed_voters().is_some() && cx.member.group().has_quorum() && !log.has_majorities(stays)
             })

@@ -119,14 +119,17 @@ impl Guards {
     /// Gives one guard to all callers that wait.
     pub(crate) fn issue(&mut self, lease: Lease) {
         let term = self.current.get_or_insert_with(|| Grant::new(lease.until)).term();
-        let (fence, notices) = (Fence(lease.ballot), self.notices.clone());
+        let fence = Fence(lease.ballot);
+        let notices = self.notices.clone();
         let guard = Arc::new(Guard { fence, term, failure: OnceLock::new(), notices });
         self.waiting.drain(..).for_each(|caller| _ = caller.send(Leading(guard.clone())));
     }
 
     /// Moves the end of the guards, or ends them now. Returns false if they had lapsed before they could be extended.
     pub(crate) fn extend(&mut self, to: Option<Instant>) -> bool {
-        self.current.take_if(|_| to.is_none());
+        if to.is_none() {
+            self.current = None;
+        }
         self.current.as_ref().zip(to).is_none_or(|(grant, to)| grant.extend(to))
     }
 }

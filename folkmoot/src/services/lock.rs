@@ -114,7 +114,8 @@ impl Lock {
     /// and the lock is released or expires later.
     pub async fn release(mut self) -> bool {
         let (caller, confirmed) = oneshot::channel();
-        (self.ticket.has_stopped, self.ticket.caller) = (true, Some(caller));
+        self.ticket.has_stopped = true;
+        self.ticket.caller = Some(caller);
         drop(self);
         confirmed.await == Ok(true)
     }

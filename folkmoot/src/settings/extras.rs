@@ -94,8 +94,8 @@ impl Extras {
     /// Returns the member's part of the settings, after the checks that need no disk.
     pub fn setup(&self, config: &Config) -> Result<Setup, BuildError> {
         let mut setup = Setup::default();
-        (setup.service.voters, setup.service.stopping) =
-            (self.voters.map(TryInto::try_into).transpose()?, self.stopping);
+        setup.service.voters = self.voters.map(TryInto::try_into).transpose()?;
+        setup.service.stopping = self.stopping;
         setup.service.is_observer = self.is_observer || (self.is_roaming && self.voters.is_none());
         setup.service.is_application_host = self.is_observer && !self.is_roaming;
         setup.service.joins_only = self.never_founds();
@@ -106,9 +106,11 @@ impl Extras {
             Some(_) => return Err(BuildError::Keep),
             None => None,
         };
-        (setup.files.guest_quota, setup.files.expiry, setup.reading) =
-            (self.guest_quota, self.file_expiry, self.reading);
-        (setup.work.has_host_check, setup.work.has_job_check) = (self.checks.host.is_some(), self.checks.job.is_some());
+        setup.files.guest_quota = self.guest_quota;
+        setup.files.expiry = self.file_expiry;
+        setup.reading = self.reading;
+        setup.work.has_host_check = self.checks.host.is_some();
+        setup.work.has_job_check = self.checks.job.is_some();
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
         setup.serves_devices = true;

@@ -37,7 +37,8 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
 
 pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let name = group.name_of(peer);
-    let detail = group.damage().filter(|_| peer == group.me().id).map(|what| format!(" ({what})"));
+    let damage = if peer == group.me().id { group.damage() } else { None };
+    let detail = damage.map(|what| format!(" ({what})"));
     let problem = format!("the data directory of {name} is damaged{}", detail.unwrap_or_default());
     let mut found = Finding::new(FindingKind::DamagedStore, vec![name], problem);
     let log = group.history().log();

@@ -106,7 +106,9 @@ fn unfinished_rotation(hosts: &Hosts) -> Option<Finding> {
 pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Address>) {
     let is_about_voters = |kind| matches!(kind, FindingKind::NoQuorum | FindingKind::QuorumAtRisk);
     let found = findings.iter_mut().find(|found| is_about_voters(found.kind) && !found.members.is_empty());
-    if let Some(found) = found.filter(|_| !refusing.is_empty()) {
+    if let Some(found) = found
+        && !refusing.is_empty()
+    {
         found.problem += &format!("; {}", describe_refusing(refusing));
         found.remedy = "check that every member has the group's current secret, which a laptop gets by `folkmoot open \
                         GROUP --rejoin`; never take over from voters that still run";

@@ -20,7 +20,7 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
     });
     let problems = [
         (FindingKind::RestoredHooks, restored(member.chat())),
-        (FindingKind::UnknownCallee, misaddressed(alerts, member.group()).filter(|_| member.knows_alerts())),
+        (FindingKind::UnknownCallee, if member.knows_alerts() { misaddressed(alerts, member.group()) } else { None }),
         (FindingKind::AlertsFull, full),
     ];
     problems.into_iter().filter_map(|(kind, problem)| Some(Finding::new(kind, Vec::new(), problem?)))

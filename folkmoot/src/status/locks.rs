@@ -14,7 +14,8 @@ const LONG_QUEUE: usize = 200;
 
 /// Reports what keeps locks from beginning, or the members that cannot serve them.
 pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Level) -> Option<Finding> {
-    let (kind, names) = (FindingKind::LacksLocks, lacking.iter().map(Name::as_str).collect::<Vec<_>>().join(", "));
+    let kind = FindingKind::LacksLocks;
+    let names = lacking.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     let (problem, remedy) = match (begun, lacking.is_empty()) {
         (false, true) if level < Level::TWO => {
             ("locks do not work yet, because they need level 2".into(), FindingKind::OldLevel.remedy())

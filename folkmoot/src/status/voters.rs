@@ -29,7 +29,8 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
 
 /// Reports that this member is not ready because it lags.
 pub(crate) fn diagnose_lag(group: &Group, now: Instant) -> Option<Finding> {
-    let (kind, name) = (FindingKind::CatchingUp, group.name());
+    let kind = FindingKind::CatchingUp;
+    let name = group.name();
     let problem = match group.readiness(now) {
         Err(Unready::Behind) if group.is_behind(now) => format!("{name} is catching up with the log"),
         Err(Unready::Blocked) => format!("{name} cannot apply the log, because its state machine is blocked"),
@@ -45,7 +46,8 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
     group.readiness(now).ok()?;
     let (goal, is_reached) = group.voter_goal()?;
     let (kind, members, problem) = if is_reached {
-        let (name, own) = (group.name(), group.configured_voters().filter(|own| *own != goal)?);
+        let name = group.name();
+        let own = group.configured_voters().filter(|own| *own != goal)?;
         let problem = format!("{name} runs with an outdated --voters {own}, since the group has changed to {goal}");
         (FindingKind::OutdatedVoters, vec![name.clone()], problem)
     } else {

@@ -9,12 +9,14 @@ use super::finding::{Finding, FindingKind, list};
 
 /// Returns the findings about the work. `old_level` is the group's level, if it could be raised now.
 pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Finding> {
-    let stall = work.why.as_ref().filter(|_| work.stalled).map(|why| {
+    let why_stalled = if work.stalled { work.why.as_ref() } else { None };
+    let stall = why_stalled.map(|why| {
         let troubled = work.members.iter().filter(|member| member.reason.is_some());
         let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
         Finding::new(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
     });
-    let doubt = work.why.as_ref().filter(|_| work.unproved).map(|why| {
+    let why_unproved = if work.unproved { work.why.as_ref() } else { None };
+    let doubt = why_unproved.map(|why| {
         Finding::new(
             FindingKind::WorkUnproved,
             Vec::from_iter(work.at.clone()),

@@ -68,7 +68,8 @@ impl Archive<'_> {
         from: Index,
         group: &Group,
     ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
-        let (stored, recent) = (self.0.messages().skip_to(time, from), group.first_sent_since(time, from));
+        let stored = self.0.messages().skip_to(time, from);
+        let recent = group.first_sent_since(time, from);
         async move { Ok(stored.await?.min(recent)) }
     }
 

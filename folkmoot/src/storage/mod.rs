@@ -73,7 +73,8 @@ pub(crate) struct Storage {
 
 impl Storage {
     pub(crate) async fn open(path: &Path, keep: Option<Keep>) -> Result<(Self, Receiver<Event>, Saved), OpenError> {
-        let (directory, unusable) = (path.to_owned(), |why| OpenError { path: path.to_owned(), why });
+        let directory = path.to_owned();
+        let unusable = |why| OpenError { path: path.to_owned(), why };
         // The store checks its whole database, which may take minutes.
         let opened = runtime::spawn_blocking(move || Store::open(&directory)).await;
         let Opened { store, events, found } = opened.map_err(|_| unusable(Unusable::Short(Shortage::Threads)))??;
@@ -109,8 +110,8 @@ impl Storage {
                     self.flush();
                 }
                 let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
-                (self.ticket, self.marked) =
-                    (write.ticket, write.ops.iter().rev().find_map(mark).unwrap_or(self.marked));
+                self.ticket = write.ticket;
+                self.marked = write.ops.iter().rev().find_map(mark).unwrap_or(self.marked);
                 self.unmarked = None;
                 self.submit(Batch::from(write));
             }
@@ -184,7 +185,8 @@ impl Storage {
             _ => *ticket <= self.written,
         });
         let (_, job) = self.jobs.remove(position?)?;
-        let (needs_batch, done) = (job.needs_batch(), job.start(&self.store));
+        let needs_batch = job.needs_batch();
+        let done = job.start(&self.store);
         if needs_batch {
             self.submit(Batch::default());
         }
@@ -214,7 +216,8 @@ impl Storage {
         }
         let mut batch = self.pending.take_batch();
         batch.ops.extend(self.unmarked.take().map(Op::Decided));
-        (self.marked, self.flush_at) = (group.confirmed(), None);
+        self.marked = group.confirmed();
+        self.flush_at = None;
         if has_new_roster {
             self.roster_version = group.roster_version();
             self.store.save_names(group.names());
@@ -254,7 +257,7 @@ impl Storage {
 
     /// Returns what has become of the displaced entries, if there were any and the outcome is final.
     pub(crate) fn salvaged(&mut self, group: &Group) -> Option<Displaced> {
-        self.salvaged_at = self.salvaged_at.or(Some(group.confirmed())).filter(|_| !group.is_salvaging());
+        self.salvaged_at = if group.is_salvaging() { None } else { self.salvaged_at.or(Some(group.confirmed())) };
         let (marked, counts) = self.store.displaced();
         (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
     }

@@ -48,7 +48,9 @@ impl Saved {
         let (own, peers): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|(peer, _)| *peer == identity.id());
         let address = own.into_iter().map(|(_, address)| address).next();
         let restored = Restored { log: durable, pool, recent, epoch, register };
-        let (recovered, charter, level) = (store.recovered().clone(), store.charter().cloned(), store.level());
+        let recovered = store.recovered().clone();
+        let charter = store.charter().cloned();
+        let level = store.level();
         Ok(Self {
             identity,
             incarnation,

@@ -41,7 +41,9 @@ pub(crate) async fn follow(
 ) -> Infallible {
     let mut machines: BTreeMap<_, Vec<SocketAddr>> = addresses.iter().map(|at| (at.clone(), Vec::new())).collect();
     let mut extra = ExtraSeeds(mesh, BTreeSet::new());
-    let (mut resolve_at, mut seen, mut reported) = (Instant::now(), (None, Instant::now()), None);
+    let mut resolve_at = Instant::now();
+    let mut seen = (None, Instant::now());
+    let mut reported = None;
     loop {
         if dials_all && resolve_at <= Instant::now() {
             join_all(machines.iter_mut().map(|(name, known)| resolve(name, known))).await;
@@ -71,7 +73,10 @@ pub(crate) async fn follow(
 fn explain(obstacle: &Obstacle, machines: &BTreeMap<Address, Vec<SocketAddr>>, cx: &Context<'_>) -> String {
     let (Obstacle::Absent(absent) | Obstacle::NoGroup(absent)) = obstacle else { return obstacle.to_string() };
     let cause = |(name, sockets): (&Address, &Vec<SocketAddr>)| {
-        let error = cx.monitor.seed_error(name).filter(|_| absent.contains(name))?;
+        if !absent.contains(name) {
+            return None;
+        }
+        let error = cx.monitor.seed_error(name)?;
         let sockets: Vec<_> = sockets.iter().map(SocketAddr::to_string).filter(|at| at != name.as_str()).collect();
         let resolved =
             if sockets.is_empty() { String::new() } else { format!(", which is {} here", sockets.join(" or ")) };

@@ -127,10 +127,13 @@ async fn start_holding(
     let (requests, machine_inputs) = async_channel::bounded(CALL_QUEUE);
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
     if let Some(machine::Started { link, snapshot, keyspace }) = machine.transpose()? {
-        (layers.machine, setup.snapshot, setup.keyspace) = (Some(link), Some(snapshot), keyspace);
+        layers.machine = Some(link);
+        setup.snapshot = Some(snapshot);
+        setup.keyspace = keyspace;
     }
 
-    let (gateway, (reader, events)) = (listener.as_ref().map(PlainListener::local), Reader::new());
+    let gateway = listener.as_ref().map(PlainListener::local);
+    let (reader, events) = Reader::new();
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
     let readers = gateway_reader.into_iter().chain([reader]).collect();
 
@@ -144,11 +147,12 @@ async fn start_holding(
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
         shared.files.remove(file);
     }
-    let ((calls, call_inputs), (lines, message_inputs)) =
-        (async_channel::bounded(CALL_QUEUE), async_channel::bounded(MESSAGE_QUEUE));
+    let (calls, call_inputs) = async_channel::bounded(CALL_QUEUE);
+    let (lines, message_inputs) = async_channel::bounded(MESSAGE_QUEUE);
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
     let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
-    let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
+    let casts = Arc::new(Casts::new(mesh.clone()));
+    let (started, admitted) = oneshot::channel();
     // The owner's pager reads private messages too, though it has no stream.
     let is_unattended = extras.is_unattended() && extras.paging.owner.is_none();
     let readers = Readers::new(readers, config.timeout / 5, is_unattended);
@@ -230,19 +234,32 @@ fn start_gateway(
 
 /// Creates the member from what its disk has kept, and dials everybody whom it knows of.
 fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
-    let (mut disk, mut remembered) = (None, Vec::new());
+    let mut disk = None;
+    let mut remembered = Vec::new();
     if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, .. }) = saved {
         setup.service.member_addresses = peers.iter().map(|(_, address)| address.clone()).collect();
-        (disk, remembered) = (Some(restored), [recovered.absent.clone(), peers].concat());
-        (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
-            (Some(recovered), records, charter, log_base);
+        disk = Some(restored);
+        remembered = [recovered.absent.clone(), peers].concat();
+        setup.recovered = Some(recovered);
+        setup.records = records;
+        setup.service.charter = charter;
+        setup.log_base = log_base;
         setup.service.level = level;
         setup.service.remembered.clone_from(&remembered);
         setup.authors = authors;
     }
     let Config { join_timeout, heartbeat, timeout, .. } = *config;
-    let (me, name, seed, memory) = (mesh.me().clone(), config.name.clone(), rand::random(), Memory::default());
-    let settings = Settings { me, name, seeds, join_timeout, heartbeat, timeout, seed, memory, disk };
+    let settings = Settings {
+        me: mesh.me().clone(),
+        name: config.name.clone(),
+        seeds,
+        join_timeout,
+        heartbeat,
+        timeout,
+        seed: rand::random(),
+        memory: Memory::default(),
+        disk,
+    };
     setup.repairs_files = true;
     setup.audits = true;
     setup.batches_entries = true;

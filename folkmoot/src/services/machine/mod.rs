@@ -123,7 +123,8 @@ impl<M: StateMachine> Replicated<M> {
         &self,
         query: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Unavailable> {
-        let ((query, answer), inbox) = (Query::new(|state, _| query(state)), self.inbox.clone());
+        let (query, answer) = Query::new(|state, _| query(state));
+        let inbox = self.inbox.clone();
         let reader = Box::new(move |index| send(&inbox, index, query));
         self.driver.send(Input::Read(reader)).await.map_err(|_| Unavailable::Stopped)?;
         answer.await.unwrap_or(Err(Unavailable::NoQuorum))

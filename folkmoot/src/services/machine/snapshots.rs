@@ -58,7 +58,8 @@ pub(super) async fn download(
     exchange: &Arc<Exchange>,
     states: &States,
 ) -> io::Result<StateFile> {
-    let (mut draft, mut pipeline) = (states.draft()?, Pipeline::default());
+    let mut draft = states.draft()?;
+    let mut pipeline = Pipeline::default();
     let ask = |chunk: usize| {
         let request = Request::Piece(offer.position, chunk as u64 * CHUNK_BYTES as u64);
         exchange.ask(peer, (TAG_STATE_REQUEST, &overlay::encode(&request).expect("a position fits")), PIECE_TIMEOUT)

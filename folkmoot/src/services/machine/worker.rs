@@ -70,14 +70,17 @@ pub(crate) fn start<M: StateMachine>(
     driver: Sender<Input>,
     exchange: Arc<Exchange>,
 ) -> io::Result<(Replicated<M>, Started)> {
-    let (states, mut initial, mut served) = (States::of(data_dir), Vec::new(), Served::default());
+    let states = States::of(data_dir);
+    let mut initial = Vec::new();
+    let mut served = Served::default();
     machine.save(&mut initial)?;
     let mut latest = states.recover()?;
     let mut progress = latest.as_mut().map(|state| load(&mut machine, state)).transpose()?.unwrap_or_default();
     let snapshot = latest.map(|state| served.replace(state)).unwrap_or_default();
     let keyspace = builtin::swap(&mut machine, &mut progress, Image::default());
 
-    let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
+    let (inbox, work) = mpsc::channel();
+    let (expected, callers) = mpsc::channel();
     runtime::spawn_on_event_loop(forward_requests(exchange.clone(), inbox.clone()));
     let tasks = inbox.clone();
     let link = Link::new(states.clone(), move |task| drop(tasks.send(Work::Task(task))));
@@ -99,7 +102,8 @@ async fn forward_requests<M: StateMachine>(exchange: Arc<Exchange>, inbox: mpsc:
 
 /// Replaces a machine's state with that of a snapshot, and returns how far that reaches.
 fn load(machine: &mut impl StateMachine, state: &mut StateFile) -> io::Result<Progress> {
-    let (position, mut from) = (state.position(), state.content()?);
+    let position = state.position();
+    let mut from = state.content()?;
     let progress = Progress::read(position, &mut from)?;
     machine.load(&mut from).map(|()| progress)
 }
@@ -129,7 +133,8 @@ impl<M: StateMachine> Worker<M> {
         driver: &Sender<Input>,
     ) -> io::Result<()> {
         loop {
-            let (next, now) = (work.recv_timeout(TICK), Instant::now());
+            let next = work.recv_timeout(TICK);
+            let now = Instant::now();
             callers.try_iter().for_each(|(id, reply)| self.waiting.expect(id, reply, now));
             let outcome = match next {
                 Ok(Work::Task(None)) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
@@ -166,12 +171,15 @@ impl<M: StateMachine> Worker<M> {
             }
             Work::Task(Some(Task::Reset)) => {
                 states.set_aside().and_then(|()| machine.load(&mut &self.initial[..]))?;
-                (*progress, *served) = Default::default();
+                *progress = Progress::default();
+                *served = Served::default();
                 return Ok(Some(Outcome::Loaded(Snapshot::default())));
             }
             Work::Task(Some(Task::Install(peer, offer))) => {
                 // Another thread downloads it, so that callers get their answers meanwhile.
-                let (exchange, states, inbox) = (self.exchange.clone(), states.clone(), self.inbox.clone());
+                let exchange = self.exchange.clone();
+                let states = states.clone();
+                let inbox = self.inbox.clone();
                 let download = move || {
                     let state = block_on(snapshots::download(peer, offer, &exchange, &states));
                     drop(inbox.send(Work::Downloaded(state)));

@@ -193,7 +193,9 @@ impl Files {
         stored: impl FnOnce(Attachment) -> T + Send + 'static,
     ) -> Result<T, FileError> {
         self.transfer(&self.writes, move |files| {
-            let (mut incoming, mut manifest, mut start) = (files.blobs.begin(size, None)?, Manifest::default(), None);
+            let mut incoming = files.blobs.begin(size, None)?;
+            let mut manifest = Manifest::default();
+            let mut start = None;
             loop {
                 let chunk = blobs::read_chunk(&mut source).map_err(FileError::Source)?;
                 if chunk.is_empty() || manifest.size() > size {
@@ -220,17 +222,18 @@ impl Files {
         id: FileId,
         choose: impl FnOnce(u64) -> Range<u64> + Send + 'static,
     ) -> Result<Download, FileError> {
-        let (files, (found, size), (sender, chunks)) =
-            (self.clone(), oneshot::channel(), async_channel::bounded(READ_AHEAD));
+        let files = self.clone();
+        let (found, size) = oneshot::channel();
+        let (sender, chunks) = async_channel::bounded(READ_AHEAD);
         let errors = sender.clone();
         let read = async move |files: &Self| {
             let mut pull = Pull::begin(id, &files.blobs, &files.exchange).await?;
             let range = choose(pull.manifest.size());
             let _ = found.send(pull.manifest.size());
             pull.skip((range.start / CHUNK_BYTES as u64) as usize);
-            while let (start, false) = (pull.done(), range.is_empty() || pull.done() >= range.end)
-                && let Some(chunk) = pull.next().await?
-            {
+            while !range.is_empty() && pull.done() < range.end {
+                let start = pull.done();
+                let Some(chunk) = pull.next().await? else { break };
                 let offset = |at: u64| at.saturating_sub(start).min(chunk.len() as u64) as usize;
                 if sender.send(Ok(chunk.slice(offset(range.start)..offset(range.end)))).await.is_err() {
                     break;
@@ -258,7 +261,8 @@ impl Files {
     ) -> Result<u64, FileError> {
         let save = async move |files: &Self| {
             let mut pull = Pull::begin(id, &files.blobs, &files.exchange).await?;
-            let (size, failed) = (pull.manifest.size(), |error| FileError::Path(path.clone(), error));
+            let size = pull.manifest.size();
+            let failed = |error| FileError::Path(path.clone(), error);
             if is_saved(&path, &pull.manifest)? {
                 return Ok(size);
             }
@@ -293,7 +297,8 @@ impl Files {
         turns: &Turns,
         work: impl FnOnce(&Self) -> Result<T, FileError> + Send + 'static,
     ) -> Result<T, FileError> {
-        let (files, turn) = (self.clone(), turns.take().await);
+        let files = self.clone();
+        let turn = turns.take().await;
         let work = move || {
             let _turn = turn;
             work(&files)

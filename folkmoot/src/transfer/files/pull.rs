@@ -52,7 +52,8 @@ impl<'a> Pull<'a> {
         blobs: &'a BlobStore,
         exchange: &'a Arc<Exchange>,
     ) -> Result<Self, FileError> {
-        let (own, has_expired) = (blobs.manifest(id), blobs.has_expired(id));
+        let own = blobs.manifest(id);
+        let has_expired = blobs.has_expired(id);
         let blobs = own.is_some().then_some(blobs);
         let mut sources = Sources { id, blobs, exchange, holder: None, distrusted: BTreeSet::new(), searches: 0 };
         let manifest = match own {
@@ -82,7 +83,8 @@ impl<'a> Pull<'a> {
             };
             match chunk {
                 Some(chunk) if self.manifest.verifies(self.next, &chunk) => {
-                    (self.next, self.sources.searches) = (self.next + 1, 0);
+                    self.next += 1;
+                    self.sources.searches = 0;
                     return Ok(Some(chunk));
                 }
                 failed => {
@@ -95,7 +97,8 @@ impl<'a> Pull<'a> {
     }
 
     async fn ask_holder(&mut self) -> Result<Option<Bytes>, FileError> {
-        let (holder, Sources { id, exchange, .. }) = (self.sources.holder().await?, &self.sources);
+        let holder = self.sources.holder().await?;
+        let Sources { id, exchange, .. } = &self.sources;
         let ask = |index| ask(exchange, holder, &Request::Chunk(*id, index as u32));
         Ok(self.pipeline.next(self.next..self.manifest.chunks(), ask).await)
     }
@@ -140,7 +143,10 @@ impl Sources<'_> {
                 file = %self.id,
                 "this member's copy of a file is damaged or gone: asking another"
             );
-        } else if let Some(holder) = self.holder.take().filter(|_| is_wrong) {
+            return;
+        }
+        let holder = self.holder.take();
+        if is_wrong && let Some(holder) = holder {
             warn!(
                 target: LOG_TARGET,
                 file = %self.id,

@@ -66,7 +66,7 @@ impl BlobStore {
     /// Makes a copy an ordinary one.
     pub(crate) fn pin(&self, id: FileId) {
         let was_extra = self.state().extra.remove(&id).is_some();
-        if let Some(mark) = self.path(id, ".extra").filter(|_| was_extra) {
+        if was_extra && let Some(mark) = self.path(id, ".extra") {
             let _ = fs::remove_file(mark);
         }
     }

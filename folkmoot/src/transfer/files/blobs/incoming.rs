@@ -60,7 +60,8 @@ impl<'a> Incoming<'a> {
 
     /// Puts the file in the blob store. On a disk it then survives a loss of power.
     pub(crate) fn finish(mut self, manifest: &Manifest) -> Result<(), FileError> {
-        let (id, _no_deletion) = (manifest.id(), self.blobs.deleting.read().unwrap_or_else(PoisonError::into_inner));
+        let id = manifest.id();
+        let _no_deletion = self.blobs.deleting.read().unwrap_or_else(PoisonError::into_inner);
         let content = match &self.part {
             Some(part) => self
                 .publish(part, manifest)
@@ -89,7 +90,8 @@ impl<'a> Incoming<'a> {
 
     fn publish(&self, part: &File, manifest: &Manifest) -> io::Result<()> {
         let path = |id, suffix| self.blobs.path(id, suffix).ok_or(io::ErrorKind::NotFound);
-        let (id, mut hashes) = (manifest.id(), open_private(&path(manifest.id(), ".manifest")?)?);
+        let id = manifest.id();
+        let mut hashes = open_private(&path(id, ".manifest")?)?;
         let encoded = manifest.encode();
         hashes.write_all(&encoded).and_then(|()| hashes.set_len(encoded.len() as u64))?;
         store::platform::sync_file(&hashes)?;
@@ -108,7 +110,9 @@ impl<'a> Incoming<'a> {
 
 impl Drop for Incoming<'_> {
     fn drop(&mut self) {
-        if let Some(path) = self.blobs.path(self.name, ".part").filter(|_| !self.is_copy) {
+        if !self.is_copy
+            && let Some(path) = self.blobs.path(self.name, ".part")
+        {
             let _ = fs::remove_file(path);
         }
         let mut state = self.blobs.state();

@@ -195,7 +195,8 @@ impl BlobStore {
 
     /// Reserves room for a file of this size. A copy has its id already, and goes on from its earlier attempt.
     pub(super) fn begin(&self, size: u64, copy: Option<FileId>) -> Result<Incoming<'_>, FileError> {
-        let (name, reserved) = (copy.unwrap_or_else(|| FileId(rand::random())), charge(size));
+        let name = copy.unwrap_or_else(|| FileId(rand::random()));
+        let reserved = charge(size);
         if !self.check_room(size)?.reserve(name, reserved) {
             return Err(FileError::Source(io::Error::other("it is being copied here already")));
         }
