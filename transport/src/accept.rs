@@ -1,4 +1,18 @@
-//! The accepting side of the mesh: a new connection has a few seconds to become a link.
+//! Accepts connections, and takes each to a link or a refusal within a few seconds.
+//!
+//! Anybody can connect to the port: host b of the same group, a newcomer with an invitation, or a port scanner. Each
+//! connection gets a task, [`welcome`], which leads it through the steps of `handshake`:
+//!
+//! 1. The *dialler* proves the group's secret, and says who it is in its *hello*.
+//! 2. The rules in `overlay::Peering` say whether that peer may have a *link*, a connection that carries messages. If
+//!    so, this peer *consents*.
+//! 3. The dialler decides whether this connection is the link, because the two may have dialled each other at once.
+//!
+//! A newcomer may prove the *ticket* of a one-time invitation instead. It then gets the secret and no link, and dials
+//! again.
+//!
+//! Every step has a time limit, and the number of waiting connections is bounded (see `strangers`), so that strangers
+//! cannot keep members out. Meanwhile a connection is known by a number, its *token*.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -11,7 +25,7 @@ use tracing::debug;
 
 use crate::clock;
 use crate::connection_log::OtherEnd;
-use crate::handshake::{self, Handshaken};
+use crate::handshake::{self, Handshaken, Rejection};
 use crate::lock::lock;
 use crate::runtime::{self, TcpListener, TcpStream};
 use crate::shared::Shared;
@@ -21,15 +35,15 @@ use crate::tcp::next_connection;
 /// peer that has proved the secret over a slow link gets more.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The most connections that are accepted between two turns of the other tasks. It is well below the number of strangers
-/// that may wait.
+/// The most connections that are accepted between two turns of the other tasks. It is well below the number of
+/// strangers that may wait, so that one burst cannot push out a connection whose task has not run yet.
 const MAX_BURST: u128 = 16;
 
 /// Accepts connections until the mesh begins to close.
 pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
     let next = || Box::pin(next_connection("a connection", || runtime::accept(&listener)));
     let mut burst = 1;
-    // The end comes first: connections may arrive without a pause.
+    // `select` looks at the closing first. Otherwise connections that arrive without a pause would keep the port open.
     while let Either::Right(((stream, from), _)) = select(shared.closing(), next()).await {
         debug!(%from, "connection");
         runtime::prepare(&stream);
@@ -39,8 +53,9 @@ pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
             welcome(&shared, stream, from, token).await;
             shared.settled(token);
         });
-        // While strangers come in a flood, everybody else has their turn too. On a busy machine those turns are long,
-        // and one connection for each would let newcomers time out in the queue. So take one for each millisecond.
+        // During a flood of connections the other tasks must still have their turn. On a busy machine those turns are
+        // long, and accepting one connection for each would let newcomers time out in the kernel's queue. So the next
+        // burst has one connection for each millisecond that the turn took.
         burst -= 1;
         if burst == 0 {
             let began = Instant::now();
@@ -55,26 +70,34 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     let began = Instant::now();
     let other = |name| OtherEnd::peer(Some(from), name);
     let greeted = runtime::timeout(STRANGER_TIMEOUT, greet(shared, stream, token)).await;
-    let handshaken = match greeted.unwrap_or(Err((DialError::TimedOut, None))) {
+    let handshaken = match greeted.unwrap_or(Err(DialError::TimedOut.into())) {
         Ok(handshaken) => handshaken,
-        Err((error, name)) => {
+        Err(Rejection { error, name }) => {
             debug!(%error, "connection without a usable hello");
+            // At this step the refusal means that the dialler is a later process with this peer's own identity.
             if error == DialError::Refused(Refusal::Leaving) {
                 shared.update_peering(|peering, _| peering.handle_copy());
             }
-            other(name.as_deref().unwrap_or_default()).rejected(clause(&error));
+            other(name.as_deref().unwrap_or_default()).rejected(describe(&error));
             return;
         }
     };
-    if !lock(&shared.door).is_of_group(handshaken.wire.channel.secret) {
-        return redeem(shared, handshaken, other).await;
+    // What was proved may be a ticket, or a secret that has been dropped since. Neither earns a link.
+    let has_group_secret = lock(&shared.door).is_of_group(handshaken.wire.channel.secret);
+    if !has_group_secret {
+        return redeem(shared, handshaken, other("")).await;
     }
-    let (info, expected) = (&handshaken.hello.peer, handshaken.hello.expected);
-    let (peer, name) = (info.id, info.name.clone());
+
+    let info = &handshaken.hello.peer;
+    let expected = handshaken.hello.expected;
+    let peer = info.id;
+    let name = info.name.clone();
+    // The handshake so far is the only measure of the round trip. A slow peer gets extra time by that measure.
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
     let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
     let limit = usual + (patience - shared.timeout);
-    if let Err(refusal) = shared.update_peering(|peering, now| peering.handle_hello(info, expected, token, now)) {
+    let verdict = shared.update_peering(|peering, now| peering.handle_hello(info, expected, token, now));
+    if let Err(refusal) = verdict {
         debug!(%peer, %refusal, "refused");
         other(&name).rejected(refusal);
         let latest = lock(&shared.certificates).get(peer).cloned();
@@ -82,6 +105,8 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
         runtime::timeout(limit, refused).await;
         return;
     }
+    // Linked members dial each other now and then, to learn whether they could. Such a *probe* ends as a duplicate,
+    // which is not worth a line in the connection log.
     let is_probe = shared.link(peer).is_some();
     let secrets = lock(&shared.door).secrets().clone();
     let consent = runtime::timeout(limit, handshake::consent(handshaken, &shared.local, &secrets)).await;
@@ -91,7 +116,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
             shared.update_peering(|peering, _| peering.handle_withdrawal(peer, token));
             debug!(%peer, %error, "the dialler decided otherwise");
             if !is_probe || error != DialError::Refused(Refusal::Duplicate) {
-                other(&name).closed(clause(&error));
+                other(&name).closed(describe(&error));
             }
         }
     }
@@ -99,51 +124,52 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
 
 /// Hands out the group's secret to the first bearer of a one-time invitation. The ticket is used up and saved
 /// before, so that nobody else can use it, even after a crash. The same bearer may ask again.
-async fn redeem<'a>(shared: &Shared, handshaken: Handshaken, other: impl FnOnce(&'a str) -> OtherEnd<'a>) {
+async fn redeem(shared: &Shared, handshaken: Handshaken, other: OtherEnd<'_>) {
     let Handshaken { wire, hello, .. } = handshaken;
     let redeemed = lock(&shared.door).redeem(wire.channel.secret, hello.peer.id, clock::now());
-    let saved = redeemed.is_ok().then(|| next_save(shared)).flatten();
+    let saved = if redeemed.is_ok() { next_save(shared) } else { None };
+    // This signal causes the save, so it comes after the bearer has joined those who wait for it.
     shared.tickets_changed.give();
-    if let Some(saved) = saved
-        && runtime::timeout(STRANGER_TIMEOUT, saved).await != Some(Ok(()))
-    {
-        other("").closed("the use of its invitation could not be saved");
-        return;
+    if let Some(saved) = saved {
+        let outcome = runtime::timeout(STRANGER_TIMEOUT, saved).await;
+        if outcome != Some(Ok(())) {
+            other.closed("the use of its invitation could not be saved");
+            return;
+        }
     }
     match redeemed {
         Ok(secret) => {
-            other("").closed("it got the secret for its invitation");
+            other.closed("it got the secret for its invitation");
             runtime::timeout(shared.timeout, handshake::hand_out(wire, &shared.local, &secret)).await;
         }
         Err(refusal) => {
-            other("").rejected(refusal);
+            other.rejected(refusal);
             runtime::timeout(shared.timeout, handshake::refuse(wire, &shared.local, refusal, None)).await;
         }
     }
 }
 
-/// Returns the outcome of the next attempt to save the tickets, if anybody saves them.
+/// Returns a future that succeeds when the tickets have next been saved, or `None` if nobody saves them.
 fn next_save(shared: &Shared) -> Option<oneshot::Receiver<()>> {
     let (sender, saved) = oneshot::channel();
     let mut bearers = lock(&shared.bearers);
     let waiting = bearers.as_mut()?;
-    // While a write hangs, the list stays as short as that of the open connections.
+    // Bearers that have given up are dropped, or the list would grow for as long as the disk hangs.
     waiting.retain(|bearer| !bearer.is_canceled());
     waiting.push(sender);
     Some(saved)
 }
 
 /// Lets a stranger prove the group's secret, and then who it is.
-async fn greet(shared: &Shared, stream: TcpStream, token: u64) -> Result<Handshaken, (DialError, Option<String>)> {
-    let first = handshake::first_flight(&stream, &shared.local, &shared.door).await;
-    let first = first.map_err(|error| (error, None))?;
+async fn greet(shared: &Shared, stream: TcpStream, token: u64) -> Result<Handshaken, Rejection> {
+    let first = handshake::first_flight(&stream, &shared.local, &shared.door).await?;
     handshake::turn(&shared.door).await;
     shared.greeted(token);
     handshake::answer(stream, first, &shared.local).await
 }
 
 /// Returns the reason why there is no link, in the words of the peer that accepted the connection.
-fn clause(error: &DialError) -> String {
+fn describe(error: &DialError) -> String {
     match error {
         DialError::TimedOut => "it said nothing in time".into(),
         DialError::NoPeer(what) => what.clone(),

@@ -1,4 +1,11 @@
-//! Control messages between the two ends of a link, below everything that the layers above send.
+//! The messages with which the two ends of a connection manage it. The application never sees them.
+//!
+//! When host a dials host b, these messages make the connection their *link*, keep proving that it works, and end it.
+//! They also carry *link states*, each peer's list of its neighbours, from which all peers work out their routes. A
+//! *run* is one life of a peer's process, and its *certificate* proves its identity (see `local`).
+//!
+//! The order of the variants and fields is the format on the wire, which released versions read. The test below pins
+//! the bytes.
 
 use std::fmt;
 
@@ -40,7 +47,7 @@ pub(crate) enum Control {
     },
     /// A message about link states.
     Links(Links),
-    /// The secrets that the sender accepts from now on.
+    /// The secrets that the sender accepts from now on, in place of those in its hello.
     Accepts(Vec<SecretId>),
     /// The secret of the group, for the bearer of a one-time invitation. The connection closes behind it.
     Secret(HandedSecret),
@@ -68,11 +75,11 @@ pub(crate) struct Hello {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HandedSecret {
     pub(crate) certificate: Bytes,
-    /// The line of a secret file.
+    /// The secret as text, in the form of a line of a secret file.
     pub(crate) secret: String,
 }
 
-/// The output omits the secret.
+/// The output omits the secret, because control messages are logged.
 impl fmt::Debug for HandedSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("HandedSecret")
@@ -85,7 +92,7 @@ pub(crate) struct Refused {
     /// The certificate of the run that refuses.
     pub(crate) certificate: Bytes,
     pub(crate) reason: Refusal,
-    /// The certificate of the receiver's later run, if that is the reason.
+    /// The certificate of a later run of the receiver, if that run is the reason. Without it the claim is not believed.
     pub(crate) later: Option<Bytes>,
 }
 

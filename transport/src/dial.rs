@@ -1,4 +1,11 @@
-//! Look-ups and connections that this peer's [`Peering`](overlay::Peering) asks for.
+//! Makes the outgoing connections, and takes each to a link.
+//!
+//! [`Peering`](overlay::Peering) decides whom to dial and when to try again, but does no I/O. When it wants host b, the
+//! task [`dial_all`] starts another task that looks up b's name or connects to an address, and reports the outcome
+//! back. So one host that does not answer delays no other dial.
+//!
+//! After the steps of `handshake`, b has *consented*, and the decision is this end's: the connection becomes the *link*
+//! to b, the one that carries messages, or is refused with a reason.
 
 use std::future;
 use std::io;
@@ -16,8 +23,8 @@ use crate::lock::lock;
 use crate::runtime::{self, TcpStream};
 use crate::shared::{DueDials, Shared};
 
-/// The number of timeouts within which a handshake must end. The peer that accepted the connection is there, but may
-/// have many others to answer first.
+/// How many times as long as the TCP connection the handshake may take. The peer that accepted the connection is there,
+/// but may have many others to answer first.
 const PATIENCE: u32 = 4;
 
 /// Dials whenever a dial is due, until the mesh is closed.
@@ -40,6 +47,7 @@ pub(crate) async fn dial_all(shared: Arc<Shared>) {
     }
 }
 
+/// Makes one look-up or one connection, and reports the outcome to the rules of dialling.
 async fn carry_out(shared: Arc<Shared>, action: Action) {
     match action {
         Action::Resolve(address) => {
@@ -48,10 +56,12 @@ async fn carry_out(shared: Arc<Shared>, action: Action) {
         }
         Action::Connect(connection) => {
             let reached = connect(&shared, &connection).await;
+            // A failure may cause an event and the next dial. Neither should pile up while nobody reads the events.
             if reached.is_err() {
                 shared.wait_for_application().await;
             }
-            // Nobody comes into reach meanwhile who is about to be reported as gone.
+            // A failed dial may report its peer as gone. The overlay stays locked meanwhile, so that the peer cannot
+            // become reachable between the check and the report.
             shared.with_overlay(|overlay| {
                 let is_reachable = |peer| overlay.is_reachable(peer);
                 shared
@@ -65,16 +75,22 @@ async fn carry_out(shared: Arc<Shared>, action: Action) {
 async fn connect(shared: &Arc<Shared>, connection: &Connection) -> Result<PeerId, DialFailure> {
     let Connection { to, expected, deadline, .. } = *connection;
     let began = Instant::now();
-    let limit = deadline.saturating_duration_since(began);
-    let stream = runtime::timeout(limit, runtime::connect(to)).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()));
-    let stream = stream.map_err(|error| (connect_error(error), None))?;
+    let connect_limit = deadline.saturating_duration_since(began);
+    let connected = runtime::timeout(connect_limit, runtime::connect(to)).await;
+    let stream = match connected {
+        Some(Ok(stream)) => stream,
+        Some(Err(error)) => return Err((connect_error(error), None)),
+        None => return Err((DialError::TimedOut, None)),
+    };
+    // Connecting took one round trip, which is the first measure of how slow this link is.
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
-    let limit = (limit * PATIENCE).clamp(patience, shared.timeout * MAX_PATIENCE);
-    let greeted = runtime::timeout(limit, greet(shared, stream, expected, patience)).await;
+    let handshake_limit = (connect_limit * PATIENCE).clamp(patience, shared.timeout * MAX_PATIENCE);
+    let greeted = runtime::timeout(handshake_limit, greet(shared, stream, expected, patience)).await;
     greeted.unwrap_or(Err((DialError::TimedOut, None)))
 }
 
-/// Takes a connection from the hello to the link.
+/// Takes a new connection through the handshake, and makes it the link unless something speaks against that. `expected`
+/// is the member that was dialled, if any.
 async fn greet(
     shared: &Arc<Shared>,
     stream: TcpStream,
@@ -82,19 +98,23 @@ async fn greet(
     patience: Duration,
 ) -> Result<PeerId, DialFailure> {
     runtime::prepare(&stream);
-    let (own_end, to) = (stream.local_addr().ok(), stream.peer_addr().ok());
+    let own_end = stream.local_addr().ok();
+    let to = stream.peer_addr().ok();
     let secrets = lock(&shared.door).secrets().clone();
     let greeted = handshake::introduce(stream, &shared.local, &secrets, expected).await;
-    let handshaken = greeted.inspect_err(|(error, _)| {
-        if *error != DialError::Refused(Refusal::Duplicate) {
-            OtherEnd::peer(to, "").rejected(error);
-        }
-    })?;
+    // A duplicate only means that the two have a link already, which is not worth a line in the connection log.
+    if let Err((error, _)) = &greeted
+        && *error != DialError::Refused(Refusal::Duplicate)
+    {
+        OtherEnd::peer(to, "").rejected(error);
+    }
+    let handshaken = greeted?;
     let peer = handshaken.hello.peer.id;
     if let Some(refusal) = shared.update_peering(|peering, _| peering.refusal(peer)) {
         handshake::refuse(handshaken.wire, &shared.local, refusal, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
+    // A stranger may have taken over the member's address. A link to it could merge two groups.
     if shared.with_peering(|peering, _| peering.is_stranger(&handshaken.hello.peer, expected)) {
         handshake::refuse(handshaken.wire, &shared.local, Refusal::Unexpected, None).await;
         return Err((DialError::Refused(Refusal::Unexpected), Some(peer)));

@@ -1,6 +1,20 @@
-//! The handshake that makes a connection a link: both ends prove the group's secret and their identities.
+//! Makes both ends of a new connection prove the group's secret and their identities.
 //!
-//! `secure` has the flights. The dialler's hello comes with the last one, and the acceptor's in the first record.
+//! When host a (the *dialler*) connects to host b (the *acceptor*), they exchange three *flights* of a Noise handshake,
+//! whose cryptography is in the crate `secure`. Then they agree on whether to use the connection:
+//!
+//! 1. The first flight proves that a knows the secret. Checking it costs b only hashes ([`first_flight`]).
+//! 2. Host b answers, and a's last flight brings its *hello*: its id, name and certificate ([`answer`]).
+//! 3. Host b *consents* with its own hello, or refuses ([`consent`]). So it tells who it is only to a peer that has the
+//!    secret.
+//! 4. Host a decides that this connection is the *link*, or refuses. Without this step, two hosts that dial each other
+//!    at once could each keep another connection (decision 1 in `docs/decisions`).
+//!
+//! [`introduce`] is the dialler's side of the first three steps. A newcomer with a one-time invitation proves its
+//! *ticket* in place of the secret, and gets the secret in place of a hello ([`redeem`], [`hand_out`]).
+//!
+//! Nothing here has a time limit. The callers in `accept`, `dial` and `knock` set one. `docs/internals/links.md` has
+//! the bytes.
 
 use std::sync::Mutex;
 use std::time::Instant;
@@ -28,6 +42,20 @@ pub(crate) struct Handshaken {
     pub(crate) hello: Hello,
 }
 
+/// The reason why an accepted connection got no further than the dialler's hello.
+#[derive(Debug)]
+pub(crate) struct Rejection {
+    pub(crate) error: DialError,
+    /// The name that the other end gave, if its hello was readable.
+    pub(crate) name: Option<String>,
+}
+
+impl From<DialError> for Rejection {
+    fn from(error: DialError) -> Self {
+        Self { error, name: None }
+    }
+}
+
 /// Reads the first flight of a new connection, and turns strangers away: the acceptor's first step.
 ///
 /// # Errors
@@ -42,6 +70,8 @@ pub(crate) async fn first_flight(
     let preamble = match local.versions.read(&read(stream).await?, from) {
         Ok(preamble) => preamble,
         Err(PreambleError::Version(theirs)) => {
+            // This may be a current release that does not know the group's level yet, and dials again. If it does not,
+            // `versions` warns.
             if matches!(theirs, PROTOCOL_VERSION | LEVEL_2_VERSION)
                 && let Some(from) = from
             {
@@ -65,11 +95,12 @@ pub(crate) async fn first_flight(
             turn_away(stream, &PlainRefusal::NotLetIn.to_bytes(PROTOCOL_VERSION)).await;
             Err(DialError::NotLetIn)
         }
+        // Somebody may have recorded a member's first flight and sent it again. That gets no answer at all.
         Err(Stranger::Repeated) => Err(DialError::NoPeer("its first bytes came before".into())),
     }
 }
 
-/// Waits until this peer may answer one more first flight.
+/// Waits until this peer may answer one more first flight. Answers are costly, so their rate is limited.
 pub(crate) async fn turn(door: &Mutex<Door>) {
     loop {
         let next = lock(door).poll_answer(Instant::now());
@@ -82,23 +113,19 @@ pub(crate) async fn turn(door: &Mutex<Door>) {
 ///
 /// # Errors
 ///
-/// The other end is no peer, or this peer refused it and sent the reason. The error holds the other end's name if its
-/// hello was readable.
-pub(crate) async fn answer(
-    stream: TcpStream,
-    first: FirstFlight,
-    local: &LocalPeer,
-) -> Result<Handshaken, (DialError, Option<String>)> {
-    let (wire, introduction) = accept(stream, first, local).await.map_err(|error| (error, None))?;
+/// The other end is no peer, or this peer refused it and sent the reason.
+pub(crate) async fn answer(stream: TcpStream, first: FirstFlight, local: &LocalPeer) -> Result<Handshaken, Rejection> {
+    let (wire, introduction) = accept(stream, first, local).await?;
     let Ok(hello) = overlay::decode::<Hello>(&introduction) else {
         refuse(wire, local, Refusal::Malformed, None).await;
-        return Err((DialError::Refused(Refusal::Malformed), None));
+        return Err(DialError::Refused(Refusal::Malformed).into());
     };
     match local.judge(&hello, wire.channel.run_key) {
         Ok(certificate) => Ok(Handshaken { wire, certificate, hello }),
         Err(refusal) => {
+            // If the dialler is an earlier process with this peer's identity, this peer's certificate proves that.
             refuse(wire, local, refusal, Some(&local.certificate)).await;
-            Err((DialError::Refused(refusal), Some(hello.peer.name)))
+            Err(Rejection { error: DialError::Refused(refusal), name: Some(hello.peer.name) })
         }
     }
 }
@@ -122,10 +149,12 @@ pub(crate) async fn consent(
     }
 }
 
-/// Sends the reason for a refusal, and closes the connection once the other end has had the chance to read it. `later`
-/// proves a later run of the other end, for the refusal as outdated.
+/// Sends the reason for a refusal, and closes the connection once the other end has had the chance to read it.
+///
+/// `later` is the certificate of a later process with the other end's identity. It is sent only with
+/// [`Refusal::Outdated`], which nobody believes without that proof.
 pub(crate) async fn refuse(mut wire: Wire, local: &LocalPeer, reason: Refusal, later: Option<&Certificate>) {
-    let later = later.filter(|_| reason == Refusal::Outdated);
+    let later = if reason == Refusal::Outdated { later } else { None };
     if wire.send(&Control::Refused(local.refused(reason, later))).await.is_ok() {
         close_politely(&wire.stream).await;
     }
@@ -151,7 +180,8 @@ pub(crate) async fn introduce(
             Err(refusal) => {
                 refuse(wire, local, refusal, Some(&local.certificate)).await;
                 // A peer that sends a malformed hello has not proved its id.
-                Err((DialError::Refused(refusal), Some(hello.peer.id).filter(|_| refusal != Refusal::Malformed)))
+                let proved_id = if refusal == Refusal::Malformed { None } else { Some(hello.peer.id) };
+                Err((DialError::Refused(refusal), proved_id))
             }
         },
         Control::Refused(refused) => Err(local.believe(&refused, run_key)),
@@ -174,8 +204,10 @@ pub(crate) async fn redeem(
     match wire.receive().await.map_err(|error| (error, None))? {
         Control::Secret(HandedSecret { certificate, secret }) => {
             let by = local.certificate_of(&certificate, run_key).map(|certificate| certificate.id());
-            let handed = by.zip(secret.parse().ok());
-            handed.ok_or_else(|| (DialError::NoPeer("it handed out no secret".into()), by))
+            match (by, secret.parse::<Secret>()) {
+                (Some(by), Ok(secret)) => Ok((by, secret)),
+                _ => Err((DialError::NoPeer("it handed out no secret".into()), by)),
+            }
         }
         Control::Refused(refused) => Err(local.believe(&refused, run_key)),
         _ => Err((DialError::NoPeer("it did not answer to an invitation".into()), None)),
@@ -190,7 +222,8 @@ pub(crate) async fn hand_out(mut wire: Wire, local: &LocalPeer, secret: &Secret)
     }
 }
 
-/// Makes the three flights of the dialler, on a second connection if the acceptor's group is at a higher level.
+/// Makes the dialler's side of the three flights. If the acceptor asks for a newer version that this release speaks
+/// too, it starts again on a second connection (see `versions`).
 async fn dial(
     stream: TcpStream,
     local: &LocalPeer,
@@ -209,6 +242,7 @@ async fn dial(
     }
 }
 
+/// Makes the dialler's side of the three flights, with one version of the protocol.
 async fn dial_with(
     version: u16,
     stream: TcpStream,
@@ -219,6 +253,7 @@ async fn dial_with(
     let preamble = Preamble { version, cipher: Cipher::fastest() };
     let (dialler, first) = Dialler::start(preamble, &local.group, secrets.first(), &local.run_key);
     (&stream).write_all(&first).await.map_err(broken)?;
+    // A refusal is shorter than an answer, so only that much is read at first.
     let start: [u8; PREAMBLE_BYTES] = read(&stream).await.map_err(|error| match error {
         // Versions without encryption hang up on the preamble.
         DialError::NoPeer(what) => DialError::NoPeer(format!("{what}; it may run an earlier version")),
@@ -235,19 +270,19 @@ async fn dial_with(
     known.copy_from_slice(&start);
     (&stream).read_exact(rest).await.map_err(broken)?;
     let introduction = overlay::encode(&local.hello(expected, secrets)).expect("a hello is a few plain fields");
-    let (channel, last) = dialler.finish(&answer, &introduction).map_err(foreign)?;
+    let (channel, last) = dialler.finish(&answer, &introduction).map_err(no_peer)?;
     (&stream).write_all(&last).await.map_err(broken)?;
     Ok(Wire { stream, channel: Box::new(channel) })
 }
 
-/// Makes the flights of the acceptor behind the first one, and returns the dialler's introduction.
+/// Answers the first flight and reads the last. Returns the connection and the dialler's hello, still encoded.
 async fn accept(stream: TcpStream, first: FirstFlight, local: &LocalPeer) -> Result<(Wire, Vec<u8>), DialError> {
-    let (acceptor, answer) = first.answer(&local.run_key).map_err(foreign)?;
+    let (acceptor, answer) = first.answer(&local.run_key).map_err(no_peer)?;
     (&stream).write_all(&answer).await.map_err(broken)?;
-    let length = last_flight_length(read(&stream).await?).map_err(foreign)?;
+    let length = last_flight_length(read(&stream).await?).map_err(no_peer)?;
     let mut last = vec![0; length];
     (&stream).read_exact(&mut last).await.map_err(broken)?;
-    let (channel, introduction) = acceptor.finish(&last).map_err(foreign)?;
+    let (channel, introduction) = acceptor.finish(&last).map_err(no_peer)?;
     Ok((Wire { stream, channel: Box::new(channel) }, introduction))
 }
 
@@ -258,14 +293,17 @@ async fn turn_away(mut stream: &TcpStream, refusal: &[u8]) {
     }
 }
 
-/// Returns the refusal that peers of version 4 and earlier understand. They framed their messages and did not encrypt
-/// them: a nil id, the reason 0 (another version), and the version of this peer.
+/// Returns the refusal that peers of protocol version 4 and earlier understand, which is a frame without encryption.
 fn early_refusal() -> Vec<u8> {
+    let message_is_refusal = 1_u32.to_be_bytes();
+    let nil_id = [0; 16];
+    let reason_is_version = [0; 4];
+    let own_version = PROTOCOL_VERSION.to_be_bytes();
     let mut frame = Vec::new();
-    push_frame(&mut frame, Kind::Control, &[&1_u32.to_be_bytes(), &[0; 16], &[0; 4], &PROTOCOL_VERSION.to_be_bytes()]);
+    push_frame(&mut frame, Kind::Control, &[&message_is_refusal, &nil_id, &reason_is_version, &own_version]);
     frame
 }
 
-fn foreign(error: HandshakeError) -> DialError {
+fn no_peer(error: HandshakeError) -> DialError {
     DialError::NoPeer(error.to_string())
 }

@@ -1,4 +1,8 @@
-//! A look at the peer behind an address, without a link to it.
+//! Talks once to the peer at an address, without a mesh and without making a link.
+//!
+//! Before Ben's member joins, it may need to know who listens at an address. [`knock`] makes the handshake, learns the
+//! answer, and withdraws, so the other peer never counts it as reachable. If Ben has a one-time invitation, [`redeem`]
+//! trades its *ticket*, a secret that only the inviter accepts, for the secret of the group.
 
 use std::net::SocketAddr;
 
@@ -8,7 +12,7 @@ use secure::Secret;
 use crate::config::Config;
 use crate::handshake;
 use crate::local::LocalPeer;
-use crate::runtime;
+use crate::runtime::{self, TcpStream};
 
 /// Says hello at an address, leaves again, and returns the peer that listens there. `config` holds the caller's
 /// identity, the group with its secrets, and the timeout.
@@ -21,11 +25,11 @@ pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, Dial
     // A hello needs an address, but nobody dials this one.
     let local = LocalPeer::new(&config, Address::from(address));
     let greeting = async {
-        let stream = runtime::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
-        runtime::prepare(&stream);
+        let stream = connect(address).await?;
         handshake::introduce(stream, &local, &config.secrets, None).await
     };
     let handshaken = runtime::timeout(config.timeout, greeting).await.unwrap_or(Err((DialError::TimedOut, None)))?;
+    // The other end has consented to a link and waits for the decision. A refusal ends that in good order.
     let leaving = handshake::refuse(handshaken.wire, &local, Refusal::Leaving, None);
     runtime::timeout(config.timeout, leaving).await;
     Ok(handshaken.hello.peer)
@@ -40,11 +44,16 @@ pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, Dial
 pub async fn redeem(address: SocketAddr, config: Config) -> Result<(PeerId, Secret), DialFailure> {
     let local = LocalPeer::new(&config, Address::from(address));
     let exchange = async {
-        let stream = runtime::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
-        runtime::prepare(&stream);
+        let stream = connect(address).await?;
         handshake::redeem(stream, &local, &config.secrets).await
     };
     runtime::timeout(config.timeout, exchange).await.unwrap_or(Err((DialError::TimedOut, None)))
+}
+
+async fn connect(address: SocketAddr) -> Result<TcpStream, DialFailure> {
+    let stream = runtime::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
+    runtime::prepare(&stream);
+    Ok(stream)
 }
 
 #[cfg(test)]

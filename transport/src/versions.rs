@@ -1,8 +1,13 @@
-//! The version that this peer names in a handshake, by which a group at level 2 or 3 turns earlier releases away.
+//! Keeps releases that are too old out of a group that has been upgraded, and warns when it may have met one.
 //!
-//! A current peer that does not know the group's level yet is turned away as well. It dials again at once, and names the
-//! other version. The first dial of such a newcomer looks exactly like that of an earlier release, so the acceptor never
-//! knows which it has refused. It only reports a dialler that has not come back, and says what that may mean.
+//! A group's *level* says which features all its members must understand. The *preamble*, the first bytes of a
+//! handshake, names a version of the protocol. A group at level 2 or 3 demands a higher version there, which earlier
+//! releases cannot name.
+//!
+//! Suppose that host a is at level 2, and a new host b dials it. Host b does not know the level yet, names the lowest
+//! version, and is turned away. If b is a current release, it dials again at once with the version that a asked for.
+//! Its first dial looks exactly like that of an old release, so a never knows which it has refused. It only warns of a
+//! dialler that has not come back, and says what that may mean.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -27,6 +32,7 @@ const MAX_AWAITED: usize = 64;
 /// The least time between two warnings. Anybody can cause one, since the version comes before any proof.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The version that this peer demands, and the diallers that it has turned away for theirs.
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
     /// The version of the group's level, or 0 at level 1.
@@ -38,27 +44,32 @@ pub(crate) struct Versions {
 }
 
 impl Versions {
+    /// Demands at least this version from now on. The demand never falls.
     pub(crate) fn require(&self, version: u16) {
         self.required.fetch_max(version, Ordering::Relaxed);
     }
 
+    /// Returns the version that this peer names when it dials, which is also the lowest that it accepts.
     pub(crate) fn own(&self) -> u16 {
         self.required.load(Ordering::Relaxed).max(PROTOCOL_VERSION)
     }
 
-    /// Reads the preamble of a dialler.
+    /// Reads the preamble of a dialler, which may name this peer's own version or that of a higher level.
     pub(crate) fn read(&self, bytes: &[u8; PREAMBLE_BYTES], from: Option<IpAddr>) -> Result<Preamble, PreambleError> {
-        let current =
+        let of_higher_level =
             Preamble::read(bytes, LEVEL_3_VERSION).or_else(|_| Preamble::read(bytes, self.own().max(LEVEL_2_VERSION)));
-        if current.is_ok()
-            && let Some(from) = from
-        {
+        let Ok(preamble) = of_higher_level else {
+            return Preamble::read(bytes, self.own());
+        };
+        // If this dialler was turned away before, it has come back, and there is nothing to warn of.
+        if let Some(from) = from {
             lock(&self.awaited).remove(&from);
         }
-        current.or_else(|_| Preamble::read(bytes, self.own()))
+        Ok(preamble)
     }
 
-    /// Notes a dialler that is about to be turned away for its version, and warns later unless it has come back by then.
+    /// Notes a dialler that is about to be turned away for its version, and warns later unless it has come back by
+    /// then.
     pub(crate) fn await_return(self: &Arc<Self>, from: IpAddr) {
         let refused_at = Instant::now();
         let mut awaited = lock(&self.awaited);
