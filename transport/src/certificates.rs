@@ -1,4 +1,12 @@
-//! The certificates of peers (pure). Nobody believes a link state without the certificate of its run.
+//! Checks that news about a peer names a process that this peer has really started. It does no I/O.
+//!
+//! Peers pass on each other's *link states*, their lists of neighbours. Each state belongs to one *run*, one life of a
+//! peer's process, and a later run replaces an earlier one. If host c could invent a later run of host b, everybody
+//! would discard the real b, and b itself would stop. So each whole state travels with the *certificate* of its run,
+//! which is signed with b's identity key and also holds the key for relayed messages to b.
+//!
+//! [`Certificates::attach`] adds them to an outgoing message, and [`Certificates::admit`] checks an incoming one. A
+//! certificate proves the run, and not the list of neighbours.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +15,8 @@ use overlay::{Incarnation, LinkState, Message, PeerId};
 use secure::Certificate;
 use serde::{Deserialize, Serialize};
 
-/// The most certificates: twice as many as the overlay has peers, so that most have room before any must go.
+/// The number of certificates above which those of unknown peers are dropped. It is twice as many as the overlay has
+/// peers, so that dropping them frees a lot of room and is rarely needed.
 const MAX_CERTIFICATES: usize = 8192;
 
 /// A message about link states as it travels.
@@ -47,6 +56,7 @@ impl Certificates {
         if run <= self.run_of(id) {
             return;
         }
+        // This peer's own entry must stay that of the present run, whose key it holds.
         if id == self.me {
             self.later_run = self.later_run.max(run);
         } else {
@@ -54,14 +64,17 @@ impl Certificates {
         }
     }
 
-    /// Adds the certificates to a message. States of runs without one stay behind.
+    /// Adds the certificate of each whole state to a message. A state whose certificate is missing is left out of a
+    /// list, because the receiver would not believe it, and would match the following certificates to the wrong states.
     pub(crate) fn attach(&self, mut message: Message) -> Links {
         let mut certificates = Vec::new();
         let mut attach = |state: &LinkState| {
-            let of_this_run = |known: &&Certificate| known.incarnation() == state.peer.incarnation;
-            let certificate = self.get(state.peer.id).filter(of_this_run);
-            certificates.extend(certificate.map(|certificate| Bytes::copy_from_slice(certificate.as_bytes())));
-            certificate.is_some()
+            let Some(certificate) = self.get(state.peer.id) else { return false };
+            if certificate.incarnation() != state.peer.incarnation {
+                return false;
+            }
+            certificates.push(Bytes::copy_from_slice(certificate.as_bytes()));
+            true
         };
         match &mut message {
             Message::Greeting(state) => _ = attach(state),
@@ -71,25 +84,26 @@ impl Certificates {
         Links { message, certificates }
     }
 
-    /// Checks the certificates of a message. States without the right one drop out, and so do reports of a later run of
-    /// this peer, unless its own key signed them. Returns `None` if nothing is left.
+    /// Checks and stores the certificates of a message, and removes what they do not prove. Returns `None` if nothing
+    /// is left.
     pub(crate) fn admit(&mut self, links: Links) -> Option<Message> {
         let Links { mut message, certificates } = links;
         let mut certificates = certificates.iter();
-        let is_left = match &mut message {
-            Message::Greeting(state) => self.vouches(state, certificates.next()),
+        let has_content = match &mut message {
+            Message::Greeting(state) => self.check_and_store(state, certificates.next()),
             Message::States(states) => {
-                states.retain(|state| self.vouches(state, certificates.next()));
+                states.retain(|state| self.check_and_store(state, certificates.next()));
                 !states.is_empty()
             }
             Message::Changes(changes) => {
+                // Changes carry no certificates, so one that names a later run of this peer is not believed.
                 let own_run = self.run_of(self.me);
                 changes.retain(|change| change.peer != self.me || Some(change.incarnation) <= own_run);
                 !changes.is_empty()
             }
             Message::Versions(_) | Message::Pull(_) => true,
         };
-        is_left.then_some(message)
+        if has_content { Some(message) } else { None }
     }
 
     /// Forgets the certificates of unknown peers, if there are too many.
@@ -99,26 +113,37 @@ impl Certificates {
         }
     }
 
+    /// Returns the latest proved run of this peer, if it is later than the present one.
     pub(crate) fn later_run(&self) -> Option<Incarnation> {
         self.later_run
     }
 
+    /// Returns the latest run of a peer for which there is a certificate.
     pub(crate) fn run_of(&self, peer: PeerId) -> Option<Incarnation> {
         self.get(peer).map(Certificate::incarnation)
     }
 
-    /// Returns true if the certificate is that of the state's run, and no later run is known.
-    fn vouches(&mut self, state: &LinkState, certificate: Option<&Bytes>) -> bool {
-        let (id, run) = (state.peer.id, state.peer.incarnation);
-        let Some(certificate) = certificate else { return false };
-        match self.get(id) {
-            Some(known) if known.incarnation() > run => return false,
-            Some(known) if known.as_bytes()[..] == certificate[..] => return known.incarnation() == run,
-            _ => {}
+    /// Returns true if the certificate is that of the state's run, and no later run is known. It stores a new
+    /// certificate that passes.
+    fn check_and_store(&mut self, state: &LinkState, certificate: Option<&Bytes>) -> bool {
+        let id = state.peer.id;
+        let run = state.peer.incarnation;
+        let Some(bytes) = certificate else { return false };
+        if let Some(known) = self.get(id) {
+            if known.incarnation() > run {
+                return false;
+            }
+            // Checking a signature is costly, and these very bytes have passed before.
+            if known.as_bytes()[..] == bytes[..] {
+                return known.incarnation() == run;
+            }
         }
-        let checked = Certificate::check(certificate, &self.group).ok();
-        let right = checked.filter(|certificate| (certificate.id(), certificate.incarnation()) == (id, run));
-        right.map(|certificate| self.insert(certificate)).is_some()
+        let Ok(checked) = Certificate::check(bytes, &self.group) else { return false };
+        if checked.id() != id || checked.incarnation() != run {
+            return false;
+        }
+        self.insert(checked);
+        true
     }
 }
 

@@ -1,4 +1,12 @@
-//! The entrance for strangers (pure): the secrets that let them in, and the bounds on what they cost before.
+//! Decides whether a new connection may begin a handshake, at little cost to this peer. It does no I/O.
+//!
+//! Anybody can connect, and answering a handshake takes costly public-key operations. So the dialler's first bytes, its
+//! *first flight*, must prove that it knows a secret, which takes only a hash to check. Two kinds of secret count:
+//! those of the group, of which there are several while it changes its secret, and the *tickets* of one-time
+//! invitations. Ben's ticket gets him no link, only the group's secret, with which he dials again (see `tickets`).
+//!
+//! Eve has no secret, but could record a member's first flight and send it again and again. So the door remembers
+//! recent flights and rejects repeats, and limits the rate of answers.
 
 use std::time::Instant;
 
@@ -7,7 +15,7 @@ use secure::{FIRST_FLIGHT_BYTES, FirstFlight, HandshakeBudget, Preamble, Secret,
 
 use crate::tickets::{Ticket, Tickets};
 
-/// The entrance of one peer.
+/// The secrets that let a dialler in, and the defences against replayed handshakes.
 #[derive(Debug)]
 pub(crate) struct Door {
     secrets: Secrets,
@@ -59,11 +67,12 @@ impl Door {
         self.secrets.iter().any(|secret| secret.id() == id)
     }
 
-    /// Uses a ticket up, and returns the secret to hand out for it.
+    /// Uses a ticket up, and returns the secret to hand out for it. That is the secret for which the ticket was issued,
+    /// and never a later one, or an old invitation would defeat a change of the secret.
     ///
     /// # Errors
     ///
-    /// The reason why the ticket lets nobody in.
+    /// The ticket has been used or has expired, or the group has dropped its secret.
     pub(crate) fn redeem(&mut self, ticket: SecretId, bearer: PeerId, now: Instant) -> Result<Secret, Refusal> {
         let gives = self.tickets.redeem(ticket, bearer, now)?;
         self.secrets.iter().find(|secret| secret.id() == gives).cloned().ok_or(Refusal::InvitationExpired)
@@ -82,10 +91,13 @@ impl Door {
     ) -> Result<FirstFlight, Stranger> {
         let first = FirstFlight::check(preamble, flight, group, self.secrets.iter().chain(self.tickets.secrets()));
         let first = first.ok_or(Stranger::NotLetIn)?;
-        if self.seen.handle_gate(first.gate()) { Ok(first) } else { Err(Stranger::Repeated) }
+        // Only flights that prove a secret are remembered, so that random bytes cannot push those out of the memory.
+        let is_new = self.seen.handle_gate(first.gate());
+        if is_new { Ok(first) } else { Err(Stranger::Repeated) }
     }
 
-    /// Returns the time at which to ask again, or `None` if a first flight may have its answer now.
+    /// Returns `None` if a first flight may be answered at once, and counts that answer against the rate limit.
+    /// Otherwise returns the time at which to ask again.
     pub(crate) fn poll_answer(&mut self, now: Instant) -> Option<Instant> {
         self.budget.poll_answer(now).err()
     }

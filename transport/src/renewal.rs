@@ -1,4 +1,9 @@
-//! The change of a group's secrets: links that were made with a secret that is gone are made anew.
+//! Replaces the links that were made with a secret which the group has dropped.
+//!
+//! Suppose that Ana changes the group's secret to shut Eve out. A secret is proved only in the handshake, so Eve's open
+//! *links* (connections to other members) would go on working. Closing all old links at once would make every member
+//! unreachable for a moment. So each such peer is dialled again, and the new link takes over from the old one. Eve
+//! cannot make a new link, and her old one is closed after [`RENEWAL_TIMEOUT`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,17 +26,23 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
     let kept = ids(&secrets);
     let accepts = Control::Accepts(kept.clone()).to_bytes();
     lock(&shared.door).replace(secrets);
+    // One-time invitations end with the secret that they give, and that must be saved.
     shared.tickets_changed.give();
-    shared.connections().iter().for_each(|link| link.send_control(&accepts));
+    for link in &shared.connections() {
+        link.send_control(&accepts);
+    }
     for link in outdated(shared) {
         shared.update_peering(|peering, now| peering.renew(&link.peer, now));
     }
     let shared = shared.clone();
     runtime::spawn_on_event_loop(async move {
         runtime::sleep(RENEWAL_TIMEOUT).await;
-        // A later change gives the links of its own secrets their full time.
-        let overdue = outdated(&shared).into_iter().filter(|link| !kept.contains(&link.secret));
-        overdue.for_each(|link| link.end(Unreachable::Revoked));
+        for link in outdated(&shared) {
+            // A secret that this change kept was dropped by a later one, whose own timer gives the link its full time.
+            if !kept.contains(&link.secret) {
+                link.end(Unreachable::Revoked);
+            }
+        }
     });
 }
 

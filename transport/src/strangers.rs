@@ -1,18 +1,26 @@
-//! Strangers: connections that are no links yet, and the choice of one to close if there are too many (pure).
+//! Bounds the connections that have not finished their handshake, without letting a flood lock members out. It does no
+//! I/O.
 //!
-//! A flood of connections takes places only from its own source.
+//! Each such *stranger* takes a descriptor, so there must be a limit. But if new connections were refused at the limit,
+//! Eve could fill all places with silent ones, and Ben would never get in. So a new connection is always taken, and
+//! another is closed for it: the oldest one from the address that has the most. Eve's flood then pushes out only her
+//! own connections.
+//!
+//! The caller gives each connection a number, its *token*, by which it removes the connection when the handshake is
+//! over.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 
-/// The most connections without a hello. One more closes another, so strangers cannot keep members out.
+/// The most connections that have not yet proved a secret and got their answer. A member does that with its first
+/// bytes, so it needs such a place only briefly.
 pub(crate) const MAX_SILENT: usize = 64;
 
-/// The most connections between their hello and a link or a refusal: a large group that joins at once. One more closes
-/// another.
+/// The most connections that have proved a secret, but are no links yet: enough for a large group that joins at once.
 pub(crate) const MAX_GREETED: usize = 1024;
 
-/// The source of connections: an IPv4 address, or the first 64 bits of an IPv6 address, of which one machine has many.
+/// Where a connection comes from: an IPv4 address, or the first 64 bits of an IPv6 address. One machine can have all
+/// IPv6 addresses with the same first 64 bits, and must not count as many sources.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Source(IpAddr);
 
@@ -25,19 +33,30 @@ impl From<IpAddr> for Source {
     }
 }
 
-/// Returns the connection that makes room for another: the oldest one of the sources that have the most. `waiting` has
-/// the oldest first. So a crowd from many sources soon pushes out itself, whatever the addresses are.
+/// Chooses the connection to close: the oldest one of the sources that have the most. `waiting` yields the key and the
+/// source of each connection, the oldest first.
+///
+/// If all sources have equally many, the oldest connection goes. So a crowd from many addresses cannot keep a newcomer
+/// out either.
 pub fn oldest_of_crowd<K, S: Ord>(waiting: impl Iterator<Item = (K, S)> + Clone) -> Option<K> {
     let mut counts = BTreeMap::<S, usize>::new();
-    waiting.clone().for_each(|(_, source)| *counts.entry(source).or_default() += 1);
-    let most = counts.values().max().copied();
-    waiting.into_iter().find(|(_, source)| counts.get(source).copied() == most).map(|(key, _)| key)
+    for (_, source) in waiting.clone() {
+        *counts.entry(source).or_default() += 1;
+    }
+    let most = counts.values().max();
+    for (key, source) in waiting {
+        if counts.get(&source) == most {
+            return Some(key);
+        }
+    }
+    None
 }
 
-/// Connections with their tokens, the oldest first.
+/// A bounded set of connections that wait for the end of their handshakes.
 #[derive(Debug)]
 pub struct Strangers<C> {
     limit: usize,
+    /// The token, the source and the connection of each stranger, the oldest first.
     waiting: VecDeque<(u64, Source, C)>,
 }
 

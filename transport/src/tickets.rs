@@ -1,5 +1,12 @@
-//! One-time invitations (pure). Each has a *ticket*: a secret of its own, for which one stranger gets that of the
-//! group.
+//! Keeps track of one-time invitations. It does no I/O.
+//!
+//! Ana wants to invite Ben by e-mail, without leaving the group's secret in his mailbox for good. So the invitation
+//! holds a *ticket*: a random secret that only Ana's member accepts. Ben, its *bearer*, proves it in a handshake and
+//! gets the group's secret in return. If Eve finds the e-mail afterwards, the ticket is of no use to her.
+//!
+//! A ticket is *open* until it is *spent*: until somebody uses it, its time is up, or the group drops the secret for
+//! which it was issued. Spent tickets are remembered, so that a late bearer learns why it is refused. A *run* is one
+//! life of the member's process.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -7,7 +14,8 @@ use std::time::{Duration, Instant};
 use overlay::{PeerId, Refusal};
 use secure::{Secret, SecretId, Secrets};
 
-/// The most open tickets. There is no further one until somebody uses one, or until one expires.
+/// The most open tickets. Each known ticket adds a hash to the cost of checking a stranger's connection. There is no
+/// further one until somebody uses one, or until one expires.
 const MAX_OPEN: usize = 64;
 
 /// The most spent tickets that a member remembers, to tell their bearers why they come too late.
@@ -55,8 +63,16 @@ struct Open {
 #[derive(Debug)]
 struct Spent {
     ticket: Ticket,
-    /// The stranger that used the ticket in this run, and the secret of the group that it got.
-    gave: Option<(PeerId, SecretId)>,
+    /// What the ticket was used for, if that happened in this run.
+    gave: Option<Handout>,
+}
+
+/// The use of a ticket.
+#[derive(Debug)]
+struct Handout {
+    bearer: PeerId,
+    /// The secret of the group that the bearer got.
+    secret: SecretId,
 }
 
 impl Tickets {
@@ -72,32 +88,34 @@ impl Tickets {
         true
     }
 
-    /// Returns the secrets of all known tickets.
+    /// Returns the secrets of all known tickets. Spent ones are among them, because their bearers must get through the
+    /// handshake to be told why they are refused.
     pub(crate) fn secrets(&self) -> impl Iterator<Item = &Secret> {
         self.open.iter().map(|open| &open.secret).chain(self.spent.iter().map(|spent| &spent.ticket.secret))
     }
 
-    /// Uses a ticket up. Returns the secret of the group to hand out. Its bearer gets that again, because the first
-    /// answer may have been lost.
+    /// Uses a ticket up, and returns the id of the group's secret to hand out. The same bearer may ask again, because
+    /// the first answer may have been lost.
     ///
     /// # Errors
     ///
-    /// The reason why it lets nobody in.
+    /// The ticket has expired, or somebody else has used it. An unknown ticket counts as used.
     pub(crate) fn redeem(&mut self, id: SecretId, bearer: PeerId, now: Instant) -> Result<SecretId, Refusal> {
         self.expire(now);
         if let Some(at) = self.open.iter().position(|open| open.secret.id() == id) {
             let Open { secret, gives, .. } = self.open.remove(at);
-            self.spend(secret, TicketState::Used, Some((bearer, gives)));
+            self.spend(secret, TicketState::Used, Some(Handout { bearer, secret: gives }));
             return Ok(gives);
         }
         match self.spent.iter().find(|spent| spent.ticket.secret.id() == id) {
-            Some(Spent { gave: Some((to, secret)), .. }) if *to == bearer => Ok(*secret),
+            Some(Spent { gave: Some(handout), .. }) if handout.bearer == bearer => Ok(handout.secret),
             Some(Spent { ticket, .. }) if ticket.state == TicketState::Expired => Err(Refusal::InvitationExpired),
             _ => Err(Refusal::InvitationUsed),
         }
     }
 
-    /// Ends the tickets for secrets that the group no longer accepts. So nobody gets a later secret with one.
+    /// Ends the open tickets for secrets that the group no longer accepts, so that a change of the secret also shuts
+    /// out those who were invited before it.
     pub(crate) fn revoke(&mut self, accepted: &Secrets) {
         self.end(|open| accepted.iter().all(|secret| secret.id() != open.gives));
     }
@@ -116,13 +134,16 @@ impl Tickets {
         self.end(|open| open.until <= now);
     }
 
+    /// Marks the open tickets for which `is_over` holds as expired.
     fn end(&mut self, is_over: impl Fn(&Open) -> bool) {
-        for Open { secret, .. } in self.open.extract_if(.., |open| is_over(open)).collect::<Vec<_>>() {
+        let ended: Vec<_> = self.open.extract_if(.., |open| is_over(open)).collect();
+        for Open { secret, .. } in ended {
             self.spend(secret, TicketState::Expired, None);
         }
     }
 
-    fn spend(&mut self, secret: Secret, state: TicketState, gave: Option<(PeerId, SecretId)>) {
+    /// Remembers a spent ticket, and forgets the oldest if there are too many.
+    fn spend(&mut self, secret: Secret, state: TicketState, gave: Option<Handout>) {
         self.spent.push_back(Spent { ticket: Ticket { secret, state }, gave });
         if self.spent.len() > MAX_SPENT {
             self.spent.pop_front();
