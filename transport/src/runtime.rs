@@ -1,9 +1,10 @@
-//! Tasks, sleep and sockets: the only file that depends on async-std.
+//! Runs tasks, timers and sockets. This is the only file that depends on async-std.
 //!
-//! async-std runs the application's tasks, resolves names, listens, dials and serves Unix sockets. The members' own
-//! tasks,
-//! timers and established TCP connections share the one thread of an event loop, because a hand-over between threads
-//! costs more than a small message does.
+//! There are two executors. async-std runs the application's tasks, resolves names, listens, dials and serves Unix
+//! sockets. The members' own tasks, the timers and the established TCP connections share the one thread of an *event
+//! loop*. When a ping arrives, that thread wakes, reads it and writes the answer. With async-std alone, one thread
+//! would wake another for that, which costs more than a small message does (decision 14 in `docs/decisions`). The price
+//! is that no task on the event loop may block.
 //!
 //! All other files use the traits of `futures`, so another runtime is a change to this module only.
 //!
@@ -49,7 +50,8 @@ use crate::platform;
 /// can no longer overtake. On a slow line a long message would then starve the pings.
 pub(crate) const UNSENT_BYTES: u32 = 64 * 1024;
 
-/// The same for a link that has not shown itself to be fast.
+/// The most unsent bytes that the kernel holds for a link that has not shown itself to be fast. At 256 kbit/s they
+/// delay a ping by an eighth of a second, where [`UNSENT_BYTES`] would take two seconds.
 pub(crate) const THIN_UNSENT_BYTES: u32 = 4 * 1024;
 
 /// The most connections that the kernel holds before the mesh accepts them: a group that joins at once.
@@ -72,7 +74,8 @@ fn start() {
 static EVENT_LOOP: LazyLock<EventLoop> = LazyLock::new(|| {
     start();
     let (event_loop, poller) = EventLoop::new().expect("cannot open the event loop's descriptors");
-    // As a task of async-std, so that an application's handlers can use `task::current` and task-local values.
+    // The loop runs as a task of async-std, so that an application's handlers can use `task::current` and task-local
+    // values.
     let run = || async_std::task::block_on(async { EVENT_LOOP.run(poller) });
     spawn_thread("event-loop", run).expect("cannot start the event loop's thread");
     event_loop
@@ -139,7 +142,7 @@ fn spawn_thread_boxed(name: &str, function: Box<dyn FnOnce() + Send>) -> io::Res
     thread::Builder::new().name(name.to_owned()).spawn(function)
 }
 
-/// Waits for a duration.
+/// Waits for a duration, or for ever if its end is beyond what the clock can express.
 pub async fn sleep(duration: Duration) {
     match Instant::now().checked_add(duration) {
         Some(moment) => sleep_until(moment).await,

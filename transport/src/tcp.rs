@@ -1,6 +1,9 @@
-//! Plain connections of programs that are no peers and speak a protocol of their own: bytes in, bytes out.
+//! Plain TCP connections for clients that are no peers, such as a browser.
 //!
-//! A program beside the mesh listens with a [`PlainListener`] on the same runtime, and interprets the bytes itself.
+//! A program beside the mesh listens with a [`PlainListener`], and interprets the bytes itself. The connections run on
+//! the same event loop as the mesh, but have no handshake, no encryption and no pings. If Ben's laptop loses its
+//! network, nothing would ever close its connection. So the operating system is asked to find dead ones, both when they
+//! are idle and when bytes are under way.
 
 use std::io;
 use std::net::{Shutdown, SocketAddr};
@@ -15,9 +18,15 @@ use tracing::{debug, warn};
 use crate::error::ListenError;
 use crate::runtime::{self, TcpListener, TcpStream};
 
-/// The keep-alive of a silent connection: the time before the first probe, the time between probes, and the number of
-/// probes without an answer. It finds a machine that is gone after a minute and a half.
-const KEEPALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration::from_secs(10), 3);
+/// The silence after which the system begins to probe a connection. With the probes, a machine that is gone is found
+/// after a minute and a half.
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
+
+/// The time between two keep-alive probes.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The number of unanswered keep-alive probes that end a connection.
+const KEEPALIVE_PROBES: u32 = 3;
 
 /// The longest time that sent bytes may stay unacknowledged. Keep-alive does not help there: it sends no probes while
 /// bytes are under way. Systems without this option retry for as long as they like.
@@ -56,7 +65,7 @@ impl PlainListener {
     pub async fn accept(&self) -> io::Result<(PlainStream, SocketAddr)> {
         let (stream, from) = runtime::accept(&self.listener).await?;
         runtime::prepare(&stream);
-        if let Err(error) = doubt_silence(stream.options()) {
+        if let Err(error) = enable_keepalive(stream.options()) {
             debug!(%error, "a connection is not asked whether it lives");
         }
         Ok((PlainStream(stream), from))
@@ -64,9 +73,9 @@ impl PlainListener {
 }
 
 /// Makes the operating system find out if a connection's other end is gone.
-fn doubt_silence(socket: SockRef<'_>) -> io::Result<()> {
-    let (time, interval, retries) = KEEPALIVE;
-    let keepalive = TcpKeepalive::new().with_time(time).with_interval(interval).with_retries(retries);
+fn enable_keepalive(socket: SockRef<'_>) -> io::Result<()> {
+    let keepalive =
+        TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL).with_retries(KEEPALIVE_PROBES);
     socket.set_tcp_keepalive(&keepalive)?;
     crate::platform::limit_unacknowledged(socket, UNACKNOWLEDGED)
 }
@@ -164,7 +173,7 @@ mod tests {
             let _client = std::net::TcpStream::connect(listener.local()).unwrap();
             let (stream, _) = listener.accept().await.unwrap();
             let socket = stream.0.options();
-            assert!(socket.keepalive().unwrap() && socket.tcp_keepalive_time().unwrap() == KEEPALIVE.0);
+            assert!(socket.keepalive().unwrap() && socket.tcp_keepalive_time().unwrap() == KEEPALIVE_IDLE);
             assert_eq!(socket.tcp_user_timeout().unwrap(), Some(UNACKNOWLEDGED));
         });
     }

@@ -1,4 +1,8 @@
-//! Linux and macOS.
+//! Clocks and socket options on Linux and macOS.
+//!
+//! On both, `Instant` stands still while the machine is suspended, so a deadline would outlast a night with the lid
+//! closed. Each has another clock that runs on, under a different name. The two limits on a TCP connection are set on
+//! Linux only. `windows.rs` has the same items.
 
 use std::io;
 use std::time::Duration;
@@ -27,19 +31,22 @@ fn read(clock: ClockId) -> Duration {
 mod linux {
     use super::{ClockId, Duration, SockRef, io, read};
 
+    /// Returns the time since the machine's start, including its suspensions.
     pub(crate) fn uptime() -> Duration {
         read(ClockId::Boottime)
     }
 
-    /// Returns the time that [`Instant`](std::time::Instant) has left out.
+    /// Returns the time for which the machine was suspended, which [`Instant`](std::time::Instant) leaves out.
     pub(crate) fn slept() -> Duration {
         uptime().saturating_sub(read(ClockId::Monotonic))
     }
 
+    /// Limits the unsent bytes that the kernel holds. The rest waits in the link's queue, where a ping can overtake it.
     pub(crate) fn limit_unsent(socket: SockRef<'_>, bytes: u32) -> io::Result<()> {
         socket.set_tcp_notsent_lowat(bytes)
     }
 
+    /// Makes the connection fail if sent bytes stay unacknowledged for this long, as when the other machine is gone.
     pub(crate) fn limit_unacknowledged(socket: SockRef<'_>, time: Duration) -> io::Result<()> {
         socket.set_tcp_user_timeout(Some(time))
     }
@@ -52,7 +59,7 @@ mod others {
 
     use super::{ClockId, Duration, SockRef, io, read};
 
-    /// On macOS this clock counts sleep, unlike the one behind [`Instant`].
+    /// Returns the time since the machine's start. On macOS this clock counts suspensions, unlike that of [`Instant`].
     pub(crate) fn uptime() -> Duration {
         read(ClockId::Monotonic)
     }
@@ -64,12 +71,12 @@ mod others {
         uptime().saturating_sub(began).saturating_sub(instant.elapsed())
     }
 
-    /// The system's own buffer stays.
+    /// Does nothing, so the kernel holds as many unsent bytes as it does by default.
     pub(crate) fn limit_unsent(_: SockRef<'_>, _: u32) -> io::Result<()> {
         Ok(())
     }
 
-    /// The system's own timeout stays.
+    /// Does nothing, so the system's own timeout for unacknowledged bytes applies.
     pub(crate) fn limit_unacknowledged(_: SockRef<'_>, _: Duration) -> io::Result<()> {
         Ok(())
     }

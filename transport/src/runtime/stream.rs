@@ -1,4 +1,9 @@
-//! A TCP connection that the event loop serves.
+//! A TCP connection that the event loop serves, with the `AsyncRead` and `AsyncWrite` of `futures`.
+//!
+//! The *event loop* is the one thread that waits for the sockets of all members in this process. A read or write goes
+//! straight to the non-blocking socket. If it would block, the task waits in [`Readiness`] until the loop wakes it. The
+//! traits are implemented for a shared reference, so that a link's reader and writer can use one socket at the same
+//! time.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr};
@@ -11,13 +16,14 @@ use mio::Token;
 use socket2::SockRef;
 
 use super::event_loop::EventLoop;
-use super::readiness::Readiness;
+use super::readiness::{Change, Readiness};
 use crate::platform::SHORT_READ_DRAINS;
 
 /// A connection. Clones share it, and it closes when the last one is dropped.
 #[derive(Clone, Debug)]
 pub(crate) struct TcpStream(Arc<Registered>);
 
+/// A socket that the event loop knows by `token`, until this is dropped.
 #[derive(Debug)]
 struct Registered {
     socket: mio::net::TcpStream,
@@ -29,7 +35,8 @@ struct Registered {
 impl TcpStream {
     pub(super) fn new(socket: std::net::TcpStream, event_loop: &'static EventLoop) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        let (mut socket, readiness) = (mio::net::TcpStream::from_std(socket), Arc::<Readiness>::default());
+        let mut socket = mio::net::TcpStream::from_std(socket);
+        let readiness = Arc::<Readiness>::default();
         let token = event_loop.register(&mut socket, readiness.clone())?;
         Ok(Self(Arc::new(Registered { socket, readiness, token, event_loop })))
     }
@@ -51,11 +58,12 @@ impl TcpStream {
         self.0.readiness.read.is_closed()
     }
 
-    /// Ends one direction or both, and wakes the tasks that wait for them. Not every system reports that as an event.
+    /// Ends one direction or both. It wakes the waiting tasks itself, because not every system reports a shutdown as an
+    /// event.
     pub(crate) fn shutdown(&self, how: Shutdown) -> io::Result<()> {
         let result = self.0.socket.shutdown(how);
-        self.0.readiness.read.unblock(how != Shutdown::Write);
-        self.0.readiness.write.unblock(how != Shutdown::Read);
+        self.0.readiness.read.unblock(if how == Shutdown::Write { Change::Ready } else { Change::Closed });
+        self.0.readiness.write.unblock(if how == Shutdown::Read { Change::Ready } else { Change::Closed });
         result
     }
 }
@@ -68,6 +76,7 @@ impl Drop for Registered {
 
 impl AsyncRead for &TcpStream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        // Where a read that leaves room proves the socket empty, no second call is needed to find that out.
         let full = if SHORT_READ_DRAINS { buffer.len() } else { 0 };
         self.0.readiness.read.poll(cx, full, || (&self.0.socket).read(buffer))
     }
@@ -79,6 +88,7 @@ impl AsyncWrite for &TcpStream {
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // This type has no buffer of its own.
         Poll::Ready(Ok(()))
     }
 
