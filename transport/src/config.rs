@@ -1,4 +1,8 @@
-//! The settings of a mesh.
+//! The settings of a mesh: where it listens, who it is, which group it belongs to, and how soon it gives a peer up.
+//!
+//! The *mesh* is one member's set of *links*, its encrypted connections to the other members. By default each link is
+//! pinged every 250 ms. If Ben's machine hangs, Ana's member takes the link to it down after about a second.
+//! `heartbeat` and `supervisor` apply these two times.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -23,16 +27,16 @@ pub struct Config {
     pub secrets: Secrets,
     /// The identity of this peer, from which its id follows.
     pub identity: Identity,
-    /// The current run of this peer.
+    /// The number of this run, one life of the peer's process. Others prefer a later run to an earlier one.
     pub incarnation: Incarnation,
-    /// The name in this peer's hello.
+    /// The name with which this peer introduces itself.
     pub name: String,
     /// The priority of this peer; the transport only carries it.
     pub priority: u16,
     /// The interval between pings on a link. Halving it doubles the idle traffic; `timeout` should hold at least three.
     pub heartbeat: Duration,
-    /// The longest time for a dial, or without a proof of life. A slow or lossy link gets up to ten times as long. A lower
-    /// value finds a hung peer sooner, and takes down more links to peers that are merely busy.
+    /// The longest time for a dial, or without a proof of life. A slow or lossy link gets up to ten times as long. A
+    /// lower value finds a hung peer sooner, and takes down more links to peers that are merely busy.
     pub timeout: Duration,
 }
 
@@ -60,9 +64,11 @@ impl Config {
     ///
     /// A setting is invalid.
     pub fn validate(&self) -> Result<(), ConfigError> {
+        // Timers have a resolution of a millisecond, and a heartbeat of zero would be a busy loop.
         if self.heartbeat < Duration::from_millis(1) {
             return Err(ConfigError::Heartbeat);
         }
+        // With less room than this, a link would go down at the first late ping.
         if self.timeout < self.heartbeat * 2 {
             return Err(ConfigError::Timeout { heartbeat: self.heartbeat, timeout: self.timeout });
         }

@@ -1,4 +1,8 @@
-//! The fate of each connection, as `tracing` events, so that a program may keep a record of them.
+//! Logs what became of each connection, so that an operator can see who came in and who was turned away.
+//!
+//! If somebody dials with the wrong secret, for example, there is one `tracing` event with their address, the outcome
+//! `rejected` and the reason. These events have a target of their own, so that a program can keep them apart from its
+//! other logs.
 //!
 //! Each event has the target [`CONNECTIONS`], the level INFO, and the fields `kind`, `ip`, `port`, `name`, `outcome`
 //! and `reason`. The kind is `peer` for the mesh's own connections. The name is the one that the other end gave, if
@@ -11,7 +15,7 @@ use std::net::SocketAddr;
 
 use tracing::info;
 
-/// The `tracing` target of these events.
+/// The `tracing` target of the events that say whether a connection was accepted, rejected or closed.
 pub const CONNECTIONS: &str = "connections";
 
 /// The longest name in an event, in characters: twice as long as a member's may be.
@@ -53,8 +57,11 @@ impl<'a> OtherEnd<'a> {
 
     fn emit(&self, outcome: &str, reason: &dyn Display) {
         let Some(address) = self.address else { return };
-        let (kind, ip, port) = (self.kind, address.ip(), address.port());
-        let (name, reason) = (cut(self.name, MAX_NAME_CHARS), reason.to_string());
+        let kind = self.kind;
+        let ip = address.ip();
+        let port = address.port();
+        let name = cut(self.name, MAX_NAME_CHARS);
+        let reason = reason.to_string();
         let reason = cut(&reason, MAX_REASON_CHARS);
         info!(target: CONNECTIONS, kind, %ip, port, name = &*name, outcome, %reason);
     }

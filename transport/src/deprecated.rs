@@ -1,4 +1,7 @@
-//! The names of the first release, 687c3bb, so that programs written against it keep compiling.
+//! Keeps the names of the first release, so that programs written against it still compile.
+//!
+//! Such a program may import `transport::Farewell`, for example, which is defined in the crate `overlay`. New code
+//! should take these items from there.
 
 pub use ::overlay::{self, AddressError, DecodeError, Farewell, MAX_MESSAGE_BYTES, PROTOCOL_VERSION, decode, encode};
 

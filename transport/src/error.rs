@@ -1,4 +1,7 @@
-//! Errors of the transport, one enum for each operation.
+//! The errors of this crate, one enum for each operation: starting a mesh, checking its settings, and sending.
+//!
+//! Each says what has not happened, so that the caller knows that there is nothing to undo. A broken connection is not
+//! among them. It happens in the background, and reaches the application as an event.
 
 use std::io;
 use std::net::SocketAddr;
@@ -32,7 +35,8 @@ impl ListenError {
         }
     }
 
-    /// Returns the remedy. `port` and `address` are the options with which a person chooses the two.
+    /// Returns advice for the person who started the program. `port` and `address` are the names of the program's
+    /// options for the two, which this crate does not know.
     pub fn remedy(&self, port: &str, address: &str) -> String {
         match self {
             Self::Bind { source, .. } if source.kind() == io::ErrorKind::AddrNotAvailable => {

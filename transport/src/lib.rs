@@ -12,6 +12,27 @@
 //! so anyway. It never waits for a slow peer: a queue has a bound, and a link that is stuck for the timeout goes down.
 //! It never allocates by a length that a stranger claims, and no input from the network makes it panic.
 //!
+//! # Where to read
+//!
+//! - **The interface:** `mesh` has [`Mesh`], with `config`, `event` and `error`. `shared` is the state behind it.
+//! - **A message's way to the socket:** `mesh` takes it, `connection` picks the link, and `link` puts it into its
+//!   `queue`. The writer in `link` takes it from there to `pen`, which encrypts it and writes it to the socket.
+//!   `frame`, `chunks` and `batch` pack messages, and `congestion` tells senders to pause.
+//! - **Its way back:** `reader` decrypts it, `connection` delivers or forwards it, and `events` hands it to the
+//!   application. `relay` has the header of a message that travels through other peers.
+//! - **Heartbeats and their timeout:** `supervisor` pings the links and takes down the silent ones. `heartbeat` works
+//!   out the interval and the timeout, from the defaults in `config`. `overlay::Liveness` judges the answers.
+//! - **Making a link:** `dial` or `accept`, then `handshake`, which sends the messages of `control` over a `wire`. Then
+//!   `shared` starts the link. `knock` makes a handshake without a link.
+//! - **Who gets in:** `door` checks the secret, `tickets` the one-time invitations, `versions` the release, and `local`
+//!   and `certificates` the identities. `strangers` bounds the connections that wait, and `renewal` replaces links when
+//!   the secret changes.
+//! - **The machine:** [`runtime`] has tasks, timers and sockets, with `signal` and `lock` beside it. [`clock`],
+//!   `addresses` and `platform` ask the operating system. `tcp` serves clients that are no peers.
+//! - **Records:** `meter` counts the traffic, and `connection_log` logs the fate of each connection.
+//!
+//! # Example
+//!
 //! ```
 //! use futures::StreamExt;
 //! use transport::{Class, Config, Event, Mesh};

@@ -141,8 +141,7 @@ impl Mesh {
     }
 
     /// Dials a member of an earlier run, and accepts no stranger at its address. Until it is linked, failures are
-    /// reported
-    /// as those of a seed.
+    /// reported as those of a seed.
     pub fn remember(&self, peer: PeerId, address: Address) {
         self.shared.update_peering(|peering, now| peering.remember(peer, address, now));
     }

@@ -1,4 +1,8 @@
-//! Sums of what a mesh has done, for metrics.
+//! Counts the bytes that a mesh has sent and received, and the links that it has lost, for metrics.
+//!
+//! A *link* is the connection to one peer, and all links add to one [`Meter`]. So when the link to host b breaks and is
+//! made anew, the sums do not fall back. They decide nothing, which is why the counters need no ordering and may be
+//! read at slightly different moments.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,6 +16,7 @@ use crate::lock::lock;
 pub(crate) struct Meter {
     sent: AtomicU64,
     received: AtomicU64,
+    /// The number of ended links for each reason. There are only a few reasons, so a list will do.
     ended: Mutex<Vec<(Unreachable, u64)>>,
 }
 
@@ -47,7 +52,8 @@ impl Meter {
 
     /// Returns the sums. `queued` are the bytes that wait for each linked peer.
     pub(crate) fn read(&self, queued: Vec<(PeerId, usize)>) -> Traffic {
-        let [sent, received] = [&self.sent, &self.received].map(|sum| sum.load(Ordering::Relaxed));
+        let sent = self.sent.load(Ordering::Relaxed);
+        let received = self.received.load(Ordering::Relaxed);
         Traffic { sent, received, ended: lock(&self.ended).clone(), queued }
     }
 }

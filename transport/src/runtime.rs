@@ -111,8 +111,7 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// Runs a function that may block, such as one that reads a file, on a thread of its own. It goes on if the caller
-/// drops
-/// the future. (async-std's `spawn_blocking` waits for ever, with its caller, if the system has no thread left.)
+/// drops the future. (async-std's `spawn_blocking` waits for ever, with its caller, if the system has no thread left.)
 ///
 /// # Errors
 ///

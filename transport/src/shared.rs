@@ -360,7 +360,7 @@ impl Shared {
         let neighbour = Neighbour { peer: hello.peer, secret, accepts: hello.accepts };
         let link = Arc::new(Link::new(neighbour, stream, sealer, common, now));
         link.liveness().extend(now + patience);
-        let (is_emitting, finished) = oneshot::channel();
+        let (finish, finished) = oneshot::channel();
         let entry = Entry { link: link.clone(), finished: finished.shared() };
         let replaced = registry.links.insert(link.peer.id, entry);
         let origin = match &replaced {
@@ -386,7 +386,7 @@ impl Shared {
             shared.run_link(link.clone(), opener, origin).await;
             // The entry is found by the link and not by the peer, because a newer link may have taken its place.
             lock(&shared.registry).links.retain(|_, entry| !Arc::ptr_eq(&entry.link, &link));
-            drop(is_emitting);
+            drop(finish);
         });
     }
 
