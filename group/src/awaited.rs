@@ -50,7 +50,10 @@ impl Awaited {
     pub fn outlook(&self) -> Option<String> {
         let expected = self.voters.iter().filter(|voter| voter.may_return());
         let names: Vec<_> = expected.map(|voter| voter.name.as_str()).collect();
-        let (last, others) = names.split_last().filter(|_| self.needed <= names.len())?;
+        if names.len() < self.needed {
+            return None;
+        }
+        let (last, others) = names.split_last()?;
         let others = others.join(", ");
         let who = match self.needed {
             _ if others.is_empty() => format!("{last} is"),

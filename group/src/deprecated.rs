@@ -48,7 +48,7 @@ impl Group {
     /// The former name of `user_name`.
     #[deprecated(note = "use `user_name`")]
     pub fn guest_name(&self, guest: PeerId) -> Option<&Name> {
-        self.user_name(guest).filter(|_| guest != self.me().id)
+        if guest == self.me().id { None } else { self.user_name(guest) }
     }
 
     /// The former name of `own_users`.

@@ -198,7 +198,8 @@ impl Fold {
     pub(crate) fn decide(&mut self, index: Index, piece: &Piece<PeerId>, applies: bool) -> Vec<MessageId> {
         if index.number() <= self.at {
             // A new log begins.
-            (self.base, self.stale) = (State::default(), true);
+            self.base = State::default();
+            self.stale = true;
             self.since.clear();
         }
         self.lease.decide(index, piece);
@@ -243,7 +244,8 @@ impl Fold {
 
     /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
-        (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
+        self.base = State::default();
+        self.lease = Record::UnknownThrough(index);
         let marked = kept.strip_prefix(&SNAPSHOT_MARK);
         if let Some(Ok((state, lease, keys, resizes, machine, level_3_origin, kinships, labels))) =
             kept.strip_prefix(&LEVEL_3_MARK).map(overlay::decode)
@@ -252,13 +254,17 @@ impl Fold {
             self.base = State { keys, resizes, machine, level_3_origin, labels, ..state };
             self.lease = lease;
         } else if let Some(Ok((state, lease, keys, resizes, machine))) = marked.map(overlay::decode) {
-            (self.base, self.lease) = (State { keys: Some(keys), resizes, machine, ..state }, lease);
+            self.base = State { keys: Some(keys), resizes, machine, ..state };
+            self.lease = lease;
         } else if let Some(Ok((state, lease, keys, resizes))) = marked.map(overlay::decode) {
-            (self.base, self.lease) = (State { keys: Some(keys), resizes, ..state }, lease);
+            self.base = State { keys: Some(keys), resizes, ..state };
+            self.lease = lease;
         } else if let Some(Ok((state, lease, keys))) = marked.map(overlay::decode) {
-            (self.base, self.lease) = (State { keys: Some(keys), ..state }, lease);
+            self.base = State { keys: Some(keys), ..state };
+            self.lease = lease;
         } else if let Ok((state, lease, runs)) = overlay::decode(kept) {
-            (self.base, self.lease) = (State { runs, ..state }, lease);
+            self.base = State { runs, ..state };
+            self.lease = lease;
         } else if !kept.is_empty() {
             match State::read(kept) {
                 Ok(state) => self.base = state,
@@ -266,7 +272,8 @@ impl Fold {
             }
         }
         self.since.clear();
-        (self.at, self.stale) = (index, true);
+        self.at = index;
+        self.stale = true;
         self.refold()
     }
 

@@ -11,7 +11,8 @@ use crate::{Group, Memory, Now, Output, Settings, Timestamp};
 
 /// Admits a member to a group, and lets it send the input. Each message has its length before it, in two bytes.
 pub fn frames(mut input: &[u8], mut now: Now) {
-    let (me, hostile) = (peer(1), peer(2));
+    let me = peer(1);
+    let hostile = peer(2);
     let from = hostile.id;
     let mut group = Group::new(founder(me), now);
     group.handle_reachable(hostile, true, now);
@@ -32,7 +33,8 @@ pub fn frames(mut input: &[u8], mut now: Now) {
 }
 
 fn peer(number: u8) -> PeerInfo {
-    let (id, name) = (PeerId::new(Uuid::from_u128(number.into())), format!("p{number}"));
+    let id = PeerId::new(Uuid::from_u128(number.into()));
+    let name = format!("p{number}");
     PeerInfo { id, incarnation: Incarnation(1), name, address: "h:9".parse().expect("this is an address"), priority: 0 }
 }
 

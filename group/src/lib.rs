@@ -3,6 +3,23 @@
 //! The crate `folkmoot` drives a [`Group`] with sockets and timers, and is the right choice for most programs. This crate
 //! is for programs with a transport or loop of their own, and for simulators.
 //!
+//! # Where to read
+//!
+//! - **One member:** `group` has [`Group`], which takes the inputs. The top of `group.rs` has a map of its parts. The
+//!   rules of the election and of the log are in the crates `election` and `history`.
+//! - **Between members:** `message` has the messages, and `envelope` those that were added after the protocol was
+//!   frozen. `body` has the bodies of the history's lines, and `private_line` a private message.
+//! - **Who is in the group:** `roster` lists everybody, `presence` knows who is here, and `register` who was removed.
+//!   `name` and `key` say when two names are the same, and `kinship` whether a peer is of a remembered group.
+//! - **What follows from the log:** `fold` derives it, with `proposals` and the record of `leaders`.
+//! - **Services:** `lease` has the leader's permission to work. `service` has fixed voters, jobs that run once and
+//!   replicated state, and `awaited` names the voters for whom a group waits.
+//! - **Who can lead:** `fitness` judges a member, `condition` is what it tells the others about itself, and `delay`
+//!   says why it does not take the lead yet.
+//! - **For the application:** `event`, `news`, `reply` and `error` are what it gets, and `limits` and `text` bound what
+//!   it gives. `pattern`, `words` and `filter` serve searches, and `calc` does the arithmetic of a request.
+//! - **Layers above:** they plug in at `extension`, and `tags` lists the tags of their envelopes.
+//!
 //! # Driving it
 //!
 //! The driver passes in one input at a time, each with the present moment; [`Now::instant`] never goes back. Some
@@ -36,7 +53,8 @@
 //!
 //! let names = ["alice", "bob", "carol"];
 //! let peers = names.map(|name| {
-//!     let (id, address) = (PeerId::random(), format!("{name}:8000").parse().unwrap());
+//!     let id = PeerId::random();
+//!     let address = format!("{name}:8000").parse().unwrap();
 //!     PeerInfo { id, incarnation: Incarnation::only(id), name: name.into(), address, priority: 0 }
 //! });
 //! let mut now = Now { instant: Instant::now(), wall: SystemTime::now().into() };

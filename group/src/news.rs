@@ -46,7 +46,8 @@ impl News {
     #[doc(hidden)]
     pub fn messages(lines: &Batch) -> Option<Self> {
         let from_id = PeerId::new(lines.author()?.id());
-        let (id, left) = (lines.ids().next()?, lines.count());
+        let id = lines.ids().next()?;
+        let left = lines.count();
         Some(Self(Kind::Messages(Messages { id, left, from_id, from: None, bodies: lines.clone().into_bodies() })))
     }
 
@@ -143,7 +144,8 @@ impl Iterator for News {
             Kind::Entries(entries) => entries.next().map(Event::Entry),
             Kind::Confirmed(_, _, 0) => None,
             Kind::Confirmed(next, place, left) => {
-                let (id, index) = (*next, *place);
+                let id = *next;
+                let index = *place;
                 *left -= 1;
                 next.number += 1;
                 *place = Index::new(index.number() + 1)?;
@@ -179,7 +181,8 @@ impl Iterator for Messages {
     #[inline]
     fn next(&mut self) -> Option<Message> {
         loop {
-            let (id, from_id) = (self.id, self.from_id);
+            let id = self.id;
+            let from_id = self.from_id;
             let line = self.bodies.read_next(|body| read(id, body, &mut self.from))?;
             self.id.number += 1;
             self.left -= 1;

@@ -191,8 +191,12 @@ impl Presence {
 
     /// Returns the next deadline. Only a leader has deadlines for dropping members.
     pub(crate) fn poll_timeout(&self, leading: bool) -> Option<Instant> {
-        let drops = self.unsettled.iter().filter(|_| leading).filter_map(|peer| Some(self.drop_at(*peer)?.0));
-        self.unsettled.iter().filter_map(|peer| self.members.get(peer)?.due()).chain(drops).min()
+        let deadlines = self.unsettled.iter().filter_map(|peer| self.members.get(peer)?.due());
+        if !leading {
+            return deadlines.min();
+        }
+        let drops = self.unsettled.iter().filter_map(|peer| self.drop_at(*peer)).map(|(due, _)| due);
+        deadlines.chain(drops).min()
     }
 
     /// Returns true if a member is reachable or just admitted, or is this peer itself.

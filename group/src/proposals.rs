@@ -173,7 +173,9 @@ impl Proposals {
 
     fn open(&mut self, id: MessageId, from: PeerId, name: &Name, text: &str) -> Option<MessageId> {
         self.opened += 1;
-        let (number, name, text) = (self.opened, name.clone(), text.to_owned());
+        let number = self.opened;
+        let name = name.clone();
+        let text = text.to_owned();
         self.open.push(Open { id, number, from, name, text, voting: Voting::Early(Vec::new()) });
         self.keep_within_bounds(id);
         Some(id)
@@ -216,7 +218,8 @@ impl Proposals {
                 return self.decide(proposal, changed);
             }
         };
-        let (early, author) = (std::mem::take(early), open.from);
+        let early = std::mem::take(early);
+        let author = open.from;
         let electors = listed.iter().map(|(peer, name)| {
             let vote = early.iter().find(|(voter, _)| voter == peer).map(|(_, consents)| *consents);
             let consents = vote.unwrap_or(*peer == author);

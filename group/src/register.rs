@@ -185,7 +185,8 @@ impl Register {
     fn lacks(&self, decision: &Decision) -> bool {
         let known = self.decisions.iter().find(|known| known.peer.id == decision.peer.id);
         let has_room = self.decisions.len() < MAX_DECISIONS;
-        known.or_else(|| self.decisions.first().filter(|_| !has_room)).is_none_or(|known| known < decision)
+        let to_replace = if has_room { known } else { known.or(self.decisions.first()) };
+        to_replace.is_none_or(|replaced| replaced < decision)
     }
 
     fn last_number(&self) -> u64 {

@@ -209,7 +209,8 @@ impl Roster {
 
     /// Returns true if the roster stays within its limits even if the edits drop nobody.
     fn has_room_for(&self, edits: &[Edit]) -> bool {
-        let (mut members, mut users) = (self.homes.len(), self.users());
+        let mut members = self.homes.len();
+        let mut users = self.users();
         for edit in edits {
             match edit {
                 Edit::Member(id, home) => {
@@ -310,8 +311,12 @@ impl Roster {
     /// Returns the member that has a name, or else the one that had it last.
     pub(crate) fn member_called(&self, name: &Name) -> Result<PeerId, RemoveRefusal> {
         if let Some(holder) = self.holder(name.as_str()) {
-            let through = self.home(holder.home).filter(|_| !holder.is_member());
-            return through.map_or(Ok(holder.home), |home| Err(RemoveRefusal::User(home.own.name.clone())));
+            if !holder.is_member()
+                && let Some(home) = self.home(holder.home)
+            {
+                return Err(RemoveRefusal::User(home.own.name.clone()));
+            }
+            return Ok(holder.home);
         }
         // Somebody who is here has another name now.
         let last = self.register.last_holder(name.as_str()).filter(|last| !self.contains(*last));

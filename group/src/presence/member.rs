@@ -166,7 +166,8 @@ impl Member {
                 let renamed = Event::Renamed { id, from, to: user.name.clone() };
                 news.renamed.extend(seen.is_shown.then_some(renamed));
             }
-            if let Some(home) = listed.filter(|_| is_here && !is_gone && !seen.is_shown) {
+            let appears = is_here && !is_gone && !seen.is_shown;
+            if appears && let Some(home) = listed {
                 seen.is_shown = true;
                 news.join(id, user, home, is_new, if id == peer { Via::Peer } else { Via::Gateway });
             }
@@ -198,7 +199,8 @@ impl Seen {
 
     /// Hides the user.
     fn leave(&mut self, id: PeerId, reason: LeftReason, detail: String) -> Event {
-        (self.is_shown, self.unlisted) = (false, None);
+        self.is_shown = false;
+        self.unlisted = None;
         Event::Left { id, name: self.name.clone(), reason, detail }
     }
 }
@@ -220,9 +222,10 @@ impl News {
     /// Adds the arrival of a user. One that is new here and had another name first appears under that name. So a list
     /// that follows the events is always right.
     fn join(&mut self, id: PeerId, user: &User, home: &Home, is_new: bool, via: Via) {
-        let formerly = user.formerly.clone().filter(|_| is_new);
+        let formerly = if is_new { user.formerly.clone() } else { None };
         let name = formerly.clone().unwrap_or_else(|| user.name.clone());
-        let (address, known) = (home.address.clone(), user.is_known || !is_new);
+        let address = home.address.clone();
+        let known = user.is_known || !is_new;
         self.joined.push((user.seniority, Event::Joined { id, name, address, via, known }));
         let renamed = formerly.map(|from| Event::Renamed { id, from, to: user.name.clone() });
         self.joined.extend(renamed.map(|renamed| (user.seniority, renamed)));
