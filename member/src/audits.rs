@@ -52,7 +52,9 @@ impl Audits {
     }
 
     pub(crate) fn poll(&mut self, saved: Option<Snapshot>, now: Instant) -> Option<Output> {
-        if let Some(saved) = saved.filter(|_| self.state_due <= now) {
+        if let Some(saved) = saved
+            && self.state_due <= now
+        {
             self.state_due = now + STATE_PAUSE + reading_time(saved.size);
             return Some(Output::AuditState);
         }

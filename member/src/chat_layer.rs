@@ -168,7 +168,9 @@ impl ChatLayer {
         if first.is_none() {
             return;
         }
-        let (mut records, mut sends, mut has_new_guests) = (Vec::new(), Vec::new(), false);
+        let mut records = Vec::new();
+        let mut sends = Vec::new();
+        let mut has_new_guests = false;
         while let Some(action) = first.take().or_else(|| self.chat.poll_action()) {
             match action {
                 Action::Send(to, content) => sends.push(Output::Send(to, TAG_CHAT, content)),

@@ -76,7 +76,8 @@ impl Check {
 
     pub(crate) fn poll(&mut self, now: Instant) -> Option<CheckRun> {
         self.poll_timeout().filter(|due| *due <= now)?;
-        (self.at, self.is_running) = (now, true);
+        self.at = now;
+        self.is_running = true;
         Some(CheckRun { kind: self.kind, limit: self.interval, began: now })
     }
 
@@ -85,7 +86,8 @@ impl Check {
         if !self.is_running || run.began != self.at {
             return;
         }
-        (self.at, self.is_running) = (self.at + self.interval, false);
+        self.at += self.interval;
+        self.is_running = false;
         if result.is_ok() {
             self.startup.get_or_insert(now - self.started);
         }

@@ -89,7 +89,9 @@ impl Durability {
         let Extension::Envelope(from, TAG_FLUSH, content) = extension else {
             return self.rpc.handle_extension(extension);
         };
-        if let Some((requester, ())) = Requester::read(*from, content).filter(|_| self.waits.len() < MAX_WAITS) {
+        if let Some((requester, ())) = Requester::read(*from, content)
+            && self.waits.len() < MAX_WAITS
+        {
             self.watch(Caller::Peer(requester), now);
         }
         true

@@ -44,9 +44,11 @@ impl Guards {
         let lease = group.lease_for_guards(now.instant).map(|(lease, _)| lease);
         let before = std::mem::replace(&mut self.lease, lease);
         if before != lease {
-            let [old, new] = [before, lease].map(|lease| lease.map(|lease| lease.ballot));
+            let old = before.map(|lease| lease.ballot);
+            let new = lease.map(|lease| lease.ballot);
             if old.is_some_and(|ballot| self.count(ballot) > 0) {
-                outbox.push_back(Output::ExtendGuards(lease.filter(|_| old == new).map(|lease| lease.until)));
+                let until = if old == new { lease.map(|lease| lease.until) } else { None };
+                outbox.push_back(Output::ExtendGuards(until));
             }
         }
         let new = group.lease(now.instant).map(|lease| lease.ballot);
@@ -59,8 +61,12 @@ impl Guards {
         if before != lease || old != new {
             return true;
         }
-        let Some(lease) = lease.filter(|_| self.is_requested) else { return false };
-        (self.issued, self.is_requested) = (Some((lease.ballot, self.count(lease.ballot) + 1)), false);
+        if !self.is_requested {
+            return false;
+        }
+        let Some(lease) = lease else { return false };
+        self.issued = Some((lease.ballot, self.count(lease.ballot) + 1));
+        self.is_requested = false;
         group.handle_guards(lease.ballot, true, now);
         outbox.push_back(Output::Guard(lease));
         true

@@ -44,7 +44,7 @@ impl Choice {
         let mut machines = group.history().log().voters().into_iter().map(|voter| work.machine_of(voter, group));
         let agreed = machines.next().flatten().filter(|first| machines.all(|other| other == Some(*first)));
         let has_noted = agreed.is_some_and(|machine| group.name_machine(machine, now));
-        self.noted_under = ballot.filter(|_| has_noted);
+        self.noted_under = if has_noted { ballot } else { None };
         has_noted
     }
 }

@@ -164,7 +164,7 @@ impl fmt::Debug for Entry {
 impl Marks {
     /// Returns when a message was read. If its mark has given way, that was before all the marks that remain.
     pub(crate) fn read_time(&self, id: MessageId) -> Option<Timestamp> {
-        let oldest = || self.read.values().min().filter(|_| self.read.len() >= MAX_READ);
+        let oldest = || if self.read.len() >= MAX_READ { self.read.values().min() } else { None };
         self.read.get(&id).or_else(oldest).copied()
     }
 

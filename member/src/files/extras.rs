@@ -164,7 +164,7 @@ impl Extras {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.due.filter(|_| matches!(self.step, Step::Idle))
+        if matches!(self.step, Step::Idle) { self.due } else { None }
     }
 
     fn choose(&mut self, chat: &Chat, questions: &mut Questions<'_>, now: Now) {

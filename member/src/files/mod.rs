@@ -263,7 +263,9 @@ impl Files {
 
     fn poll_extras(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
-        self.extras.take_if(|_| group.charter().is_some());
+        if self.extras.is_some() && group.charter().is_some() {
+            self.extras = None;
+        }
         let Some(extras) = &mut self.extras else { return false };
         extras.poll(chat, &mut Questions::new(&mut self.rpc, Task::Extras, outbox, now.instant), now)
     }

@@ -161,7 +161,7 @@ impl Repair {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.due.filter(|_| self.pass.is_none())
+        if self.pass.is_none() { self.due } else { None }
     }
 
     fn finish_pass(&mut self, now: Instant) {

@@ -82,7 +82,8 @@ impl Member {
         let Self { group, replica, locks, retention: Some(retention), .. } = self else { return false };
         // A saved keyspace holds nothing of the application's entries, so it cannot replace them.
         let is_covered = locks.is_none() || expired.is_none_or(|(_, has_entries)| !has_entries);
-        retention.handle_usage(used, expired, group, replica.as_mut().filter(|_| is_covered), now)
+        let covering_replica = if is_covered { replica.as_mut() } else { None };
+        retention.handle_usage(used, expired, group, covering_replica, now)
     }
 
     /// Notes that the expired part of the log is deleted, or that this has failed.

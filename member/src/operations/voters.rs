@@ -71,7 +71,8 @@ impl VoterChange {
             Phase::Changing { entry, .. } => {
                 // Until the entry is confirmed, the goal is still that of an earlier request.
                 let is_confirmed = entry.is_none_or(|entry| group.has_confirmed(entry));
-                match group.voter_goal().filter(|_| is_confirmed) {
+                let confirmed_goal = if is_confirmed { group.voter_goal() } else { None };
+                match confirmed_goal {
                     Some((goal, _)) if goal != self.count => Phase::Done(Err(VotersError::Busy(goal))),
                     Some((_, is_reached)) if is_reached => Phase::Done(Ok(())),
                     _ if is_late => Phase::Done(Err(VotersError::Unfinished)),

@@ -57,7 +57,9 @@ impl Offers {
 
     /// Asks every peer for a snapshot that reaches an index.
     pub(super) fn ask(&mut self, index: u64, outbox: &mut Outbox) {
-        (self.number, self.awaited, self.received) = (self.number + 1, self.peers.clone(), Vec::new());
+        self.number += 1;
+        self.awaited = self.peers.clone();
+        self.received = Vec::new();
         let request = encode(self.number, Some(Request::Offer(index)));
         outbox.push_back(Output::Send(self.peers.iter().copied().collect(), TAG_STATE_REQUEST, request));
     }

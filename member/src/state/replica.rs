@@ -98,23 +98,21 @@ impl Replica {
         let has_all_commands = is_keyspace && group.keyspace_origin().is_none_or(|origin| log_base < origin);
         let is_complete = has_all_commands || log_base <= saved.position.index();
         group.handle_state(saved.position.index(), is_complete, now);
-        let (applied, may_save_at, offers) = (saved.position, now.instant, Offers::new(seed));
-        let (phase, (unsaved, wanted, retry_at, tickets, warning)) = (Phase::Idle, Default::default());
         Self {
-            phase,
+            phase: Phase::Idle,
             is_keyspace,
-            applied,
+            applied: saved.position,
             saved,
             is_damaged: false,
             is_complete,
-            unsaved,
-            wanted,
-            may_save_at,
-            retry_at,
-            tickets,
-            offers,
+            unsaved: 0,
+            wanted: 0,
+            may_save_at: now.instant,
+            retry_at: None,
+            tickets: Tickets::default(),
+            offers: Offers::new(seed),
             watchdog: Watchdog::default(),
-            warning,
+            warning: String::new(),
         }
     }
 
@@ -175,7 +173,10 @@ impl Replica {
                 }
             }
             (Phase::Loading, Outcome::Loaded(snapshot)) => {
-                (self.applied, self.saved, self.unsaved, self.is_damaged) = (snapshot.position, snapshot, 0, false);
+                self.applied = snapshot.position;
+                self.saved = snapshot;
+                self.unsaved = 0;
+                self.is_damaged = false;
                 // After a reset, only the first entries show whether the disk has them all.
                 if snapshot != Snapshot::default() {
                     info!(index = self.applied.index(), bytes = snapshot.size, "took the state of another member");
@@ -195,7 +196,9 @@ impl Replica {
             (Phase::Saving(began) | Phase::Writing(began), outcome) => {
                 self.may_save_at = now.instant + (now.instant - began) * SAVING_PAUSE;
                 if let Outcome::Saved(snapshot) = outcome {
-                    (self.saved, self.unsaved, self.is_damaged) = (snapshot, 0, false);
+                    self.saved = snapshot;
+                    self.unsaved = 0;
+                    self.is_damaged = false;
                     self.report(self.is_complete, group, outbox, now);
                 } else if let Outcome::Failed(why) = outcome {
                     self.may_save_at += RETRY;
@@ -216,7 +219,8 @@ impl Replica {
         self.watchdog.review(group, now.instant);
         let installs = group.history().log().leaps();
         if self.tickets.installs != installs {
-            (self.tickets.installs, self.tickets.installed) = (installs, self.tickets.issued);
+            self.tickets.installs = installs;
+            self.tickets.installed = self.tickets.issued;
         }
         self.retry_at.take_if(|due| *due <= now.instant);
         match &self.phase {
@@ -263,7 +267,8 @@ impl Replica {
 
     /// Takes what follows the state in the log. Returns false if there is nothing to do yet.
     fn follow_log(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        let (log, origin) = (group.history().log(), group.keyspace_origin());
+        let log = group.history().log();
+        let origin = group.keyspace_origin();
         let is_unused = self.is_keyspace && origin.is_none() && !self.applied.has_diverged(log);
         match (!is_unused).then(|| self.applied.next(log)).flatten() {
             None if self.is_complete => return false,
@@ -271,10 +276,11 @@ impl Replica {
             Some(Next::Entries(excerpt)) => self.apply(excerpt, group, outbox, now),
             Some(Next::Stored(_)) if self.tickets.written < self.tickets.installed => return false,
             Some(Next::Stored(gap)) => {
-                let (index, last) = (self.applied.index(), log.first_in_memory() - 1);
+                let index = self.applied.index();
+                let gap_end = log.first_in_memory() - 1;
                 match origin.filter(|origin| index < *origin) {
-                    Some(origin) => self.begin(Phase::Seeking(gap, last), Task::FindStart(origin), outbox),
-                    None => self.begin(Phase::Reading(gap, last), Task::Read(index), outbox),
+                    Some(origin) => self.begin(Phase::Seeking(gap, gap_end), Task::FindStart(origin), outbox),
+                    None => self.begin(Phase::Reading(gap, gap_end), Task::Read(index), outbox),
                 }
             }
             Some(_) => {
@@ -326,7 +332,8 @@ impl Replica {
     }
 
     fn retry(&mut self, warning: String, now: Now) {
-        (self.phase, self.retry_at) = (Phase::Idle, Some(now.instant + RETRY));
+        self.phase = Phase::Idle;
+        self.retry_at = Some(now.instant + RETRY);
         self.warn(warning);
     }
 
