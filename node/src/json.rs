@@ -31,7 +31,8 @@ pub(crate) async fn run(
     let input =
         if events_only { stream::pending().boxed() } else { stdin::lines().map_err(Failure::no_thread)?.boxed() };
     let control = member.socket.as_ref().map(|path| path.to_string_lossy());
-    let invitation = member.node.access().invitation().filter(|_| member.has_new_secret()).map(|it| it.to_text());
+    let invitation =
+        if member.has_new_secret() { member.node.access().invitation().map(|it| it.to_text()) } else { None };
     let ways = Ways {
         invitation: invitation.as_deref().map(String::as_str),
         control: control.as_deref(),
@@ -59,7 +60,8 @@ impl FrontEnd for Json {
     async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
         let end = if input == Input::Interrupted { ExitReason::Signal } else { ExitReason::EndOfInput };
         let Some(Request { wishes, command }) = Request::read(input) else { return Some(end) };
-        let (node, output) = (self.node.clone(), self.output.clone());
+        let node = self.node.clone();
+        let output = self.output.clone();
         let unread = output.waiting();
         let answer = move |reply: &Outcome| _ = output.line(&outcome(&wishes, reply, &node));
         match command {

@@ -49,7 +49,7 @@ pub(crate) fn find_in(text: &str) -> Result<Invitation, InviteError> {
         let is_only_one = text.matches(PREFIX).count() == 1;
         // The checksum shows where it ends.
         let shorter = text.match_indices(char::is_whitespace).find_map(|(end, _)| text[..end].parse().ok());
-        shorter.filter(|_| is_only_one).ok_or(error)
+        if is_only_one { shorter.ok_or(error) } else { Err(error) }
     })
 }
 

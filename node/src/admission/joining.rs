@@ -94,7 +94,8 @@ impl Guest {
     /// Shows the ticket at each socket address of a name, until one answers.
     async fn show_ticket(&self, address: &Address, timeout: Duration) -> Result<(PeerId, Secret), DialError> {
         let show = |to| {
-            let (group, secrets) = (self.invitation.group().to_owned(), Secrets::new(self.invitation.secret().clone()));
+            let group = self.invitation.group().to_owned();
+            let secrets = Secrets::new(self.invitation.secret().clone());
             let identity = self.identity.clone();
             let guest = transport::Config { group, secrets, identity, timeout, ..transport::Config::new("guest") };
             transport::redeem(to, guest)
@@ -152,11 +153,14 @@ async fn ask<T>(
     config: &Config,
     question: impl AsyncFn(&Address, Duration) -> Result<Result<T, Failure>, DialError>,
 ) -> Result<T, Failure> {
-    let (mut left, mut limit) = (config.join_timeout, config.timeout);
+    let mut left = config.join_timeout;
+    let mut limit = config.timeout;
     loop {
-        let (mut attempts, mut failure) = (Vec::new(), None);
+        let mut attempts = Vec::new();
+        let mut failure = None;
         for address in invitation.addresses() {
-            let (began, answer) = (Instant::now(), question(address, limit).await);
+            let began = Instant::now();
+            let answer = question(address, limit).await;
             // A question that has taken far longer than its limit was suspended with the process, and does not count.
             left = left.saturating_sub(Some(began.elapsed()).filter(|taken| *taken <= limit * 2).unwrap_or_default());
             match answer {
@@ -173,7 +177,8 @@ async fn ask<T>(
             return Err(StartError::NotJoined { limit: config.join_timeout, attempts }.into());
         }
         sleep(RETRY).await;
-        (left, limit) = (left - RETRY, (limit * 2).min(config.timeout * PATIENCE));
+        left -= RETRY;
+        limit = (limit * 2).min(config.timeout * PATIENCE);
     }
 }
 

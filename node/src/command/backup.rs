@@ -106,7 +106,8 @@ pub(crate) fn by_way_of(
     vouched: Option<u64>,
     progress: impl FnMut(u64, u64),
 ) -> Result<Unnamed, BackupError> {
-    let (path, unwritable) = (scratch.join("history.db"), |error| BackupError::Write(scratch.into(), error));
+    let path = scratch.join("history.db");
+    let unwritable = |error| BackupError::Write(scratch.into(), error);
     store::platform::create_private_directory(scratch).map_err(unwritable)?;
     let made = backup::write_vouched(directory, &path, vouched, progress)
         .and_then(|_| Ok(Unnamed { contents: backup::contents(&path)?, file: File::open(&path).map_err(unwritable)? }));

@@ -71,7 +71,7 @@ async fn renew(node: &Node, name: &str, moderator: Option<bool>) -> Result<Peopl
 async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError> {
     let guests = node.lobby().guests();
     let by_nick = guests.iter().find(|guest| guest.name.key() == Name::key_of(&given)).map(|guest| guest.person);
-    let by_nick = by_nick.filter(|_| guests.reserved(&given).is_none());
+    let by_nick = if guests.reserved(&given).is_none() { by_nick } else { None };
     let account = by_nick.and_then(|person| account_notice(node, person, &given));
     let person = given.parse().ok().or(Name::id_in(&given).map(Person::of)).or(by_nick);
     let name = own_name(node, person, &given);

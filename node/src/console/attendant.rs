@@ -245,9 +245,11 @@ impl Attendant {
             Ok(Typed::Command(command)) => Ok(Typed::Command(command.in_room(room))),
             Ok(typed) => Ok(typed),
             Err(reason) if shorthand::arguments(draft, &["edit", "room"], names).is_some() => Err(self.hold(reason)),
-            Err(reason) => Err(match self.privacy.recipient(None).filter(|_| typed::private_start(draft).is_some()) {
-                Some(to) => self.hold(format!("{reason}\n/r TEXT answers {} privately", to.name)),
-                None => Refusal { reason, keeps_draft: draft.trim_end().contains('\n') },
+            Err(reason) => Err(match self.privacy.recipient(None) {
+                Some(to) if typed::private_start(draft).is_some() => {
+                    self.hold(format!("{reason}\n/r TEXT answers {} privately", to.name))
+                }
+                _ => Refusal { reason, keeps_draft: draft.trim_end().contains('\n') },
             }),
         }
     }

@@ -102,7 +102,7 @@ impl WaitingLines {
 
     /// Returns the time at which the next notice may be due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let oldest = self.waiting.first_key_value().filter(|_| !self.told);
+        let oldest = if self.told { None } else { self.waiting.first_key_value() };
         let overdue = oldest.map(|(_, (_, since))| *since + DELAYED_AFTER);
         overdue.into_iter().chain(self.displaced.as_ref().map(|displaced| displaced.tell_at)).min()
     }

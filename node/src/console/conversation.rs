@@ -32,8 +32,16 @@ pub(super) struct Conversation {
 
 impl Conversation {
     pub(super) fn new(me: PeerId, callee: Callee) -> Self {
-        let (ticks, quorum, proposals) = (WaitingLines::default(), Quorum::default(), Read::default());
-        Self { me, callee, ticks, quorum, reports_quorum: true, proposals, words: Vocabulary::Pipe, earlier: None }
+        Self {
+            me,
+            callee,
+            ticks: WaitingLines::default(),
+            quorum: Quorum::default(),
+            reports_quorum: true,
+            proposals: Read::default(),
+            words: Vocabulary::Pipe,
+            earlier: None,
+        }
     }
 
     /// Returns the member's own name.

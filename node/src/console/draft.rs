@@ -26,7 +26,9 @@ impl Draft {
         // A terminal leaves the cursor on a row that is exactly full.
         let wrap = if last_row > 0 && last_column == 0 && !text.ends_with('\n') { "\n" } else { "" };
         let step = |count, direction| if count == 0 { String::new() } else { format!("\x1b[{count}{direction}") };
-        let (to_prompt, up, right) = (step(row, 'A'), step(last_row.saturating_sub(row), 'A'), step(column, 'C'));
+        let to_prompt = step(row, 'A');
+        let up = step(last_row.saturating_sub(row), 'A');
+        let right = step(column, 'C');
         format!("{to_prompt}\r\x1b[J{lines}{prompt}{text}{wrap}{up}\r{right}")
     }
 

@@ -61,7 +61,9 @@ impl Console {
         // A private draft that is held back keeps its own warning.
         let is_held = read.is_err() && private_start(&draft).is_some();
         if self.is_typed
-            && let Some(objection) = self.secrets.objection(&draft).filter(|_| !is_private && !is_held)
+            && let Some(objection) = self.secrets.objection(&draft)
+            && !is_private
+            && !is_held
         {
             return self.complain(&objection);
         }
@@ -199,8 +201,9 @@ impl Console {
     }
 
     async fn ask_for_takeover(&mut self) {
+        let awaited = self.node.voters().awaited().await.ok().flatten();
         // Through pipes, only the leader takes over.
-        let awaited = self.node.voters().awaited().await.ok().flatten().filter(|_| self.attendant.is_some());
+        let awaited = if self.attendant.is_some() { awaited } else { None };
         match self.node.status().await {
             Ok(status) => match takeover::ask(&status, awaited.map(|awaited| awaited.voters), Instant::now()) {
                 Ok((asked, question)) => {

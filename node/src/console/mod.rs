@@ -228,7 +228,8 @@ impl FrontEnd for Console {
             Input::End => Some(ExitReason::EndOfInput),
             Input::Interrupted => Some(ExitReason::Signal),
         };
-        if let Some(attendant) = self.attendant.as_mut().filter(|_| departure.is_some())
+        if departure.is_some()
+            && let Some(attendant) = &mut self.attendant
             && let Some(warning) = attendant.warn_of_leaving(!tasks.is_empty()).await
         {
             departure = self.complain(&warning);
@@ -277,7 +278,8 @@ impl Console {
         let last_visit = attendant.as_ref().and_then(|attendant| attendant.reading.last_visit());
         let conversation = Conversation::new(node.id(), member.callee.clone());
         let numbering = attendant.is_some().then(|| Numbering::new(node.id()));
-        let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
+        let thread = Thread::new(attendant.is_some());
+        let is_typed = io::stdin().is_terminal();
         Self {
             node,
             rooms,
@@ -334,7 +336,8 @@ impl Console {
             self.watch(event, &annotation, &mut shown);
         }
         if let Some(Event::Joined { name, via: Via::Gateway, known: false, .. }) = &event
-            && let Some(announcement) = shown.last_mut().filter(|_| self.attendant.is_some())
+            && let Some(announcement) = shown.last_mut()
+            && self.attendant.is_some()
         {
             *announcement = notices::namesake(name);
         }

@@ -33,7 +33,10 @@ impl Quorum {
 
     /// Returns the time at which a notice is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.lost.as_ref().filter(|_| self.told.is_none()).map(|(since, _)| *since + DELAYED_AFTER)
+        if self.told.is_some() {
+            return None;
+        }
+        self.lost.as_ref().map(|(since, _)| *since + DELAYED_AFTER)
     }
 
     /// Returns the notice that is due.

@@ -86,8 +86,9 @@ impl Terminal {
         }
         // The other members take a stopped member for dead, and the editor does not survive a stop well.
         editor.bind_sequence(KeyEvent::ctrl('Z'), binding(Some(Cmd::Noop)));
+        let present = Present::default();
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
-        let (present, moves_cursor) = (Present::default(), editor.create_external_printer().is_ok());
+        let moves_cursor = editor.create_external_printer().is_ok();
         let began = Arc::<Mutex<Began>>::default();
         if moves_cursor {
             editor.set_helper(Some(Watch {

@@ -229,7 +229,9 @@ impl Neighbours {
         let Some(neighbour) = self.known.get_mut(instance).filter(is_open) else { return };
         neighbour.is_asked = true;
         neighbour.asked = Some(Instant::now());
-        let (instance, addresses, config) = (instance.to_owned(), neighbour.addresses.clone(), config.clone());
+        let instance = instance.to_owned();
+        let addresses = neighbour.addresses.clone();
+        let config = config.clone();
         let me = self.me;
         let question = async move {
             let answer = timeout(config.timeout * 2, member_at(&addresses, me, &config)).await;

@@ -45,9 +45,11 @@ pub(super) struct Network {
 impl Network {
     /// Begins to search on the interfaces on which the member listens, or on the one with the given name.
     pub(super) fn open(config: &Config, interface: Option<&str>) -> Result<Self, Error> {
-        let (ip, only) = (config.bind, interface.map(str::to_owned));
+        let ip = config.bind;
+        let only = interface.map(str::to_owned);
         let searched: Arc<Mutex<BTreeSet<String>>> = Arc::default();
-        let (seen, wanted) = (Arc::clone(&searched), only.clone());
+        let seen = Arc::clone(&searched);
+        let wanted = only.clone();
         let interfaces = IfKind::Predicate(IfPredicate::new(move |interface| {
             let listens =
                 if ip.is_unspecified() { interface.ip().is_ipv4() || ip.is_ipv6() } else { interface.ip() == ip };
@@ -80,7 +82,8 @@ impl Network {
 
     /// Announces this member, with the tags of all secrets that it accepts. It replaces an earlier announcement.
     pub(super) fn announce(&mut self, port: u16, tags: &[String]) -> Result<(), Error> {
-        let (instance, host) = (&self.instance, format!("{}.local.", self.instance));
+        let instance = &self.instance;
+        let host = format!("{}.local.", self.instance);
         let properties = [(TAGS, tags.join(","))];
         let mut service = if self.ip.is_unspecified() {
             ServiceInfo::new(SERVICE, instance, &host, "", port, &properties[..])?.enable_addr_auto()

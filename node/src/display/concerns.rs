@@ -23,7 +23,9 @@ struct Concerns {
 pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
     let open = &mut lock().open;
     let before = open.remove(&kind);
-    if let Some(problem) = concern.as_ref().filter(|_| concern != before) {
+    if let Some(problem) = &concern
+        && concern != before
+    {
         warn!(target: LOG_TARGET, "{}: {}", escape(problem), kind.remedy());
     }
     open.extend(concern.map(|concern| (kind, concern)));

@@ -46,7 +46,9 @@ pub(crate) async fn run_job(
     let output = Output::nowhere();
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(0) };
-    let (node, socket, (end, ended)) = (member.node.clone(), member.socket.clone(), async_channel::bounded(1));
+    let node = member.node.clone();
+    let socket = member.socket.clone();
+    let (end, ended) = async_channel::bounded(1);
     let running = job.run(node, socket.as_deref(), &mut signals).inspect(|ended| {
         // A member that has left already must get to say why.
         if !matches!(ended, Ok(None)) {

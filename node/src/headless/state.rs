@@ -64,7 +64,8 @@ pub(super) fn notice(text: &str) {
 }
 
 async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
-    let (status, details) = (node.status().await?, node.details().await?);
+    let status = node.status().await?;
+    let details = node.details().await?;
     let leader = match &status.leader {
         Some(leader) if leader.me => format!("{} (this member)", leader.name),
         Some(leader) => leader.name.to_string(),

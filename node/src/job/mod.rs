@@ -73,7 +73,8 @@ impl Supervised {
         mut terminal: Option<&mut Terminal>,
         signals: &mut Signals,
     ) -> Result<Option<u8>, Failure> {
-        let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
+        let job = self.job;
+        let mut line = Line::<Report>::new(self.stream);
         line.send(&start(&job, tenure, Vec::new(), terminal.is_some())).await;
         let end = Attendant::new(tenure, job.stop_after, terminal.as_deref_mut()).attend(&mut line, signals).await;
         if let Some(terminal) = terminal {
@@ -106,8 +107,10 @@ impl Supervised {
         socket: Option<&Path>,
         signals: &mut Signals,
     ) -> Result<Option<u8>, Failure> {
-        let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
-        let (mut stopped_under, mut has_warned) = (None, false);
+        let job = self.job;
+        let mut line = Line::<Report>::new(self.stream);
+        let mut stopped_under = None;
+        let mut has_warned = false;
         loop {
             let guard = select_biased! {
                 () = signals.next() => return Ok(Some(0)),
@@ -123,7 +126,8 @@ impl Supervised {
                 let _ = node.jobs().forfeit(guard).await;
                 continue;
             }
-            let (began, mut lease) = (Instant::now(), Lease(&node, &guard));
+            let began = Instant::now();
+            let mut lease = Lease(&node, &guard);
             line.send(&start(&job, &lease, variables(&node, socket), false)).await;
             match Attendant::new(&mut lease, job.stop_after, None).attend(&mut line, signals).await? {
                 End::Signalled(code, _) => return Ok(Some(code)),
@@ -179,7 +183,8 @@ fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<
 
 fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>, has_terminal: bool) -> Order {
     let CommandLine { program, arguments } = job.command.clone();
-    let (token, until) = (tenure.token(), tenure.deadline());
+    let token = tenure.token();
+    let until = tenure.deadline();
     Order::Start {
         program,
         arguments,

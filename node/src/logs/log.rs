@@ -58,7 +58,8 @@ impl Log {
 
     /// Writes the lines. Warns once when the disk does not take them.
     fn write_to(&self, mut file: DailyFile) {
-        let (name, mut is_failing) = (self.name, false);
+        let name = self.name;
+        let mut is_failing = false;
         self.lines.write_on(|lines| {
             let written = file.append(lines);
             match &written {

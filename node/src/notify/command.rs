@@ -69,8 +69,8 @@ impl PageCommand {
         let mut shell = platform::process::shell(&self.command);
         shell.envs(self.variables.clone()).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         let mut child = shell.spawn()?;
-        let (mut stdin, mut stderr) =
-            (child.stdin.take().expect("it is piped"), child.stderr.take().expect("so is this"));
+        let mut stdin = child.stdin.take().expect("it is piped");
+        let mut stderr = child.stderr.take().expect("so is this");
         let (said, output) = mpsc::channel();
         // A command need not read its input, and something that it starts may keep either pipe open.
         let talk = move || {

@@ -42,7 +42,8 @@ impl AdmissionOptions {
         pasted: Option<InvitationAt>,
         wanted: &mut Wanted,
     ) -> Result<(Option<InvitationAt>, Option<PathBuf>), Failure> {
-        let (config, is_given) = (&mut wanted.builder.config, self.secret_file.is_some());
+        let config = &mut wanted.builder.config;
+        let is_given = self.secret_file.is_some();
         let data_dir = config.data_dir.as_ref();
         let mut path = self.secret_file.or(data_dir.map(|directory| directory.join(USUAL_SECRET_FILE)));
         // A service gives its invitation at each start. A person who types `join` wants to join anew.
@@ -62,7 +63,8 @@ impl AdmissionOptions {
             wanted.admission = Admission::SecretFile(file);
         }
         wanted.allow_file = self.allow_file.map(AllowFile::open).transpose()?;
-        (config.allowed, config.insecure) = (wanted.allow_file.as_ref().map(|file| file.ids().clone()), self.insecure);
+        config.allowed = wanted.allow_file.as_ref().map(|file| file.ids().clone());
+        config.insecure = self.insecure;
         Ok((invitation, path))
     }
 }

@@ -183,7 +183,8 @@ impl Arguments {
             .file_expiry(self.file_expiry.as_ref().and_then(|expiry| expiry.limit));
         let doubts = self.service.warning().into_iter().chain(self.file_expiry.and_then(|expiry| expiry.warning));
         let checks = self.service.checks();
-        let (mut builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
+        let mut builder = self.service.apply(builder);
+        let control = self.control.unwrap_or_default();
         let mut wanted = Wanted {
             consul: self.consul.apply(tls, &mut builder)?,
             builder,

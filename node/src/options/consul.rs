@@ -55,12 +55,13 @@ impl ConsulOptions {
             }
             Some(port) => port,
         };
-        (builder.extras.has_locks, builder.extras.needs_voters) = (true, Some("--consul"));
+        builder.extras.has_locks = true;
+        builder.extras.needs_voters = Some("--consul");
         Ok(Some(ConsulSettings {
             address: (self.consul_bind.unwrap_or(Ipv4Addr::LOCALHOST.into()), port).into(),
             any_port: false,
             advertised: builder.config.advertise.as_ref().map(|address| address.host_and_port().0.to_lowercase()),
-            tls: tls.filter(|_| self.needs_certificate()),
+            tls: if self.needs_certificate() { tls } else { None },
             token: self.consul_token_file.map(GatewayToken::read).transpose()?,
         }))
     }

@@ -48,7 +48,10 @@ pub(super) fn complete<C: StructOpt>(
     }
     let mut added = Vec::new();
     for (variable, value) in environment {
-        let Some(variable) = variable.to_str().filter(|_| !value.is_empty()) else { continue };
+        if value.is_empty() {
+            continue;
+        }
+        let Some(variable) = variable.to_str() else { continue };
         let Some(name) = variable.strip_prefix(PREFIX) else { continue };
         let option = name.to_lowercase().replace('_', "-");
         if typed.is_present(&option) || TYPED_ONLY.contains(&&*option) || is_of_kubernetes(&option, &value) {
@@ -82,7 +85,10 @@ pub(super) fn warning<C: StructOpt>((variable, value): &(OsString, OsString)) ->
 /// which every job inherits, then belongs to the wrong member.
 fn names_another(typed: &ArgMatches<'_>, (variable, value): &(OsString, OsString)) -> bool {
     let value = value.to_string_lossy();
-    match variable.to_str().filter(|_| !value.is_empty()) {
+    if value.is_empty() {
+        return false;
+    }
+    match variable.to_str() {
         Some("FOLKMOOT_GROUP") => typed.value_of_lossy("group").is_some_and(|group| group != value),
         Some("FOLKMOOT_NAME") => {
             typed.value_of_lossy("member").is_some_and(|name| host::key_of(&name) != host::key_of(&value))

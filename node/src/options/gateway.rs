@@ -40,7 +40,8 @@ impl GatewayOptions {
         let token = self.gateway_token_file.map(GatewayToken::read).transpose()?;
         config.gateway_token = token.or(self.gateway_no_token.then(GatewayToken::waived));
         config.gateway_bind = self.gateway_bind.unwrap_or(config.gateway_bind);
-        (config.gateway, config.insecure_gateway) = (self.gateway, self.insecure_gateway);
+        config.gateway = self.gateway;
+        config.insecure_gateway = self.insecure_gateway;
         let bind = config.bind;
         Ok((self.gateway.is_some() && self.gateway_bind.is_none() && !bind.is_loopback()).then(|| {
             format!(

@@ -350,7 +350,8 @@ fn parse_run(
     if matches!(options.mode, Mode::Json { .. }) {
         return Err(refuse("the command keeps stdout, so leave out --json and use `folkmoot events --json`"));
     }
-    let (extras, program) = (&mut options.wanted.builder.extras, Path::new(&command.program));
+    let extras = &mut options.wanted.builder.extras;
+    let program = Path::new(&command.program);
     options.mode = Mode::Headless;
     extras.program = Some(program.file_name().unwrap_or_default().to_string_lossy().into());
     extras.needs_voters = Some("run --on-leader");

@@ -79,7 +79,8 @@ impl PageOptions {
             return Err(Failure::Arguments(format!("the page would listen on {ip}, and {what}: {remedy}")));
         }
         let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
-        let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
+        let advertised = advertise.and_then(host);
+        let data_dir = data_dir.map(Path::to_owned);
         Ok(Some(PageSettings {
             address: (ip, port).into(),
             any_port: false,

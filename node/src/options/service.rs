@@ -72,8 +72,8 @@ impl ServiceOptions {
         let limit = self.keep.map(|kept| kept.limit);
         let mut builder =
             self.tags.into_iter().fold(builder.voters(self.voters).keep(limit).locks(self.locks), Builder::tag);
-        (builder.extras.stopping, builder.extras.check_interval) =
-            (self.stop_after.unwrap_or_default(), self.check_interval);
+        builder.extras.stopping = self.stop_after.unwrap_or_default();
+        builder.extras.check_interval = self.check_interval;
         let needing_voters = [
             self.host_check.map(|_| "--host-check"),
             self.job_check.map(|_| "--job-check"),

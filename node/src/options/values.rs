@@ -92,7 +92,8 @@ pub(super) fn doubt_minutes(option: &str, text: &str) -> Option<String> {
 
 /// Parses the age at which files expire. A bare `M` could be either months or minutes, and a wrong guess deletes data.
 pub(super) fn age(text: &str) -> Result<Retention<Age>, String> {
-    let age = duration(text).filter(|_| !text.trim().ends_with('M')).map(Some);
+    let is_ambiguous = text.trim().ends_with('M');
+    let age = if is_ambiguous { None } else { duration(text).map(Some) };
     let age = age.or(text.trim().eq_ignore_ascii_case("never").then_some(None));
     age.map(|limit| Retention { limit, warning: doubt_minutes("--file-expiry", text) }).ok_or_else(|| {
         format!("`{text}` is not an age: write minutes, hours or days, such as 30min, 12h or 30d, or never")

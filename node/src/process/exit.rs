@@ -302,7 +302,8 @@ impl Failure {
 /// Names the holder of a port, and the remedy.
 fn owner(address: SocketAddr, by: Option<&str>) -> String {
     let Some(name) = by else { return "another group or program listens there: choose another --port".into() };
-    let (ip, port) = (address.ip(), address.port());
+    let ip = address.ip();
+    let port = address.port();
     let joined =
         if ip.is_loopback() || ip.is_unspecified() { format!("localhost:{port}") } else { address.to_string() };
     format!("{name}'s group listens there: add --leader {joined}")

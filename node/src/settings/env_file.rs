@@ -95,7 +95,8 @@ impl Reader<'_> {
     }
 
     fn comment(&mut self) {
-        let (line, mut text) = (self.line, String::new());
+        let line = self.line;
+        let mut text = String::new();
         while let Some(c) = self.next_if(|c| !is_break(c)) {
             text.push(c);
             text.extend((c == '\\').then(|| self.next_if(|_| true)).flatten());

@@ -84,7 +84,10 @@ impl Profile {
 
     /// Returns the original name of a member that opens as `name`. A different `--name` makes a fresh start.
     pub(crate) fn original_of(&self, name: &Name) -> Option<Name> {
-        self.original_name.as_ref().filter(|_| self.name.as_deref() == Some(name.as_str()))?.parse().ok()
+        if self.name.as_deref() != Some(name.as_str()) {
+            return None;
+        }
+        self.original_name.as_ref()?.parse().ok()
     }
 }
 

@@ -66,7 +66,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             if name == "upgrade" && fields.get("to").is_some() {
                 versions::require_option("--to", &mut member, json)?;
             }
-            if let Some(action) = people::newer_action(&fields).filter(|_| name == "person") {
+            if let Some(action) = people::newer_action(&fields)
+                && name == "person"
+            {
                 versions::require_option(&format!("person {action}"), &mut member, json)?;
                 // A paging command may take half a minute to fail.
                 if action == "test" {

@@ -222,7 +222,8 @@ fn copy(directory: &Path, vouched: Option<u64>, file: Option<&Path>, scratch: &P
         return Ok(backup::contents(path)?.into());
     }
     let Unnamed { file, contents } = by_way_of(scratch, directory, vouched, progress)?;
-    let (mut file, unreadable) = (BufReader::new(file), |error: io::Error| Failure::History(error.to_string()));
+    let mut file = BufReader::new(file);
+    let unreadable = |error: io::Error| Failure::History(error.to_string());
     while let bytes @ [_, ..] = file.fill_buf().map_err(unreadable)? {
         streams::to_stdout(bytes)?;
         let length = bytes.len();

@@ -70,7 +70,9 @@ pub(super) fn run(
             let mut entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
             // A later correction must not take a message out of the record of its incident.
             if is_wanted(&entry.sent_at) || entry.original.as_ref().is_some_and(|first| is_wanted(&first.sent_at)) {
-                if let Some(id) = entry.acknowledged().filter(|_| format != Format::Jsonl) {
+                if let Some(id) = entry.acknowledged()
+                    && format != Format::Jsonl
+                {
                     entry.subject = headline(&mut member, id)?;
                 }
                 let file = attachments.as_mut().zip(entry.file.as_ref());

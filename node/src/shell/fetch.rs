@@ -124,7 +124,8 @@ fn is_saved(path: &Path, id: FileId) -> Result<bool, FileError> {
 }
 
 fn id_of(mut file: &File) -> io::Result<FileId> {
-    let (mut manifest, mut chunk) = (Manifest::default(), Vec::with_capacity(CHUNK_BYTES));
+    let mut manifest = Manifest::default();
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
     file.rewind()?;
     while file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? > 0 {
         manifest.push(&chunk);

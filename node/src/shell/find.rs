@@ -128,7 +128,8 @@ fn explain(error: AskError, target: &Target) -> AskError {
 fn find_service(target: &Target) -> Result<Member, AskError> {
     let mut running = Vec::new();
     for unit in entries(place::SERVICES) {
-        let (group, path) = (unit.file_name().unwrap_or_default().to_string_lossy().into_owned(), unit.join("control"));
+        let group = unit.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let path = unit.join("control");
         match socket::connect(&path) {
             _ if target.group.as_ref().is_some_and(|wanted| *wanted != group) => {}
             Ok(_) => running.push((group, path)),

@@ -175,5 +175,5 @@ fn deadline_in(line: &Answer) -> Option<Duration> {
 
 /// Returns the deadline of a lock, unless it is lost.
 fn deadline(guard: &Guard) -> Option<Duration> {
-    Duration::try_from_secs_f64(guard.until).ok().filter(|_| guard.held)
+    if guard.held { Duration::try_from_secs_f64(guard.until).ok() } else { None }
 }

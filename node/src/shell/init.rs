@@ -71,7 +71,8 @@ fn given_or_asked<T>(given: Option<String>, what: &str, parse: fn(&str) -> Resul
         return parse(&given).map_err(Failure::Arguments);
     }
     while io::stdin().is_terminal() {
-        let (_, mut line) = (write!(io::stderr(), "Name {what}: "), String::new());
+        let _ = write!(io::stderr(), "Name {what}: ");
+        let mut line = String::new();
         if io::stdin().read_line(&mut line).map_err(Failure::stdin)? == 0 {
             break;
         }
@@ -98,7 +99,8 @@ fn parse_group(text: &str) -> Result<String, String> {
 
 fn parse_hosts(text: &str) -> Result<Vec<String>, String> {
     let words = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|word| !word.is_empty());
-    let (hosts, mut seen) = (words.map(host).collect::<Result<Vec<_>, _>>()?, BTreeSet::new());
+    let hosts = words.map(host).collect::<Result<Vec<_>, _>>()?;
+    let mut seen = BTreeSet::new();
     if let Some(twice) = hosts.iter().find(|host| !seen.insert(host.to_lowercase())) {
         return Err(format!("{twice} is named twice"));
     }
@@ -106,7 +108,9 @@ fn parse_hosts(text: &str) -> Result<Vec<String>, String> {
         let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
         *host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
     };
-    if let Some(local) = hosts.iter().find(is_local).filter(|_| hosts.len() > 1) {
+    if let Some(local) = hosts.iter().find(is_local)
+        && hosts.len() > 1
+    {
         return Err(format!("{local} means another machine on each host: give the name by which the others reach it"));
     }
     let count = hosts.len();
@@ -149,7 +153,8 @@ impl Plan {
 
     fn instructions(&self, directory: &Path) -> String {
         let Self { group, hosts, port, .. } = self;
-        let (files, is_here) = (format!("{group}.env {group}.secret"), directory.as_os_str().is_empty());
+        let files = format!("{group}.env {group}.secret");
+        let is_here = directory.as_os_str().is_empty();
         let place = if is_here { "here".into() } else { format!("in {}", escape(&directory.to_string_lossy())) };
         let first_step = if is_here { "Copy" } else { "Change to that directory, and copy" };
         let readiness = match self.web {

@@ -27,7 +27,8 @@ const MAX_IDENTITY_BYTES: usize = 1024;
 /// A file is not usable, or no member answers.
 pub(crate) fn run(options: InviteOptions) -> Result<(), Failure> {
     let InviteOptions { secret_file, advertise, data_dir, group, qr, once, lifetime, member, control, .. } = options;
-    let Some(secret_file) = secret_file.filter(|_| !once) else {
+    let secret_file = if once { None } else { secret_file };
+    let Some(secret_file) = secret_file else {
         let target = Target { control: control.unwrap_or_default(), member, group };
         return ask_member(&target, once.then(|| lifetime.unwrap_or(DAY)), advertise, qr);
     };

@@ -59,7 +59,8 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
         };
         entries.splice(..0, earlier.entries);
         incomplete |= earlier.incomplete;
-        (end, window) = (start, window * 2);
+        end = start;
+        window *= 2;
     }
     let surplus = entries.len().saturating_sub(wanted);
     let mut fields: BTreeMap<String, Box<RawValue>> = parse(reply)?;

@@ -25,7 +25,8 @@ impl Meter {
 
     pub(super) fn show(&mut self, text: &str) {
         if self.next <= Instant::now() && is_watched() {
-            (self.next, self.is_visible) = (Instant::now() + INTERVAL, true);
+            self.next = Instant::now() + INTERVAL;
+            self.is_visible = true;
             let _ = write!(io::stderr(), "\r\x1b[K{text}");
         }
     }

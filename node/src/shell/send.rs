@@ -102,14 +102,16 @@ fn upload(
     let own_name = if is_stdin { "stdin".into() } else { path.file_name().unwrap_or_default().to_string_lossy() };
     let command =
         json!({ "do": "upload", "name": name.unwrap_or(&own_name), "size": size, "room": room, "ref": REFERENCE });
-    let (mut meter, answer) = (Meter::new(), member.ask_at_length(&command, |_| {})?);
+    let mut meter = Meter::new();
+    let answer = member.ask_at_length(&command, |_| {})?;
     if answer.is_unknown_command() && !is_stdin && name.is_none() {
         let command = json!({ "do": "send", "path": streams::whole(path)?, "ref": REFERENCE });
         return Ok(member.ask_at_length(&command, |event| show(event, &mut meter))?);
     } else if answer.kind != Kind::Continue {
         return streams::unless_too_old(answer);
     }
-    let (mut chunk, mut done) = (vec![0; CHUNK_BYTES], 0);
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let mut done = 0;
     while done < size {
         let chunk = &mut chunk[..(size - done).min(CHUNK_BYTES as u64) as usize];
         done += chunk.len() as u64;

@@ -113,7 +113,10 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         page.serve(&node).await?;
     }
     // A service often has no runtime directory, and its job is promised a socket.
-    let spare = config.data_dir.as_ref().filter(|_| runs_job && place == Place::Usual && place::directory().is_none());
+    let spare = match &config.data_dir {
+        Some(data_dir) if runs_job && place == Place::Usual && place::directory().is_none() => Some(data_dir),
+        _ => None,
+    };
     let socket = socket.or_else(|| control::open(&Place::At(spare?.join("control.sock"))).ok()?);
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config.clone()));
@@ -208,7 +211,8 @@ async fn while_explaining<F>(
 where
     F: Future<Output = ()>,
 {
-    let (why, (tell, told)) = (Arc::<Mutex<String>>::default(), async_channel::bounded(1));
+    let why = Arc::<Mutex<String>>::default();
+    let (tell, told) = async_channel::bounded(1);
     let latest = why.clone();
     builder.extras.on_obstacle = Some(Listener(Arc::new(move |_, description| {
         *latest.lock().unwrap_or_else(PoisonError::into_inner) = description.into();

@@ -83,7 +83,8 @@ impl Pass {
         loop {
             let review = seats.next_review();
             if let Either::Left((done, _)) = select(&mut checked, pin!(review.recv())).await {
-                return done.filter(|_| self.is_valid());
+                let done = done?;
+                return if self.is_valid() { Some(done) } else { None };
             }
         }
     }

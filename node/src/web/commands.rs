@@ -78,7 +78,8 @@ pub(super) struct Commands {
 impl Commands {
     /// Carries out a command from an address, or from another member. Returns its reply or its error as a line of JSON.
     pub(super) async fn act(&self, pass: &Pass, from: Option<SocketAddr>, line: &str) -> String {
-        let (caller, Request { mut wishes, command: mut parsed }) = (&pass.caller, Request::parse(line));
+        let caller = &pass.caller;
+        let Request { mut wishes, command: mut parsed } = Request::parse(line);
         if let Some(done) = Personal::answer(line, pass, &self.node) {
             return done
                 .map_or_else(|refused| failure(&wishes, &refused), |fields| answer(Kind::Reply, &wishes, fields));
@@ -371,7 +372,8 @@ impl Commands {
         };
         let person = known.or(token.map(Token::person)).ok_or(folkmoot::Ended)?;
         let user = self.seats.take(&*self.seats.visit(person, from)?, &name).await?;
-        let (token, id) = (json!(token.map(|token| token.to_string())), json!(user.id().to_string()));
+        let token = json!(token.map(|token| token.to_string()));
+        let id = json!(user.id().to_string());
         Ok(Object([("token", token), ("id", id), ("name", json!(user.name()))]))
     }
 }

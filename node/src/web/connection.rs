@@ -82,7 +82,8 @@ impl Read for Connection {
 impl Write for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.stream).poll_write(cx, bytes) {
-            (self.stalled, self.is_unanswered) = (None, false);
+            self.stalled = None;
+            self.is_unanswered = false;
             if self.half_closed.take().is_some() {
                 cx.waker().wake_by_ref();
             }

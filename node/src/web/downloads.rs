@@ -22,16 +22,21 @@ enum Wanted {
 pub(super) async fn answer(node: &Node, id: &str, head: &Parts) -> Result<Response<Content>, Refusal> {
     let id: FileId =
         id.parse().map_err(|_| Refusal::new(StatusCode::NOT_FOUND, "the id of a file has 64 hexadecimal digits"))?;
-    let (tag, is_head) = (format!("\"{id}\""), head.method == Method::HEAD);
+    let tag = format!("\"{id}\"");
+    let is_head = head.method == Method::HEAD;
     let is_same = head.headers.get(IF_RANGE).is_none_or(|known| *known == tag);
-    let wanted =
-        head.headers.get(RANGE).and_then(|range| Wanted::parse(range.to_str().ok()?)).filter(|_| is_same && !is_head);
+    let wanted = if is_same && !is_head {
+        head.headers.get(RANGE).and_then(|range| Wanted::parse(range.to_str().ok()?))
+    } else {
+        None
+    };
     let range = move |size| wanted.map_or(0..size, |wanted| wanted.of(size));
     let download = match node.archive().fetch_range(id, move |size| if is_head { 0..0 } else { range(size) }).await {
         Ok(download) => download,
         Err(failed) => return Ok(answer::json(StatusCode::NOT_FOUND, answer::failure(failed), None)),
     };
-    let (size, Range { start, end }) = (download.size(), range(download.size()));
+    let size = download.size();
+    let Range { start, end } = range(download.size());
     let mut answer = answer::download(download, end - start);
     let (status, part) = match wanted {
         None => (StatusCode::OK, None),
@@ -63,7 +68,8 @@ impl Wanted {
         match header.strip_prefix("bytes=")?.trim().split_once('-')? {
             ("", count) => count.parse().ok().map(Self::Last),
             (first, last) => {
-                let (first, last) = (first.parse().ok()?, if last.is_empty() { u64::MAX } else { last.parse().ok()? });
+                let first = first.parse().ok()?;
+                let last = if last.is_empty() { u64::MAX } else { last.parse().ok()? };
                 (first <= last).then_some(Self::Between(first, last))
             }
         }

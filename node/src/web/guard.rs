@@ -111,7 +111,7 @@ impl Guard {
 
     /// Checks only that a request means this member.
     pub(super) fn check_host(&self, request: &Parts, local: IpAddr) -> Result<(), Refusal> {
-        let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
+        let host = if request.uri.authority().is_none() { only(&request.headers, HOST) } else { None };
         host.is_some_and(|host| self.is_ours(host, local)).then_some(()).ok_or(Refusal::new(
             StatusCode::MISDIRECTED_REQUEST,
             "this member has another name: open the page by its link, or give the member a --web-url",
@@ -156,7 +156,11 @@ pub(super) fn bearer(headers: &HeaderMap<HeaderValue>) -> Option<&str> {
 /// Returns the value of a header that stands once.
 fn only(headers: &HeaderMap<HeaderValue>, name: impl AsHeaderName) -> Option<&str> {
     let mut values = headers.get_all(name).iter();
-    values.next().filter(|_| values.next().is_none())?.to_str().ok()
+    let value = values.next()?;
+    if values.next().is_some() {
+        return None;
+    }
+    value.to_str().ok()
 }
 
 #[cfg(test)]

@@ -77,7 +77,8 @@ async fn post(
     }
     let read = runtime::timeout(BODY_TIMEOUT, read(body, pending)).await;
     let (body, share) = read.ok_or_else(|| busy("the body did not arrive in time"))??;
-    let (is_large, is_json) = (body.len() > LARGE_BODY_BYTES, guard::declares_json(&head.headers));
+    let is_large = body.len() > LARGE_BODY_BYTES;
+    let is_json = guard::declares_json(&head.headers);
     let mut hints = hints_of(head);
     if !hints.mentions.names.is_empty() {
         // An alert must not wait for this, since it only leads to a notice.
@@ -134,7 +135,8 @@ fn parameters(head: &Parts) -> impl Iterator<Item = (String, String)> {
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {
-    let (mut body, mut share) = (Vec::new(), pending.add(0));
+    let mut body = Vec::new();
+    let mut share = pending.add(0);
     loop {
         if body.len() as u64 + incoming.size_hint().lower() > MAX_BODY_BYTES as u64 {
             return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, "an alert has at most 8 MiB".into()));

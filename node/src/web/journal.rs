@@ -247,7 +247,8 @@ impl Journal {
             return Some((shared.text.clone(), shared.next));
         }
         let skipped = usize::try_from(from.checked_sub(self.first)?).ok()?;
-        let (mut part, mut next) = (String::new(), from);
+        let mut part = String::new();
+        let mut next = from;
         let mut is_public = true;
         for entry in self.entries.iter().skip(skipped) {
             if part.len() >= PART {

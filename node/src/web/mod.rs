@@ -120,7 +120,8 @@ impl Page {
     /// The system gives no thread.
     pub(crate) async fn serve(self, node: &Node) -> Result<(), Failure> {
         let guard = self.guard();
-        let (kept, lobby) = (address::kept_tokens(self.settings.data_dir.as_deref()), node.lobby());
+        let kept = address::kept_tokens(self.settings.data_dir.as_deref());
+        let lobby = node.lobby();
         let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
         let links = self.links(owner);
         let own = links.page.parse::<PublicUrl>().ok();
@@ -144,7 +145,8 @@ impl Page {
             address::keep(&links, guests, data_dir);
         }
         set_links(links);
-        let (node, listener) = (node.clone(), (self.listener, self.tls));
+        let node = node.clone();
+        let listener = (self.listener, self.tls);
         let serve = move || {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();

@@ -64,9 +64,12 @@ impl Opener<'_> {
         let mut presence = None;
         if let Caller::Guest(guest) = &self.pass.caller {
             // Any member but the home may have dropped its copy of the record during the break.
-            last_id.take_if(|_| {
-                device == Device::Sharing && seats.get(guest.person).is_none_or(|seat| seat.user().is_none())
-            });
+            if last_id.is_some()
+                && device == Device::Sharing
+                && seats.get(guest.person).is_none_or(|seat| seat.user().is_none())
+            {
+                last_id = None;
+            }
             presence = Some(self.seat(guest, device).await?);
         }
         let next = last_id.and_then(|id| journal.borrow().resume(id));

@@ -84,7 +84,8 @@ impl Draft {
         // Somebody who follows a page lands in the main room, wherever the alert is.
         let is_in_main = self.room.as_deref() == Some(RoomName::MAIN);
         let is_for_all_rooms = command == Command::Alerts || matches!(command, Command::Ack { .. }) && is_in_main;
-        Ok(command.in_room(self.room.filter(|_| !is_for_all_rooms)))
+        let room = if is_for_all_rooms { None } else { self.room };
+        Ok(command.in_room(room))
     }
 }
 

@@ -10,7 +10,8 @@ const TICKS_A_SECOND: f64 = 100.0;
 /// Returns the name, the explanation and the value of each number. A system without `/proc` has none.
 pub(super) fn numbers() -> impl Iterator<Item = (&'static str, &'static str, f64)> {
     let read = |file| fs::read_to_string(format!("/proc/{file}")).unwrap_or_default();
-    let (stat, uptime) = (read("self/stat"), read("uptime"));
+    let stat = read("self/stat");
+    let uptime = read("uptime");
     let open = fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as f64);
     let most = field(&read("self/limits"), "Max open files");
     let memory = field(&read("self/status"), "VmRSS:").map(|kib| kib * 1024.0);

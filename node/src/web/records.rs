@@ -116,7 +116,8 @@ fn message(entry: &Entry, audience: &Audience) -> Line {
         )
     };
     let unread = (!entry.is_own && !is_read).then_some(entry.id);
-    Line { text, unread, awaited: unread.filter(|_| entry.state == EntryState::Waiting) }
+    let awaited = if entry.state == EntryState::Waiting { unread } else { None };
+    Line { text, unread, awaited }
 }
 
 fn reading(marks: &Marks) -> String {

@@ -100,21 +100,18 @@ impl Seats {
             return Ok(seat.clone());
         }
         self.check_room()?;
-        let (user, joining, streams, uploading) = Default::default();
-        let (absent_since, budget) = (now.into(), Budget::new(now).into());
-        let acts = TokenBucket::new(ACTS_A_SECOND, ACTS_AT_ONCE, now).into();
         let seat = Rc::new(Seat {
             person,
             from,
-            user,
-            joining,
+            user: RefCell::new(None),
+            joining: Mutex::new(()),
             settled: Cell::new(None),
             record: RecordFeed::new(person),
-            streams,
-            absent_since,
-            budget,
-            acts,
-            uploading,
+            streams: RefCell::default(),
+            absent_since: Cell::new(now),
+            budget: RefCell::new(Budget::new(now)),
+            acts: RefCell::new(TokenBucket::new(ACTS_A_SECOND, ACTS_AT_ONCE, now)),
+            uploading: Mutex::new(()),
         });
         self.seats.borrow_mut().insert(person, seat.clone());
         Ok(seat)
@@ -140,7 +137,8 @@ impl Seats {
     /// Lets go of the guests who are revoked, or have moved to another member. Wakes all requests and streams, so that
     /// they check their passes.
     pub(super) fn review(&self) {
-        let (guests, mut journal) = (self.node.lobby().guests(), self.journal.borrow_mut());
+        let guests = self.node.lobby().guests();
+        let mut journal = self.journal.borrow_mut();
         self.seats.borrow_mut().retain(|person, seat| {
             let home = guests.get(*person).map(|guest| guest.home);
             if home != Some(self.node.id())
@@ -231,7 +229,8 @@ impl Seats {
     }
 
     async fn admit(&self, person: Person, name: &Name) -> Result<User, UserRefusal> {
-        let (lobby, deadline) = (self.node.lobby(), Instant::now() + HANDOVER_TIMEOUT);
+        let lobby = self.node.lobby();
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
         lobby.host(person, name.clone()).await?;
         loop {
             match lobby.seat(person, name.clone()).await {
@@ -248,7 +247,8 @@ impl Seats {
 
     /// Returns true if somebody other than `person` has a name, has reserved it, or is a member that may return to it.
     pub(super) async fn is_taken(&self, name: &Name, person: Option<Person>) -> bool {
-        let (key, present) = (name.key(), self.node.present().await.unwrap_or_default());
+        let key = name.key();
+        let present = self.node.present().await.unwrap_or_default();
         EVERYONE.contains(&key.as_str())
             || present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
             || match self.node.lobby().guests().reserved(name.as_str()) {

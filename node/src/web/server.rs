@@ -52,7 +52,8 @@ pub(super) struct Ends {
 impl Ends {
     /// Returns true if both ends are on this machine. It may also call itself by its outer address.
     fn is_here(&self) -> bool {
-        let (local, remote) = (self.local.ip().to_canonical(), self.remote.ip().to_canonical());
+        let local = self.local.ip().to_canonical();
+        let remote = self.remote.ip().to_canonical();
         remote.is_loopback() || remote == local
     }
 }
@@ -94,7 +95,8 @@ impl Server {
         if let Some(pass) = &pass {
             recognize(pass.caller.clone());
         }
-        let (path, is_read) = (self.guard.route(head.uri.path()), matches!(head.method, Method::GET | Method::HEAD));
+        let path = self.guard.route(head.uri.path());
+        let is_read = matches!(head.method, Method::GET | Method::HEAD);
         let checked = self.guard.check(&head, ends.local.ip());
         // Load balancers and Prometheus call this member by any name. Only who is invited, or on this machine, learns
         // names.
@@ -152,7 +154,9 @@ impl Server {
     fn move_key(&self, head: &Parts) -> Response<Content> {
         let mut keys = self.move_keys.borrow_mut();
         let mut key = keys.get(head.uri.query().unwrap_or_default(), &self.node.access().secrets(), clock::now());
-        if let Some(used) = key.take_if(|_| head.method == Method::DELETE) {
+        if head.method == Method::DELETE
+            && let Some(used) = key.take()
+        {
             keys.retire(used);
         }
         answer::json(StatusCode::OK, serde_json::json!(key).to_string(), None)
@@ -227,7 +231,8 @@ impl Server {
         let Ok((members, work, unready, usage, details)) = asked else { return answer::refusal(GONE) };
         let troubles = futures::try_join!(node.bottlenecks(), node.defects(), node.audit_report());
         let Ok((bottlenecks, defects, audit)) = troubles else { return answer::refusal(GONE) };
-        let (streams, names) = (self.streams.sum(), names());
+        let streams = self.streams.sum();
+        let names = names();
         let scrape = Scrape {
             node,
             status: &status,

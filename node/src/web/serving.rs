@@ -25,7 +25,7 @@ use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
 use super::tls::Tls;
-use super::{address, http};
+use super::{address, http, uploads};
 use crate::command::json::audience;
 use crate::display::links::links;
 
@@ -93,22 +93,20 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
         open: Tally::default(),
         unread: Tally::default(),
     };
-    let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
-    let (streams, openings, uploads, alerts, move_keys) = Default::default();
     Ok(Server {
         node,
         guard,
         owner,
         commands,
         journal,
-        news,
+        news: RefCell::new(news),
         latest,
-        metrics,
-        streams,
-        openings,
-        uploads,
-        alerts,
-        move_keys,
+        metrics: RefCell::new(metrics),
+        streams: Tally::default(),
+        openings: Tally::default(),
+        uploads: uploads::Slots::default(),
+        alerts: Tally::default(),
+        move_keys: RefCell::default(),
     })
 }
 
@@ -196,7 +194,8 @@ fn settle_seats(server: &Rc<Server>) {
 
 /// Keeps the list of pages and the file with the guest URL up to date.
 async fn follow_lobby(changed: Receiver<()>, server: Rc<Server>, data_dir: Option<PathBuf>) {
-    let (lobby, mut kept) = (server.node.lobby(), None);
+    let lobby = server.node.lobby();
+    let mut kept = None;
     while changed.recv().await.is_ok()
         && let Ok(link) = lobby.link().await
     {

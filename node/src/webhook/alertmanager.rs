@@ -39,7 +39,8 @@ struct Alert {
 
 /// Returns true if there are alerts, and the body says of each whether it is firing or resolved.
 pub(super) fn is_group(json: &Value) -> bool {
-    let (alerts, common) = (list(&json["alerts"]), json["status"].as_str().unwrap_or_default());
+    let alerts = list(&json["alerts"]);
+    let common = json["status"].as_str().unwrap_or_default();
     !alerts.is_empty()
         && alerts.iter().all(|alert| alert.is_object() && matches!(&*status(alert, common), "FIRING" | "RESOLVED"))
 }
@@ -48,7 +49,8 @@ pub(super) fn is_group(json: &Value) -> bool {
 /// Returns the lines that structure the group. `has_starts` says that those should include when each outage began.
 pub(super) fn add(group: &mut Value, has_starts: bool, draft: &mut Draft) -> Vec<String> {
     let mut structure = Vec::new();
-    let (title, common) = (take(group, "title"), take(group, "status"));
+    let title = take(group, "title");
+    let common = take(group, "status");
     let message = custom_lines(&take(group, "message"), list(&group["alerts"]));
     discard_repeats(group);
     discard(group, &GROUP_BOOKKEEPING);

@@ -52,7 +52,7 @@ impl Spaced {
         if self.ends_in_url() && word.contains('@') {
             return true;
         }
-        let word = word.strip_prefix('_').filter(|_| self.has_italics).unwrap_or(word);
+        let word = if self.has_italics { word.strip_prefix('_').unwrap_or(word) } else { word };
         word.starts_with('@') || word.trim_start_matches(['.', '/']).starts_with(is_in_name)
     }
 

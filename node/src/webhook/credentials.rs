@@ -30,9 +30,10 @@ pub(super) fn is_secret(name: &str) -> bool {
 
 /// Hides the credentials in the query of a monitored address. A link that is meant for readers may need its own.
 pub(super) fn hide_query_secrets(address: &str) -> String {
-    let Some((path, query)) = address.split_once('?').filter(|_| !address.contains(char::is_whitespace)) else {
+    let Some((path, query)) = address.split_once('?') else { return address.into() };
+    if address.contains(char::is_whitespace) {
         return address.into();
-    };
+    }
     let mut shown = format!("{path}?");
     for pair in query.split('&') {
         match pair.split_once('=') {
@@ -62,7 +63,10 @@ pub(super) fn without_logins(text: &str) -> String {
 fn host_start(url: &str) -> Option<usize> {
     let authority_end = |from: usize| url[from..].find(['/', '?', '#']).map_or(url.len(), |length| from + length);
     let authority = &url[..authority_end(0)];
-    let (user, password) = authority.split_once(':').filter(|_| !url.starts_with('['))?;
+    if url.starts_with('[') {
+        return None;
+    }
+    let (user, password) = authority.split_once(':')?;
     // What can be no port is a password, and goes on beyond a slash.
     let port = password.split(is_separator).next().unwrap_or_default();
     let is_drive = user.len() == 1 && port.is_empty();

@@ -97,7 +97,8 @@ fn content_of(form: Vec<(String, String)>) -> Result<String, Unreadable> {
     if let [(_, only)] = form.as_slice() {
         return Ok(only.clone());
     }
-    let (mut object, mut texts) = (Map::new(), BTreeMap::<String, Vec<String>>::new());
+    let mut object = Map::new();
+    let mut texts = BTreeMap::<String, Vec<String>>::new();
     for (name, value) in form {
         match object.is_empty().then(|| parse(&value)).flatten() {
             Some(Ok(Value::Object(payload))) => object = payload,
@@ -124,7 +125,8 @@ pub(super) fn parse(content: &str) -> Option<serde_json::Result<Value>> {
 }
 
 fn mend(mut json: &str) -> String {
-    let (mut mended, mut in_string) = (String::with_capacity(json.len()), false);
+    let mut mended = String::with_capacity(json.len());
+    let mut in_string = false;
     let unit = |text: &str, at: usize| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
     while let Some(c) = json.chars().next() {
         let (length, replacement) = match (c, unit(json, 0), unit(json, 6)) {

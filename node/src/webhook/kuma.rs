@@ -37,7 +37,9 @@ pub(super) fn add(json: &mut Value, draft: &mut Draft) -> (String, Option<AlertS
 
 /// A monitor that was cloned or edited keeps the fields of its former type, so only the type says which one counts.
 fn monitored_address(monitor: &mut Value) -> String {
-    let (url, host, port) = (take_link(monitor, "url", ""), take(monitor, "hostname"), take(monitor, "port"));
+    let url = take_link(monitor, "url", "");
+    let host = take(monitor, "hostname");
+    let port = take(monitor, "port");
     match take(monitor, "type").as_str() {
         "" if url.is_empty() => host,
         "" | "http" | "keyword" | "json-query" | "real-browser" => url,

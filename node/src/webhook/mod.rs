@@ -84,7 +84,10 @@ pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Ren
     mentions::call_for_all(&(shared_calls + &mentions), &series, &mut draft);
 
     // Posts that differ in any of these are no copies of each other.
-    let status = status_in_url.filter(|_| lacks_state).map(|(_, value)| value).unwrap_or_default();
+    let status = match status_in_url {
+        Some((_, value)) if lacks_state => value,
+        _ => String::new(),
+    };
     for hint in [&hints.title, &hints.state, &hints.key, &status, &mentions] {
         content = labelled(hint, &content);
     }

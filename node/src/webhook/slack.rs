@@ -92,7 +92,8 @@ fn add_attachment(attachment: &mut Value, draft: &mut Draft) {
     draft.line(&take_mrkdwn(attachment, "text"));
     add_fields(attachment, draft);
     add_blocks(attachment, "blocks", draft);
-    let (fallback, link) = (take_mrkdwn(attachment, "fallback"), take_link(attachment, "title_link", ""));
+    let fallback = take_mrkdwn(attachment, "fallback");
+    let link = take_link(attachment, "title_link", "");
     // Alertmanager's default ends in the title's link.
     let fallback = fallback.strip_suffix(format!(" | {link}").as_str()).unwrap_or(&fallback);
     // Its values tell the alerts of one group apart, so they must stand together.
@@ -131,7 +132,8 @@ fn colour_name(colour: &str) -> &str {
 /// Returns the nearest of the colours that senders use for a status.
 fn hue(rgb: u64) -> &'static str {
     let [.., red, green, blue] = rgb.to_be_bytes();
-    let (least, most) = (red.min(green).min(blue), red.max(green).max(blue));
+    let least = red.min(green).min(blue);
+    let most = red.max(green).max(blue);
     let spread = most - least;
     if spread < 32 {
         "grey"
@@ -208,7 +210,8 @@ fn translate_tag(tag: &str) -> Option<String> {
         return Some(unescape(&call));
     }
     let (target, label) = tag.split_once('|').unwrap_or((tag, ""));
-    let (target, label) = (unescape(target), unescape(label));
+    let target = unescape(target);
+    let label = unescape(label);
     Some(match &*target {
         _ if target.starts_with("!date^") && !label.is_empty() => label,
         _ if target.contains(char::is_whitespace) && web_url(&target).is_none() => return None,

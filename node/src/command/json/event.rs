@@ -41,7 +41,8 @@ impl EventLines {
 
     /// Returns the lines for an update.
     pub(crate) fn of_update(&mut self, update: &Update) -> impl Iterator<Item = String> + use<> {
-        let (mut rest, none) = (None, Annotation::default());
+        let mut rest = None;
+        let none = Annotation::default();
         let taken_down = self.taken_down.take();
         let first = match update {
             Update::Event(Event::Message(message)) if self.is_plain(message) => Some(line("message", message)),
@@ -51,7 +52,8 @@ impl EventLines {
                 if let Some(audience) = &mut self.audience {
                     audience.handle_event(left);
                 }
-                let (reason, detail) = (json!(reason.as_str()), text(detail));
+                let reason = json!(reason.as_str());
+                let detail = text(detail);
                 let fields = [
                     ("id", text(id)),
                     ("name", text(name)),
@@ -151,7 +153,9 @@ impl EventLines {
 fn event(event: &Event, epoch: u64) -> Option<String> {
     Some(match event {
         Event::Joined { id, name, address, via, known } => {
-            let (address, via, known) = (text(address), json!(via), json!(known));
+            let address = text(address);
+            let via = json!(via);
+            let known = json!(known);
             let fields = [("id", text(id)), ("name", text(name)), ("address", address), ("via", via), ("known", known)];
             line("joined", Object(fields))
         }
@@ -164,7 +168,8 @@ fn event(event: &Event, epoch: u64) -> Option<String> {
         }
         Event::Leader(Some(leader)) => line("leader", leader),
         Event::Leader(None) => {
-            let (epoch, me) = (json!(epoch), json!(false));
+            let epoch = json!(epoch);
+            let me = json!(false);
             let fields =
                 [("id", Null), ("name", Null), ("epoch", epoch), ("me", me), ("reason", Null), ("since", Null)];
             line("leader", Object(fields))
@@ -175,7 +180,10 @@ fn event(event: &Event, epoch: u64) -> Option<String> {
         Event::Unconfirmed { id, was } => line("unconfirmed", Object([("id", text(id)), ("was", json!(was))])),
         Event::Quorum { held, missing } => line("quorum", Object([("held", json!(held)), ("missing", json!(missing))])),
         Event::Entry(Entry { index, id, from, kind, bytes }) => {
-            let (id, index, from, bytes) = (text(id), json!(index), text(from), json!(hex(bytes)));
+            let id = text(id);
+            let index = json!(index);
+            let from = text(from);
+            let bytes = json!(hex(bytes));
             let fields = [("id", id), ("index", index), ("from_id", from), ("kind", json!(kind)), ("bytes", bytes)];
             line("entry", Object(fields))
         }

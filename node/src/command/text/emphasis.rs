@@ -86,7 +86,10 @@ fn marks(text: &str) -> Vec<Mark> {
         let Some(kind) = MARKS.iter().position(|mark| mark.as_bytes() == token) else { continue };
         let before = text[..start].chars().next_back().unwrap_or(' ');
         let after = text[end..].chars().next().unwrap_or(' ');
-        if let Some(opening) = open[kind].filter(|_| !before.is_whitespace() && !after.is_alphanumeric()) {
+        if let Some(opening) = open[kind]
+            && !before.is_whitespace()
+            && !after.is_alphanumeric()
+        {
             open = open.map(|other| other.filter(|other| *other < opening));
             marks[opening].role = Role::Opens;
             marks.push(Mark { bytes: start..end, role: Role::Closes });

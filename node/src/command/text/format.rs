@@ -231,7 +231,9 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
     let mut rows: Vec<_> = versions.collect();
     rows.extend(details.level.map(|level| ["level".into(), level.to_string()]));
     if let Some(locks) = &details.locks {
-        if let Some(LockUsage { keys, bytes, sessions, held, waiting, .. }) = locks.usage.filter(|_| locks.begun) {
+        if let Some(LockUsage { keys, bytes, sessions, held, waiting, .. }) = locks.usage
+            && locks.begun
+        {
             rows.push(["locks".into(), format!("{held} held, {waiting} waiting")]);
             rows.push(["sessions".into(), sessions.to_string()]);
             rows.push(["keys".into(), format!("{keys} ({})", chat::file::size(bytes as u64))]);
@@ -357,7 +359,9 @@ pub(crate) fn between(from: Timestamp, to: Timestamp) -> Duration {
 /// Formats a duration in its two greatest units.
 pub(crate) fn span(length: Duration) -> String {
     let seconds = length.as_secs();
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3_600 % 24;
+    let minutes = seconds / 60 % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds} s"),
         (0, 0, _) => format!("{minutes} min {} s", seconds % 60),

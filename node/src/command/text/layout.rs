@@ -68,7 +68,8 @@ impl Layout {
 pub(super) fn printable(line: &str) -> String {
     let sets_direction =
         |c| matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202c}' | '\u{2066}'..='\u{2069}');
-    let (mut shown, mut cell) = (String::new(), 0);
+    let mut shown = String::new();
+    let mut cell = 0;
     for c in line.chars() {
         if c == '\t' {
             shown.push_str(&" ".repeat(TAB_STOP - wrap::width(&shown[cell..]) % TAB_STOP));

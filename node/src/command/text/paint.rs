@@ -88,7 +88,9 @@ fn numbered(said: &Said, columns: usize) -> String {
         .filter(|label| 2 * label.len() < columns)
         .unwrap_or_default();
     let mut rows = Layout { columns, margin: label.len(), indent: INDENT }.rows(&said.head(), &said.body.plain());
-    if let Some(first) = rows.first_mut().filter(|_| !label.is_empty()) {
+    if let Some(first) = rows.first_mut()
+        && !label.is_empty()
+    {
         let room = columns.saturating_sub(wrap::width(first));
         *first += &format!("{label:>room$}");
     }

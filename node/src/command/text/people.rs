@@ -83,7 +83,8 @@ impl PeopleReply {
                 if *is_renewal { RENEWED } else { "" },
             )),
             Self::Confirmed { outcome, secret, is_rotating } => {
-                Shown::Answer(confirmed(outcome, secret.as_deref().filter(|_| *is_rotating)))
+                let secret = if *is_rotating { secret.as_deref() } else { None };
+                Shown::Answer(confirmed(outcome, secret))
             }
             Self::Removed { name, closed, unreached, notice } => Shown::Answer(format!(
                 "{} is signed out on every device{}{}\n{}{}",
@@ -126,7 +127,9 @@ fn confirmed(outcome: &ConfirmedAccounts, secret: Option<&str>) -> String {
         Some(secret) => format!("the links of {} last as long as the secret {secret}{unreached}", list(confirmed)),
         None => format!("the links of {} work{unreached}", list(confirmed)),
     }];
-    if let Some(secret) = secret.filter(|_| !changed) {
+    if let Some(secret) = secret
+        && !changed
+    {
         lines.push(format!("nothing has changed: if {secret} is the old secret, repeat this after `secret promote`"));
     }
     if secret.is_some() && !spread.older.is_empty() {

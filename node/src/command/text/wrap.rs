@@ -24,7 +24,9 @@ pub(crate) fn at_gap(row: &str) -> Option<usize> {
 /// Splits a line into rows. The first has room for `first` columns, the others for `rest`. `at` finds the end of a row
 /// that is too long. A word breaks only if it fits no row.
 pub(crate) fn rows(line: &str, first: usize, rest: usize, at: fn(&str) -> Option<usize>) -> Vec<&str> {
-    let (mut rows, mut left, mut room) = (Vec::new(), line, first);
+    let mut rows = Vec::new();
+    let mut left = line;
+    let mut room = first;
     loop {
         let full = fitting(left, room);
         if full == left.len() {

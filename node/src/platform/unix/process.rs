@@ -88,7 +88,7 @@ pub(super) fn heed_children() -> io::Result<()> {
 /// Catches SIGINT, SIGTERM and SIGQUIT from now on, and SIGHUP if it is heeded and not ignored. Yields their numbers.
 pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item = i32> + Send> {
     heed_children()?;
-    let hangup = Some(Signal::Hup).filter(|_| heeds_hangup && !ignores_hangup());
+    let hangup = if heeds_hangup && !ignores_hangup() { Some(Signal::Hup) } else { None };
     let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
     let each = caught.filter_map(|signal| async move { signal.ok() });
     Ok(select(each, blocked_interrupts()?.map(|()| Signal::Int)).map(|signal| signal as i32))

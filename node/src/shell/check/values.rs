@@ -24,9 +24,12 @@ pub(crate) type CheckTls = fn(&TlsFiles) -> Result<Option<String>, String>;
 pub(super) fn check(file: &Path, reader: Reader, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
     for Assignment { line, name, value } in assignments {
-        let Some(option) = name.strip_prefix("FOLKMOOT_").filter(|_| !value.is_empty()) else { continue };
+        if value.is_empty() {
+            continue;
+        }
+        let Some(option) = name.strip_prefix("FOLKMOOT_") else { continue };
         let invalid = variables::check_value(name, value).and_then(|()| check_file(option, value)).err();
-        let warning = || doubt(option, value).filter(|_| reader == Reader::Systemd);
+        let warning = || if reader == Reader::Systemd { doubt(option, value) } else { None };
         let found = invalid.map(|text| (true, text)).or_else(|| warning().map(|text| (false, text)));
         mistakes.extend(found.map(|(is_error, text)| Mistake { line: Some(*line), is_error, text }));
     }
@@ -162,7 +165,9 @@ fn check_fit(
     // The page and the Consul API share one certificate.
     let tls = page.as_ref().and_then(|page| page.tls.as_ref()).or_else(|| consul.as_ref()?.tls.as_ref());
     let warning = tls.map_or(Ok(None), check_tls)?;
-    let (config, extras, mut seen) = (&builder.config, &builder.extras, BTreeSet::new());
+    let config = &builder.config;
+    let extras = &builder.extras;
+    let mut seen = BTreeSet::new();
     let ports = [Some(config.port), config.gateway, page.as_ref().map(|page| page.address.port())];
     if let Some(shared) = ports.into_iter().flatten().find(|port| *port != 0 && !seen.insert(*port)) {
         return Err(format!(

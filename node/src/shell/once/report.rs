@@ -81,7 +81,10 @@ fn deliver(member: &mut Member, finish: &Value) -> Option<bool> {
     match member.ask_patiently(finish).and_then(|answer| answer.reply::<Concluded>()) {
         Ok(end) if end.is_confirmed() => Some(true),
         // A member that is leaving answers, but may not live to log the end.
-        Ok(Concluded { confirmed }) => confirmed.filter(|_| !has_left(member)),
+        Ok(Concluded { confirmed }) => {
+            let confirmed = confirmed?;
+            if has_left(member) { None } else { Some(confirmed) }
+        }
         // This may be the late answer to `resume`, and then the connection has no run.
         Err(error) if error.is_absence() || finish["key"].is_null() => None,
         Err(_) => Some(false),

@@ -85,7 +85,10 @@ impl Drop for Destination {
 
 /// Returns the name of the group, if this is the data directory of the packaged service.
 pub(super) fn service_of(directory: &Path) -> Option<&str> {
-    directory.file_name().filter(|_| directory.parent() == Some(Path::new(SERVICE_DATA)))?.to_str()
+    if directory.parent() != Some(Path::new(SERVICE_DATA)) {
+        return None;
+    }
+    directory.file_name()?.to_str()
 }
 
 /// Does on a new host what systemd would do at the unit's first start. That start also hands the data to the unit's user.

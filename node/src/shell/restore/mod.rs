@@ -22,7 +22,7 @@ const LACKS_FILES: u8 = 3;
 
 /// Restores or checks a backup, and returns the exit code.
 pub(crate) fn run(options: RestoreOptions) -> Result<u8, Failure> {
-    let directory = options.data_dir.as_deref().filter(|_| !options.check);
+    let directory = if options.check { None } else { options.data_dir.as_deref() };
     let folder = options.files.as_deref().map(|files| open_folder(files, directory)).transpose()?;
     let source = Source(&options.file);
     let mut bytes = source.open()?;
@@ -38,7 +38,10 @@ pub(crate) fn run(options: RestoreOptions) -> Result<u8, Failure> {
         destination.finish()?;
     }
     // The container image has the same paths as the package, but no systemd.
-    let service = directory.and_then(service_of).filter(|_| Path::new("/run/systemd/system").exists());
+    let service = match directory.and_then(service_of) {
+        Some(service) if Path::new("/run/systemd/system").exists() => Some(service),
+        _ => None,
+    };
     let report = Report { name: source.name(), contents, directory, service, files, now: clock::now() };
     stdout::print(&if options.json { report.json() } else { report.text() })?;
     report.warnings().iter().for_each(|warning| stderr::write(warning));

@@ -97,7 +97,7 @@ fn item(item: &Item) -> Value {
 
 fn keys(mut items: Vec<Arc<Item>>, prefix: usize, separator: String) -> impl Iterator<Item = Value> {
     let end = move |key: &str| {
-        let found = key[prefix..].find(&separator).filter(|_| !separator.is_empty());
+        let found = if separator.is_empty() { None } else { key[prefix..].find(&separator) };
         found.map_or(key.len(), |at| prefix + at + separator.len())
     };
     items.dedup_by(|one, other| one.key[..end(&one.key)] == other.key[..end(&other.key)]);

@@ -54,7 +54,8 @@ impl Consul {
         if address.port() == 0 {
             diagnostics::tell(&format!("the Consul API listens on {}", listener.local()));
         }
-        let (node, guard) = (Arc::default(), Guard::new(advertised.into_iter().collect(), None, tls.clone()));
+        let node = Arc::default();
+        let guard = Guard::new(advertised.into_iter().collect(), None, tls.clone());
         let consul = Self { node: Arc::clone(&node), address: listener.local() };
         let serve = move || {
             let mut pool = LocalPool::new();
@@ -85,7 +86,10 @@ async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, s
             let Some(evicted) = idle.borrow_mut().evict() else { continue };
             evicted.abort();
         }
-        let (share, idle, tls, server) = (open.add(1), idle.clone(), tls.clone(), server.clone());
+        let share = open.add(1);
+        let idle = idle.clone();
+        let tls = tls.clone();
+        let server = server.clone();
         let _ = spawner.spawn_local(async move {
             let rest = || idle.borrow_mut().arrive(number, remote.ip().into(), stream.clone());
             let answer = async |request| {

@@ -58,7 +58,8 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 impl Certificate {
     /// An error is a sentence for people, and never quotes the files.
     pub(super) fn parse(pem: &Pem, files: &TlsFiles) -> Result<Self, String> {
-        let (chain_path, key_path) = (files.certificate.display(), files.key.display());
+        let chain_path = files.certificate.display();
+        let key_path = files.key.display();
         let no_chain = || format!("--web-cert {chain_path} has no X.509 version 3 certificate in PEM form");
         let damaged =
             || format!("--web-cert {chain_path} has a part that is damaged or is not a certificate in PEM form");
@@ -87,7 +88,8 @@ impl Certificate {
 
     /// Returns true if it is valid for a host name or an address.
     pub(super) fn covers(&self, host: &str) -> bool {
-        let (leaf, name) = (EndEntityCert::try_from(&self.leaf), ServerName::try_from(host.trim_matches(['[', ']'])));
+        let leaf = EndEntityCert::try_from(&self.leaf);
+        let name = ServerName::try_from(host.trim_matches(['[', ']']));
         leaf.ok().zip(name.ok()).is_some_and(|(leaf, name)| leaf.verify_is_valid_for_subject_name(&name).is_ok())
     }
 
@@ -95,7 +97,11 @@ impl Certificate {
     pub(super) fn only_name(&self) -> Option<String> {
         let leaf = EndEntityCert::try_from(&self.leaf).ok()?;
         let mut names = leaf.valid_dns_names().filter(|name| *name != "localhost" && !name.starts_with('*'));
-        names.next().filter(|_| names.next().is_none()).map(str::to_lowercase)
+        let name = names.next()?;
+        if names.next().is_some() {
+            return None;
+        }
+        Some(name.to_lowercase())
     }
 }
 

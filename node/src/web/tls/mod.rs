@@ -76,14 +76,18 @@ impl Tls {
         } else {
             self.current().only_name()
         };
-        other.filter(|_| !self.covers(&host)).unwrap_or(host)
+        match other {
+            Some(other) if !self.covers(&host) => other,
+            _ => host,
+        }
     }
 
     async fn follow(self, files: Arc<TlsFiles>, mut loaded: Arc<Pem>) {
         let mut last_error = None;
         loop {
             runtime::sleep(READ_INTERVAL).await;
-            let (files, known) = (files.clone(), loaded.clone());
+            let files = files.clone();
+            let known = loaded.clone();
             let load = move || {
                 let changed = Some(Pem::read(&files)?).filter(|pem| *pem != *known);
                 changed.map(|pem| Ok((Certificate::parse(&pem, &files)?, pem))).transpose()
@@ -92,7 +96,8 @@ impl Tls {
             let error = outcome.as_ref().err().cloned();
             if let Ok(Some((certificate, pem))) = outcome {
                 info!(target: LOG_TARGET, expires = %certificate.validity.1, "the page has a new certificate");
-                (*self.0.lock().unwrap_or_else(PoisonError::into_inner), loaded) = (certificate.into(), pem.into());
+                *self.0.lock().unwrap_or_else(PoisonError::into_inner) = certificate.into();
+                loaded = pem.into();
             }
             // One failure may only mean that the second file is about to be written.
             self.report(std::mem::replace(&mut last_error, error.clone()).and(error));

@@ -30,7 +30,8 @@ pub(crate) fn run_check(
     shell.args(["-c", WRAPPER, "check", command]).envs(variables.iter().cloned()).process_group(0);
     shell.env_remove("NOTIFY_SOCKET").stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = shell.spawn()?;
-    let (head, mut output) = (Pid::from_child(&child), Vec::new());
+    let head = Pid::from_child(&child);
+    let mut output = Vec::new();
     let status = wait(&mut child, &mut output, deadline);
     let strays = kill(head, matches!(status, Ok(Some(_))));
     // A member with a job, or as the first process of a container, becomes the parent of the orphans.
@@ -51,7 +52,8 @@ fn reap_daemons() {
 
 /// Waits for the shell rather than for the end of its output, which a process in the background may hold open.
 fn wait(child: &mut Child, output: &mut Vec<u8>, deadline: Instant) -> io::Result<Option<ExitStatus>> {
-    let (mut stderr, began) = (child.stderr.take().expect("it is piped"), Instant::now());
+    let mut stderr = child.stderr.take().expect("it is piped");
+    let began = Instant::now();
     rustix::io::ioctl_fionbio(&stderr, true)?;
     loop {
         let status = child.try_wait()?;

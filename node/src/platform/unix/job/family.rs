@@ -171,7 +171,8 @@ pub(super) fn unsupervised(spared: &[Pid]) -> Vec<Process> {
 
 /// Yields each descendant of a process as soon as it and its ancestors have appeared in `all`.
 fn descendants_among(of: Pid, all: impl Iterator<Item = Process>) -> impl Iterator<Item = Process> {
-    let (mut family, mut others) = (HashSet::from([of]), Vec::new());
+    let mut family = HashSet::from([of]);
+    let mut others = Vec::new();
     all.flat_map(move |process| {
         let mut found = Vec::new();
         if family.contains(&process.parent) { &mut found } else { &mut others }.push(process);
@@ -243,7 +244,8 @@ fn read(id: Pid) -> Option<Process> {
 fn parse(stat: &[u8]) -> Option<Process> {
     let stat = String::from_utf8_lossy(stat);
     let pid = |text: &str| Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?);
-    let (id, mut fields) = (pid(stat.split(' ').next()?)?, fields(&stat)?);
+    let id = pid(stat.split(' ').next()?)?;
+    let mut fields = fields(&stat)?;
     let name = stat.split_once('(')?.1.rsplit_once(") ")?.0;
     Some(Process {
         id,

@@ -70,7 +70,7 @@ fn interpreters(line: &[u8]) -> Vec<PathBuf> {
     let Some(first) = words.next().map(|word| Path::new(".").join(path(word))) else { return Vec::new() };
     let is_plain = |word: &&[u8]| word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"._+/-".contains(byte));
     let looked_up = words.find(|word| *word != b"-S").filter(|word| is_plain(word) && !word.starts_with(b"-"));
-    let looked_up = looked_up.filter(|_| first.ends_with("env")).map(path);
+    let looked_up = if first.ends_with("env") { looked_up.map(path) } else { None };
     [first].into_iter().chain(looked_up).collect()
 }
 

@@ -109,7 +109,8 @@ impl Terminal {
     pub(crate) fn reclaim(&mut self, was_killed: bool) {
         self.is_interrupted |= self.canary.take().is_some_and(|canary| canary.was_interrupted());
         if self.command.take().is_some_and(|command| pass(&self.device, command, getpgrp()))
-            && let Some(settings) = self.settings.take().filter(|_| was_killed)
+            && let Some(settings) = self.settings.take()
+            && was_killed
         {
             let _ = tcsetattr(&self.device, OptionalActions::Now, &settings);
         }
