@@ -96,6 +96,7 @@ pub use self::layers::Recovered;
 pub use self::now::Now;
 pub use self::outgoing::Outgoing;
 pub use self::output::{Direct, Output, Task};
+use self::peers::Path;
 pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
@@ -155,12 +156,13 @@ impl Group {
 
     /// Notes that a peer is reachable. `direct` is true if the two have a link of their own.
     pub fn handle_reachable(&mut self, peer: PeerInfo, direct: bool, now: Now) {
+        let path = if direct { Path::Direct } else { Path::Relayed };
         self.step(now, |engine| {
             // With fixed voters, the other parts must not see a peer before it has shown that it is of the same group.
             if engine.gate.accepts(peer.id) {
-                engine.add_peer(peer, direct);
+                engine.add_peer(peer, path);
             } else {
-                engine.gate.block(peer, direct, &mut engine.cx);
+                engine.gate.block(peer, path, &mut engine.cx);
             }
         });
     }
@@ -168,14 +170,15 @@ impl Group {
     /// Notes that a reachable peer is reached another way. `direct` is true if the two have gained a link of their own,
     /// and false if messages take a route through other peers. Messages on a link that ended may be lost.
     pub fn handle_path(&mut self, peer: PeerId, direct: bool, now: Now) {
+        let path = if direct { Path::Direct } else { Path::Relayed };
         let Engine { gate, layers, members, requests, direct: private, membership, cx, .. } = self.at(now);
         if gate.is_blocked(peer) {
-            gate.handle_path(peer, direct);
+            gate.handle_path(peer, path);
             return;
         }
         layers.greet(peer, members, cx);
-        members.handle_path(peer, direct, cx);
-        if !direct {
+        members.handle_path(peer, path, cx);
+        if path == Path::Relayed {
             // Whatever was on the link that ended may be lost, so the parts that wait for this peer send theirs again.
             requests.handle_lost(peer);
             private.handle_path(peer, members, cx);

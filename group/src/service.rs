@@ -45,6 +45,7 @@ pub use self::level::{Level, UpgradeError};
 #[doc(hidden)]
 pub use self::lineage::Lineage;
 pub use self::machine::Machine;
+pub(crate) use self::obstacle::Diagnosis;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
 #[doc(hidden)]

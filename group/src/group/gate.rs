@@ -27,13 +27,14 @@ use tracing::warn;
 
 use super::context::Context;
 use super::outbox::Outbox;
+use super::peers::Path;
 use super::resize::Resize;
 use super::settings::Settings;
 use super::upgrade::Upgrade;
 use super::witness::Witness;
 use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
-use crate::service::bootstrap::{Bootstrap, Stance};
+use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
 use crate::service::foreigners::Foreigners;
 use crate::service::{Charter, Duty, Foreigner, Level, Service};
 
@@ -94,18 +95,18 @@ pub(super) struct Gate {
     duties: VecDeque<Duty>,
 }
 
+/// A reachable peer that the other parts do not see.
 #[derive(Clone, Debug)]
-struct BlockedPeer {
-    info: PeerInfo,
-    /// True if there is a link to the peer itself, and false if other peers relay its messages.
-    is_direct: bool,
+pub(super) struct BlockedPeer {
+    pub(super) info: PeerInfo,
+    pub(super) path: Path,
     /// How often it has been asked for its stance over its present link.
     questions: u32,
 }
 
-/// Whether the receiver of this member's stance is to send its own in return.
+/// Whether the receiver of a stance is to send its own in return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Reply {
+pub(super) enum Reply {
     Wanted,
     Unwanted,
 }
@@ -170,17 +171,17 @@ impl Gate {
     }
 
     /// Blocks a reachable peer, and begins to ask it for its stance.
-    pub(super) fn block(&mut self, info: PeerInfo, is_direct: bool, cx: &mut Context) {
+    pub(super) fn block(&mut self, info: PeerInfo, path: Path, cx: &mut Context) {
         self.foreigners.handle_reachable(&info);
         self.send_stance(vec![info.id], Reply::Wanted, &mut cx.outbox);
         self.ask_at.get_or_insert(cx.now.instant + ASK_INTERVAL);
-        self.blocked.insert(info.id, BlockedPeer { info, is_direct, questions: 0 });
+        self.blocked.insert(info.id, BlockedPeer { info, path, questions: 0 });
     }
 
     /// Notes that a blocked peer is reached another way.
-    pub(super) fn handle_path(&mut self, peer: PeerId, is_direct: bool) {
+    pub(super) fn handle_path(&mut self, peer: PeerId, path: Path) {
         if let Some(blocked) = self.blocked.get_mut(&peer) {
-            blocked.is_direct = is_direct;
+            blocked.path = path;
             // The earlier questions may have been lost on the old path, so they say nothing about the peer's version.
             blocked.questions = 0;
         }
@@ -193,9 +194,9 @@ impl Gate {
         self.blocked.remove(&peer).is_some()
     }
 
-    /// Handles the stance of a reachable peer. `asks` is true if the peer wants this member's in return.
-    pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, asks: bool, cx: &mut Context) {
-        if asks {
+    /// Handles the stance of a reachable peer, and sends this member's in return if the peer wants that.
+    pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, reply: Reply, cx: &mut Context) {
+        if reply == Reply::Wanted {
             self.send_stance(vec![from.id], Reply::Unwanted, &mut cx.outbox);
         }
         if self.bootstrap.is_foreign(&stance) {
@@ -211,9 +212,9 @@ impl Gate {
     pub(super) fn handle_other(&mut self, from: PeerId, cx: &mut Context) {
         let Some(blocked) = self.blocked.get(&from) else { return };
         // A relay may lose the answers, so silence counts only on a direct link.
-        let ignores_questions = blocked.is_direct && blocked.questions >= MAX_UNANSWERED;
+        let ignores_questions = blocked.path == Path::Direct && blocked.questions >= MAX_UNANSWERED;
         if ignores_questions && self.bootstrap.report_of(from).is_none() {
-            self.handle_bootstrap_state(&blocked.info.clone(), Stance::Unfixed, false, cx);
+            self.handle_bootstrap_state(&blocked.info.clone(), Stance::Unfixed, Reply::Unwanted, cx);
         }
     }
 
@@ -224,8 +225,8 @@ impl Gate {
         self.send_stance(self.blocked.keys().copied().collect(), Reply::Wanted, outbox);
     }
 
-    /// Does the work that is due. Returns the next peer that may pass, with true if there is a direct link to it.
-    pub(super) fn poll_unblocked(&mut self, cx: &mut Context) -> Option<(PeerInfo, bool)> {
+    /// Does the work that is due. Returns the next peer that may pass, which then is not blocked any more.
+    pub(super) fn poll_unblocked(&mut self, cx: &mut Context) -> Option<BlockedPeer> {
         let now = cx.now.instant;
         self.advance_bootstrap(now);
         let is_round_due = self.ask_at.is_some_and(|at| at <= now);
@@ -248,7 +249,7 @@ impl Gate {
             self.send_stance(self.blocked.keys().copied().collect(), Reply::Wanted, &mut cx.outbox);
         }
         let accepted = self.blocked.keys().copied().find(|peer| self.accepts(*peer))?;
-        self.blocked.remove(&accepted).map(|peer| (peer.info, peer.is_direct))
+        self.blocked.remove(&accepted)
     }
 
     /// Returns true once after this member has become bound to a higher level. The driver is then told to refuse older
@@ -311,15 +312,16 @@ impl Gate {
         let Some(charter) = self.bootstrap.poll_store() else { return };
         let groups = self.bootstrap.groups_on_offer();
         if groups.len() > 1
-            && let Some((_, peers)) = groups.iter().find(|(offered, _)| **offered == charter)
+            && let Some(chosen) = groups.iter().find(|group| *group.charter == charter)
         {
-            warn!("several groups answer, and this new member joins {}", self.describe_offer(&charter, peers));
+            warn!("several groups answer, and this new member joins {}", self.describe_offer(chosen));
         }
         self.duties.push_back(Duty::Store(charter));
     }
 
     /// Names a group for the operator, by those of its members that offer its charter.
-    fn describe_offer(&self, charter: &Charter, peers: &[PeerId]) -> String {
+    fn describe_offer(&self, group: &GroupOnOffer) -> String {
+        let GroupOnOffer { charter, peers } = group;
         let known = peers.iter().filter_map(|peer| self.blocked_peer(*peer));
         let mut members: Vec<_> = known.map(|peer| Foreigner::from(peer).to_string()).collect();
         members.sort();
@@ -330,7 +332,7 @@ impl Gate {
     fn refuse_foreigner(&mut self, peer: &PeerInfo, stance: &Stance, cx: &mut Context) {
         let is_newly_refused = self.refuse(peer.id, REFUSAL, cx.now.instant);
         // A peer that restarts during its refusal gets a link again, which must be closed too.
-        self.has_links_to_close |= self.blocked.get(&peer.id).is_some_and(|blocked| blocked.is_direct);
+        self.has_links_to_close |= self.blocked.get(&peer.id).is_some_and(|blocked| blocked.path == Path::Direct);
         let who = Foreigner::from(peer);
         let Some((own, theirs)) = self.bootstrap.stance().sealed().zip(stance.sealed()) else {
             if is_newly_refused {
@@ -356,7 +358,7 @@ impl Gate {
         let Some(blocked) = self.blocked.get(&peer.id).filter(|it| it.questions >= MAX_UNANSWERED) else { return };
         // Since 0.1.2, a member reports its levels just before its stance. A relay can lose or delay that report, so
         // only on a direct link does its absence prove an old version.
-        let is_version_known = blocked.is_direct || self.upgrade.has_report_of(peer.id);
+        let is_version_known = blocked.path == Path::Direct || self.upgrade.has_report_of(peer.id);
         let is_newly_refused = self.refuse(peer.id, OLDER_REFUSAL, now);
         if is_newly_refused && is_version_known {
             let why = if self.upgrade.own().bound < Level::THREE {

@@ -25,6 +25,15 @@ pub(super) fn run_of(peer: &PeerInfo) -> Author {
     Author::new(peer.id.uuid(), peer.incarnation.0)
 }
 
+/// The way that messages take to a reachable peer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Path {
+    /// There is a link to the peer itself.
+    Direct,
+    /// Other peers relay the messages.
+    Relayed,
+}
+
 /// A reachable peer.
 #[derive(Clone, Debug)]
 struct Reached {

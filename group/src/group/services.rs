@@ -83,7 +83,7 @@ impl Group {
             return None;
         }
         match gate.obstacle() {
-            Some((obstacle, _)) => Some(obstacle),
+            Some(diagnosis) => Some(diagnosis.obstacle),
             None if membership.seeks_a_group() => gate.bootstrap.awaited_addresses().map(Obstacle::NoGroup),
             None => None,
         }

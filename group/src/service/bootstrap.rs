@@ -68,6 +68,14 @@ pub(crate) struct Bootstrap {
     search: Search,
 }
 
+/// A group that a blank member could join.
+#[derive(Debug)]
+pub(crate) struct GroupOnOffer<'a> {
+    pub(crate) charter: &'a Charter,
+    /// The peers that offer this charter.
+    pub(crate) peers: Vec<PeerId>,
+}
+
 /// An address to join through.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Seed {
@@ -244,11 +252,14 @@ impl Bootstrap {
     }
 
     /// Returns the peers that offer this blank member a charter, by group.
-    pub(crate) fn groups_on_offer(&self) -> Vec<(&Charter, Vec<PeerId>)> {
+    pub(crate) fn groups_on_offer(&self) -> Vec<GroupOnOffer<'_>> {
         let mut offers = self.offers();
         offers.sort_by_key(|offer| offer.charter.founders());
-        let groups = offers.chunk_by(|a, b| a.charter == b.charter);
-        groups.map(|group| (group[0].charter, group.iter().map(|offer| offer.from).collect())).collect()
+        let groups = offers.chunk_by(|a, b| a.charter == b.charter).map(|group| {
+            let peers = group.iter().map(|offer| offer.from).collect();
+            GroupOnOffer { charter: group[0].charter, peers }
+        });
+        groups.collect()
     }
 
     /// Returns true if several groups answer, and nothing says which of them to join.

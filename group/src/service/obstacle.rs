@@ -78,6 +78,24 @@ pub enum Obstacle {
     NoGroup(Vec<Address>),
 }
 
+/// An obstacle, with the judgement whether the member should keep waiting for it to go away.
+#[derive(Debug)]
+pub(crate) struct Diagnosis {
+    pub(crate) obstacle: Obstacle,
+    /// True if waiting will not help.
+    pub(crate) is_hopeless: bool,
+}
+
+impl Diagnosis {
+    pub(crate) fn hopeless(obstacle: Obstacle) -> Self {
+        Self { obstacle, is_hopeless: true }
+    }
+
+    pub(crate) fn worth_waiting(obstacle: Obstacle) -> Self {
+        Self { obstacle, is_hopeless: false }
+    }
+}
+
 fn list(addresses: &[Address]) -> String {
     let mut texts: Vec<_> = addresses.iter().map(Address::as_str).collect();
     // A host name is listed once for each machine behind it.

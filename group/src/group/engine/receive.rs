@@ -20,6 +20,7 @@ use tracing::{debug, trace};
 use super::Engine;
 use crate::envelope::{Envelope, IDENTITIES, OBSERVER};
 use crate::extension::Extension;
+use crate::group::gate::Reply;
 use crate::group::{admission, membership};
 use crate::message::{self, Incoming, Message};
 use crate::news::News;
@@ -68,7 +69,8 @@ impl Engine {
             // one.
             Envelope::Stance(stance, asks) => {
                 self.update_gate();
-                self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
+                let reply = if asks { Reply::Wanted } else { Reply::Unwanted };
+                self.gate.handle_bootstrap_state(&peer, stance, reply, &mut self.cx);
                 // After a long pause, the peer may have lost this member while this member never lost the peer. It has
                 // dropped any hello while it was blocking, and without another would take this member for version
                 // 0.1.0.

@@ -14,14 +14,14 @@ use overlay::{PeerId, PeerInfo, Unreachable};
 use super::Engine;
 use crate::extension;
 use crate::group::gate::Gate;
-use crate::group::peers::run_of;
+use crate::group::peers::{Path, run_of};
 
 impl Engine {
-    /// Tells all parts that a peer is reachable. `direct` is true if the two have a link of their own.
-    pub(crate) fn add_peer(&mut self, peer: PeerInfo, direct: bool) {
+    /// Tells all parts that a peer is reachable.
+    pub(crate) fn add_peer(&mut self, peer: PeerInfo, path: Path) {
         let id = peer.id;
         self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
-        self.members.handle_reachable(peer, direct, &mut self.cx);
+        self.members.handle_reachable(peer, path, &mut self.cx);
         self.drain_members();
         self.direct.handle_path(id, &self.members, &mut self.cx);
         self.membership.handle_reachable(id, &mut self.members, &mut self.cx);
@@ -69,8 +69,8 @@ impl Engine {
         if self.members.roster().is_some() {
             self.gate.bootstrap.handle_joined();
         }
-        while let Some((peer, is_direct)) = self.gate.poll_unblocked(&mut self.cx) {
-            self.add_peer(peer, is_direct);
+        while let Some(unblocked) = self.gate.poll_unblocked(&mut self.cx) {
+            self.add_peer(unblocked.info, unblocked.path);
         }
 
         let has_level_risen = self.review_bound();
@@ -92,7 +92,7 @@ impl Engine {
         let info = self.members.peers().info(peer).cloned();
         self.remove_peer(peer, Unreachable::Silent);
         if let Some(info) = info {
-            self.gate.block(info, true, &mut self.cx);
+            self.gate.block(info, Path::Direct, &mut self.cx);
         }
     }
 

@@ -15,7 +15,7 @@ use tracing::warn;
 use super::{Gate, LOG_TARGET, MAX_REFUSED};
 use crate::group::context::Context;
 use crate::group::membership::Membership;
-use crate::service::{Charter, Obstacle, Relation};
+use crate::service::{Charter, Diagnosis, Obstacle, Relation};
 
 impl Gate {
     /// Returns false while this member may not join a group. It is then made to wait, or to give up.
@@ -34,7 +34,7 @@ impl Gate {
         // A member is deserted if it cannot found a group, and all that offered it a charter have gone. With
         // `--join-only` it is meant to wait however long that takes.
         let is_deserted = self.bootstrap.is_deserted() && !self.bootstrap.joins_only();
-        let is_hopeless = is_deserted || self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
+        let is_hopeless = is_deserted || self.obstacle().is_some_and(|diagnosis| diagnosis.is_hopeless);
         // A closed gate lacks a charter, or a peer's word for the number of voters. Some peer may still supply that, so
         // the member waits out its time to join. Otherwise it faces another history, which will never become its own.
         let is_closed = self.is_closed();
@@ -76,23 +76,23 @@ impl Gate {
         DialError::Connect(why.into())
     }
 
-    /// Returns what keeps this member out of its group, with true if waiting will not help.
-    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+    /// Returns what keeps this member out of its group, and whether waiting can help.
+    pub(crate) fn obstacle(&self) -> Option<Diagnosis> {
         if let Some(current) = self.resize.mismatch() {
-            return Some((Obstacle::OwnVoters(current), true));
+            return Some(Diagnosis::hopeless(Obstacle::OwnVoters(current)));
         }
         // Several groups offer a charter. Waiting helps, because the operator can stop the wrong one.
         if self.bootstrap.is_torn() {
             let groups = self.bootstrap.groups_on_offer();
-            let descriptions = groups.iter().map(|(charter, peers)| self.describe_offer(charter, peers));
-            return Some((Obstacle::SeveralGroups(descriptions.collect()), false));
+            let descriptions = groups.iter().map(|group| self.describe_offer(group));
+            return Some(Diagnosis::worth_waiting(Obstacle::SeveralGroups(descriptions.collect())));
         }
         let Some(addresses) = self.bootstrap.leads_only_to(|peer| self.shuts_out(peer)) else {
             return self.bootstrap.obstacle();
         };
         // All seeds lead to foreigners. If they were restored from this group's backup, the advice is more specific.
         let restored = self.bootstrap.leads_only_to(|peer| self.relation_of(peer) == Some(Relation::Restored));
-        Some((restored.map_or(Obstacle::Foreign(addresses), Obstacle::Restored), true))
+        Some(Diagnosis::hopeless(restored.map_or(Obstacle::Foreign(addresses), Obstacle::Restored)))
     }
 
     /// Returns true if this member should give up when all its seeds lead to peers like this one.

@@ -33,7 +33,7 @@ use self::refusals::Refusals;
 use super::context::Context;
 use super::outbox::Outbox;
 use super::output::Output;
-use super::peers::Peers;
+use super::peers::{Path, Peers};
 use super::settings::Settings;
 use crate::event::{Event, Leader, Member};
 use crate::message::Message;
@@ -400,15 +400,15 @@ impl Members {
         self.match_partners(cx);
     }
 
-    /// Notes that a peer is reachable. `direct` is true if there is a link to it, and false if others relay.
-    pub(super) fn handle_reachable(&mut self, peer: PeerInfo, direct: bool, cx: &mut Context) {
+    /// Notes that a peer is reachable.
+    pub(super) fn handle_reachable(&mut self, peer: PeerInfo, path: Path, cx: &mut Context) {
         let id = peer.id;
         let now = cx.now.instant;
         self.peers.handle_reachable(peer, now);
         self.refusals.forget(id);
         self.observe(cx, |presence, view| presence.handle_reachable(id, view));
         self.election.handle_reachable(id, now);
-        if !direct {
+        if path == Path::Relayed {
             self.election.handle_link_lost(id, now);
         }
         // The history deals only with members. A newcomer becomes a partner in `refresh`, once the roster lists it.
@@ -419,9 +419,9 @@ impl Members {
     }
 
     /// Notes that a reachable peer has gained a direct link, or is now reached through a relay.
-    pub(super) fn handle_path(&mut self, peer: PeerId, direct: bool, cx: &mut Context) {
+    pub(super) fn handle_path(&mut self, peer: PeerId, path: Path, cx: &mut Context) {
         let now = cx.now.instant;
-        if direct {
+        if path == Path::Direct {
             return self.election.handle_link_restored(peer, now);
         }
         self.election.handle_link_lost(peer, now);

@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 use overlay::{Address, PeerId};
 
 use super::{Bootstrap, Seed, Stance};
-use crate::service::obstacle::Obstacle;
+use crate::service::obstacle::{Diagnosis, Obstacle};
 
 impl Bootstrap {
-    /// Returns why a member that insists on fixed voters has no sealed charter, and true if waiting will not help.
-    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+    /// Returns why a member that insists on fixed voters has no sealed charter, and whether waiting can help.
+    pub(crate) fn obstacle(&self) -> Option<Diagnosis> {
         let voters = self.stance.voters()?;
         let seeds = self.seeds.as_ref()?;
         // A member that has a group, or has been offered one, needs no founding.
@@ -24,7 +24,7 @@ impl Bootstrap {
             return None;
         }
         if !self.may_found && self.founders_to_pledge().is_some() {
-            return Some((Obstacle::LostHistory, true));
+            return Some(Diagnosis::hopeless(Obstacle::LostHistory));
         }
         let has_pledged = self.stance.founders().is_some();
 
@@ -34,7 +34,8 @@ impl Bootstrap {
             let Some(their_voters) = theirs.voters() else {
                 // A peer without any history may still adopt a charter. One with an ordinary group's history never
                 // will.
-                return Some((Obstacle::Unfixed(address.clone()), *theirs == Stance::Unfixed));
+                let is_hopeless = *theirs == Stance::Unfixed;
+                return Some(Diagnosis { obstacle: Obstacle::Unfixed(address.clone()), is_hopeless });
             };
             // A stance gives the number of founders, but the group may have been resized to this member's number since.
             if !has_pledged && self.vouches(peer, voters) {
@@ -42,7 +43,7 @@ impl Bootstrap {
             }
             if their_voters != voters {
                 let current = self.counts_of(peer).map_or(their_voters, |counts| counts.current.get());
-                return Some((Obstacle::Voters(address.clone(), current), true));
+                return Some(Diagnosis::hopeless(Obstacle::Voters(address.clone(), current)));
             }
         }
         // The remaining obstacles concern a founding, in which this member takes no part.
@@ -61,15 +62,15 @@ impl Bootstrap {
         let founds_alone = seeds.is_empty() && voters == 1;
         if count != voters && !founds_alone && !has_pledged {
             // A host name may gain addresses as more machines come up.
-            let is_final = count > voters || seeds.iter().all(|seed| seed.address.is_of_one_machine());
-            return Some((Obstacle::Count { listed: count, voters }, is_final));
+            let is_hopeless = count > voters || seeds.iter().all(|seed| seed.address.is_of_one_machine());
+            return Some(Diagnosis { obstacle: Obstacle::Count { listed: count, voters }, is_hopeless });
         }
         let conflicting = self.addresses_where(|seed| self.conflicts_with_pledge(seed, &found));
         if !conflicting.is_empty() {
-            return Some((Obstacle::Interrupted(conflicting), false));
+            return Some(Diagnosis::worth_waiting(Obstacle::Interrupted(conflicting)));
         }
         let absent = self.addresses_where(|seed| seed.peer.is_none_or(|peer| !self.reports.contains_key(&peer)));
-        if absent.is_empty() { None } else { Some((Obstacle::Absent(absent), false)) }
+        if absent.is_empty() { None } else { Some(Diagnosis::worth_waiting(Obstacle::Absent(absent))) }
     }
 
     /// Returns the addresses at which a member that may only join waits for its group, unless a group with fixed voters
