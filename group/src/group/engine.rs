@@ -37,9 +37,9 @@ use super::context::Context;
 use super::direct::DirectMessages;
 use super::forgers::Forgers;
 use super::gate::Gate;
-use super::layers::{Cause, Layers};
+use super::layers::{Cause, Intent, Layers};
 use super::members::{Members, MembersEvent};
-use super::membership::{self, Membership};
+use super::membership::{self, Membership, Vote};
 use super::now::Now;
 use super::outbox::Outbox;
 use super::output::Output;
@@ -247,8 +247,7 @@ impl Engine {
 
     /// Takes the next step of a departure, if there is one. The member leaves the log first, and then the election.
     fn advance_departure(&mut self, vote: Vote) {
-        let has_left_log = vote == Vote::NotNeeded;
-        let has_left_election = self.membership.hand_over(has_left_log, &mut self.members, self.cx.now.instant);
+        let has_left_election = self.membership.hand_over(vote, &mut self.members, self.cx.now.instant);
         if has_left_election {
             self.drain();
             // The next leader needs the users' claims again.
@@ -304,17 +303,16 @@ impl Engine {
     ///
     /// Call [`drain`](Self::drain) first, or the fold would lack the entries that the log has just confirmed.
     fn update_leadership(&mut self, intent: Intent) {
-        let is_leaving = intent == Intent::Leave;
         // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
         let level = self.voting.fold().level();
         self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
-        if !is_leaving {
+        if intent == Intent::Stay {
             self.gate.resize.advance(self.voting.fold().resizes(), &mut self.cx);
         }
 
         self.layers.leasing.handle_level(level);
         self.layers.handover.handle_requests(self.replies.is_any_running());
-        let ready = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx);
+        let ready = self.layers.update_leadership(self.voting.lease(), intent, &self.members, &mut self.cx);
         if let Some(cause) = ready {
             cause.hand_over(&mut self.membership, &mut self.members, &mut self.cx);
             self.drain();
@@ -410,18 +408,4 @@ impl Engine {
             TimelineEvent::Left => self.advance_departure(Vote::NotNeeded),
         }
     }
-}
-
-/// Whether this member means to stay in the group. One that leaves releases its lease.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Intent {
-    Stay,
-    Leave,
-}
-
-/// Whether the log can confirm entries without the vote of this member, which may be leaving.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Vote {
-    MayBeNeeded,
-    NotNeeded,
 }

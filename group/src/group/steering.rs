@@ -50,7 +50,8 @@ impl Group {
     /// Steps down in favour of a successor that the caller has worked out. As with [`step_down`](Self::step_down)
     /// without a name, this member does not ask for the lead back, but others may take it from the heir by their rank.
     pub fn step_aside(&mut self, heir: PeerId, now: Now) {
-        self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(heir, false), now.instant));
+        let cause = Cause::StepDown { heir, is_named: false };
+        self.step(now, |engine| engine.layers.begin_handover(cause, now.instant));
     }
 
     /// Lets a handover wait, for the [patience](Self::patience) at most, until the caller has logged what the successor

@@ -153,6 +153,15 @@ pub(crate) struct Wish {
     pub(crate) has_quorum: bool,
 }
 
+/// How far a leader is with its rounds of renewal.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RoundNumbers {
+    /// The number of the last round that was begun.
+    pub(crate) last: u64,
+    /// The number of the last round that a majority has granted.
+    pub(crate) granted: u64,
+}
+
 /// A change of the log that the lease needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Action {
@@ -227,17 +236,20 @@ impl Leasing {
 
     /// Returns the number of the last round, and that of the last one which a majority has granted. It is `None` unless
     /// this member leads, and has decided all that its predecessors may have. Linearizable reads rely on that.
-    pub(crate) fn rounds(&self, log: &impl Ledger) -> Option<(u64, u64)> {
+    pub(crate) fn rounds(&self, log: &impl Ledger) -> Option<RoundNumbers> {
         let term = self.current_term(log).filter(|term| term.inherited.is_some())?;
-        Some((term.rounds.last, term.rounds.carried))
+        Some(RoundNumbers { last: term.rounds.last, granted: term.rounds.carried })
     }
 
-    /// Records that the application has guards of the lease with this ballot, or that it has dropped the last of them.
-    pub(crate) fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool) {
-        if !has_any {
-            self.guards.take_if(|guards| guards.ballot == ballot);
-            self.overdue.take_if(|overdue| *overdue == ballot);
-        } else if let Some(term) = &mut self.term
+    /// Records that the application has dropped its last guard of the lease with this ballot.
+    pub(crate) fn handle_guards_dropped(&mut self, ballot: Ballot<PeerId>) {
+        self.guards.take_if(|guards| guards.ballot == ballot);
+        self.overdue.take_if(|overdue| *overdue == ballot);
+    }
+
+    /// Records that the application has guards of the lease with this ballot.
+    pub(crate) fn handle_guards_held(&mut self, ballot: Ballot<PeerId>) {
+        if let Some(term) = &mut self.term
             && term.ballot == ballot
             && term.phase == Phase::Held
         {
@@ -404,7 +416,8 @@ impl Leasing {
     pub(crate) fn handle_grant(
         &mut self,
         from: PeerId,
-        (ballot, round): (Ballot<PeerId>, u64),
+        ballot: Ballot<PeerId>,
+        round: u64,
         log: &impl Ledger,
         now: Instant,
     ) {

@@ -256,7 +256,7 @@ impl Leases {
             _ => state.jobs.push(Job { member: at, token: lease.ballot, ends }),
         }
         *guard = Some(lease.ballot);
-        leasing.handle_guards(lease.ballot, true);
+        leasing.handle_guards_held(lease.ballot);
     }
 
     /// Returns the next true time at which a rival's lease changes or a job ends. Time only ever jumps to such a
@@ -364,7 +364,7 @@ impl Model for Leases {
             Step::Hear(leader) => {
                 let Member { leasing, view, answer, .. } = &mut members[leader];
                 let Answer { voter, renewal } = answer.take()?;
-                leasing.handle_grant(id(voter), (renewal.ballot, renewal.round), view, self.clock(leader, *now));
+                leasing.handle_grant(id(voter), renewal.ballot, renewal.round, view, self.clock(leader, *now));
             }
             Step::DropGuard(at) => {
                 let Member { leasing, view, guard, .. } = &mut members[at];
@@ -375,7 +375,7 @@ impl Model for Leases {
                 for job in jobs.iter_mut().filter(|job| job.token == ballot) {
                     job.ends = job.ends.min(*now);
                 }
-                leasing.handle_guards(ballot, false);
+                leasing.handle_guards_dropped(ballot);
             }
             Step::Release(at) => {
                 budget.spend_upset(&members[at])?;

@@ -40,10 +40,19 @@ pub(crate) struct Barriers {
     unanswered: Option<Sent>,
     /// The latest read, while it waits. An answer that serves it serves all earlier reads too.
     latest_read: Option<Read>,
-    /// The number of the latest request that has an answer, and the index in that answer.
-    pub(crate) passed: Option<(u64, u64)>,
+    /// The answer to the latest request that has one.
+    pub(crate) passed: Option<Passed>,
     /// The latest request of each member to this leader.
     received: BTreeMap<PeerId, Received>,
+}
+
+/// The answer to one of this member's requests. Answers are ordered by their numbers first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Passed {
+    /// The number of the request.
+    pub(crate) number: u64,
+    /// The index that the state must reach before a read is served.
+    pub(crate) index: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -118,18 +127,18 @@ impl Barriers {
         // A new leader has no rounds here until it has confirmed all that its predecessors may have confirmed. Before
         // that, its index could miss a write that they have acknowledged.
         let log = cx.timeline.history().log();
-        let Some((last_round, granted_round)) = leasing.rounds(log) else { return false };
+        let Some(rounds) = leasing.rounds(log) else { return false };
         let Some(ballot) = log.established() else { return false };
         for request in self.received.values_mut() {
             // Rounds are counted anew under each ballot, so an answer from an earlier ballot has to be replaced.
             if request.answer.is_none_or(|answer| answer.ballot != ballot) {
                 // The last round began before the request, so its grants may be older than a successor's election.
-                request.answer = Some(Answer { ballot, round: last_round + 1, index: barrier_index(log) });
+                request.answer = Some(Answer { ballot, round: rounds.last + 1, index: barrier_index(log) });
             }
         }
         // While a round is under way, requests gather for the next one, so that many reads need few rounds.
-        let needs_round = |request: &Received| request.answer.is_some_and(|answer| last_round < answer.round);
-        last_round == granted_round && self.received.values().any(needs_round)
+        let needs_round = |request: &Received| request.answer.is_some_and(|answer| rounds.last < answer.round);
+        rounds.last == rounds.granted && self.received.values().any(needs_round)
     }
 
     /// Records the answer to one of this member's requests.
@@ -140,7 +149,7 @@ impl Barriers {
             return;
         }
         // Answers may arrive out of order, and the one with the greatest number serves the most reads.
-        self.passed = self.passed.max(Some((number, index)));
+        self.passed = self.passed.max(Some(Passed { number, index }));
         if number == self.last_number {
             self.unanswered = None;
         }
@@ -171,11 +180,11 @@ impl Barriers {
         // Dropping a request is safe, because its sender asks again.
         self.received.retain(|peer, _| members.election().is_leader() && members.is_reached(*peer));
         let log = cx.timeline.history().log();
-        let Some((_, granted_round)) = leasing.rounds(log) else { return };
+        let Some(rounds) = leasing.rounds(log) else { return };
         let mut proved = Vec::new();
         for (peer, request) in &self.received {
             let Some(answer) = request.answer else { continue };
-            let is_granted = log.established() == Some(answer.ballot) && answer.round <= granted_round;
+            let is_granted = log.established() == Some(answer.ballot) && answer.round <= rounds.granted;
             // `barrier_index` may have chosen entries that were not confirmed yet, and so might never be.
             if is_granted && answer.index <= log.decided() {
                 proved.push((*peer, request.number, answer.index));

@@ -34,9 +34,12 @@ const REQUEST_GRACE: Duration = Duration::from_secs(1);
 pub(crate) enum Cause {
     /// A member of higher rank has sent this request to yield, which the election has not seen yet.
     Outranked(PeerId, election::Message<PeerId>),
-    /// The application steps down in favour of a member, and this one will not ask for the lead back. The flag is true
-    /// if the application has named that heir, which is then appointed.
-    StepDown(PeerId, bool),
+    /// The application steps down in favour of a member, and this one will not ask for the lead back.
+    StepDown {
+        heir: PeerId,
+        /// True if the application has named the heir, which is then appointed.
+        is_named: bool,
+    },
     /// Another member can do the work, and this one cannot. This one may later take the lead back by its rank.
     Deferred(PeerId),
     /// This member leaves the group.
@@ -49,7 +52,7 @@ impl Cause {
         self.log(members);
         match self {
             Self::Outranked(from, request) => members.election_mut().handle_message(from, request, cx.now.instant),
-            Self::StepDown(heir, is_named) => {
+            Self::StepDown { heir, is_named } => {
                 // The appointment goes first, because the heir accepts it only from the member that it sees as leader.
                 if is_named {
                     cx.outbox.send(heir, Message::Envelope(Envelope::Appointment));
@@ -64,7 +67,7 @@ impl Cause {
     fn log(&self, members: &Members) {
         let (heir, reason) = match self {
             Self::Outranked(heir, _) => (heir, "a member of higher rank has asked for it"),
-            Self::StepDown(heir, _) => (heir, "this member steps down"),
+            Self::StepDown { heir, .. } => (heir, "this member steps down"),
             Self::Deferred(heir) => (heir, "another member is better able to lead"),
             Self::Leave => return,
         };
@@ -145,7 +148,7 @@ impl Handover {
     /// Calls off a handover to a peer that has gone. If that peer returns, it does not count as passed over.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.pending.take_if(|pending| match pending.cause {
-            Cause::Outranked(heir, _) | Cause::StepDown(heir, _) | Cause::Deferred(heir) => heir == peer,
+            Cause::Outranked(heir, _) | Cause::StepDown { heir, .. } | Cause::Deferred(heir) => heir == peer,
             Cause::Leave => false,
         });
         if let Some(appointment) = &mut self.appointment {

@@ -102,6 +102,13 @@ pub(super) struct Layers {
     pub(super) timeout: Duration,
 }
 
+/// Whether this member means to stay in the group. One that leaves releases its lease.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Intent {
+    Stay,
+    Leave,
+}
+
 impl Layers {
     pub(super) fn new(settings: &Settings, tags: Tags, now: Instant) -> Self {
         let timeout = settings.timeout;
@@ -194,7 +201,7 @@ impl Layers {
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
             Envelope::Renewal(renewal) => self.handle_renewal(from, renewal, members, cx),
             Envelope::Grant(ballot, round) => {
-                self.leasing.handle_grant(from, (ballot, round), cx.timeline.history().log(), cx.now.instant);
+                self.leasing.handle_grant(from, ballot, round, cx.timeline.history().log(), cx.now.instant);
             }
             Envelope::Condition(condition) => self.survey.handle(from, condition, members, cx),
             Envelope::Tags(tags) => self.survey.handle_tags(from, tags),
@@ -341,18 +348,18 @@ impl Layers {
     pub(super) fn update_leadership(
         &mut self,
         record: Record,
-        is_leaving: bool,
+        intent: Intent,
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
         self.review_ballot(members, cx);
         self.doubts.review(&self.versions, members, cx);
-        self.review_lease(record, is_leaving, members, cx);
+        self.review_lease(record, intent, members, cx);
         if self.leasing.is_new() {
             // A new leader asks for its lease without waiting for a heartbeat. If it is the only voter, its own grant
             // is enough, so the lease is reviewed again.
             self.renew(record, members, cx);
-            self.review_lease(record, is_leaving, members, cx);
+            self.review_lease(record, intent, members, cx);
         }
         // Reads need a renewal that began after them. That too is granted at once if the leader is the only voter.
         while self.barriers.review(&self.leasing, members, cx) {
@@ -386,9 +393,9 @@ impl Layers {
     }
 
     /// Tells the lease whether this member wants it, and makes the change to the log that the lease asks for.
-    fn review_lease(&mut self, record: Record, is_leaving: bool, members: &Members, cx: &mut Context) {
+    fn review_lease(&mut self, record: Record, intent: Intent, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
-        let releases = is_leaving || self.withholds_lease || self.handover.is_pending();
+        let releases = intent == Intent::Leave || self.withholds_lease || self.handover.is_pending();
         let wish = Wish { releases, has_quorum: cx.timeline.has_quorum() };
         let log = cx.timeline.history().log();
         // The lease takes a note for confirmed once the confirmed log has this length.

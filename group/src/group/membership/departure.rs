@@ -24,6 +24,13 @@ const SUCCESSION_TIMEOUTS: u32 = 2;
 /// takes less than two seconds.
 const VOTER_REMOVAL_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// Whether the log can confirm entries without the vote of this member, which may be leaving.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Vote {
+    MayBeNeeded,
+    NotNeeded,
+}
+
 impl Membership {
     /// Begins to leave, and returns true if this peer was a member that was not yet leaving. A peer that is still
     /// joining has nothing to hand over, and ends at once.
@@ -57,13 +64,12 @@ impl Membership {
         self.leave(members, cx);
     }
 
-    /// Leaves the election if the wait for the log is over, and returns true if it does. `has_left_log` is true if the
-    /// log can go on without this member's vote.
-    pub(crate) fn hand_over(&mut self, has_left_log: bool, members: &mut Members, now: Instant) -> bool {
+    /// Leaves the election if the wait for the log is over, and returns true if it does.
+    pub(crate) fn hand_over(&mut self, vote: Vote, members: &mut Members, now: Instant) -> bool {
         let Stage::Leaving(until) = self.stage else { return false };
         // A member that reaches no other has nobody to pass its vote or the lead to.
         let is_alone = members.partners().is_empty();
-        if now < until && !has_left_log && !is_alone {
+        if now < until && vote == Vote::MayBeNeeded && !is_alone {
             return false;
         }
         let needs_successor = members.election().is_leader() && !is_alone;

@@ -31,6 +31,7 @@ use crate::group::admission::{self, Arrival, Verdict};
 use crate::group::context::Context;
 use crate::group::members::{Members, MembersEvent};
 use crate::group::settings::Settings;
+use crate::group::timeline::WelcomedHistory;
 use crate::message::{Join, Message, Welcome};
 use crate::roster::{Change, Roster, RosterVersion};
 
@@ -246,7 +247,7 @@ impl Exchange {
 
     /// Sends newcomers the roster and the latest messages, and estimates how long that takes to arrive.
     fn send_welcome(&mut self, newcomers: Vec<PeerId>, roster: Roster, members: &Members, cx: &mut Context) {
-        let (baseline, decided, recent) = cx.timeline.welcome(cx.now.instant);
+        let WelcomedHistory { baseline, lineage, decided, recent } = cx.timeline.welcome(cx.now.instant);
         let bytes: usize = recent.iter().map(|(_, say)| say.body.len()).sum();
         let transfer_time = Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
         // A crowd's earlier requests are still on their way here, and do not mean that the welcome was lost.
@@ -254,7 +255,8 @@ impl Exchange {
         let arrives_by = cx.now.instant + backlog_time + transfer_time;
         self.welcome_arrives_by.extend(newcomers.iter().map(|peer| (*peer, arrives_by)));
         let absent = members.presence().absent();
-        cx.outbox.multicast(newcomers, Message::Welcome(Welcome { roster, absent, baseline, decided, recent }));
+        let welcome = Welcome { roster, absent, baseline, decided: (lineage, decided), recent };
+        cx.outbox.multicast(newcomers, Message::Welcome(welcome));
     }
 
     /// Sends the version of this peer's roster to a peer in reach. A newcomer sends `None` as its version.

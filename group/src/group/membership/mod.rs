@@ -27,6 +27,7 @@ use overlay::{Address, DialError, FANOUT, PeerId, PeerInfo};
 use tracing::info;
 
 use self::applicants::Applicants;
+pub(super) use self::departure::Vote;
 use self::exchange::Exchange;
 use self::joining::{Joining, Step};
 use super::admission;
@@ -34,6 +35,7 @@ use super::context::Context;
 use super::members::{Members, MembersEvent};
 use super::output::Output;
 use super::settings::Settings;
+use super::timeline::WelcomedHistory;
 use crate::error::NameRefusal;
 use crate::event::{Event, Via};
 use crate::message::{Join, Message, Welcome};
@@ -374,7 +376,7 @@ impl Membership {
         members: &mut Members,
         cx: &mut Context,
     ) -> bool {
-        let Welcome { roster, absent, baseline, decided, recent } = welcome;
+        let Welcome { roster, absent, baseline, decided: (lineage, decided), recent } = welcome;
         // A member gets a welcome when it is readmitted, or when its first one is repeated. It needs only the roster.
         if !self.is_joining() {
             self.handle_roster(from, roster, members, cx);
@@ -388,7 +390,8 @@ impl Membership {
         let rank = Rank { priority: home.priority, seniority: home.own.seniority, peer: me };
         let epoch = roster.version.epoch;
         self.exchange.clearance.handle_version(from, roster.version);
-        cx.timeline.handle_welcome(baseline, decided, recent, &mut cx.outbox, cx.now.instant);
+        let history = WelcomedHistory { baseline, lineage, decided, recent };
+        cx.timeline.handle_welcome(history, &mut cx.outbox, cx.now.instant);
         self.become_member(members, cx);
         members.replace_roster(roster);
         members.refresh(&absent, cx);

@@ -19,7 +19,13 @@ impl Group {
     /// Notes whether the application holds any guards of the [lease](Self::lease) with this ballot. A handover waits
     /// for them, at most until the lease and the [stopping time](crate::service::Service::stopping) are over.
     pub fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool, now: Now) {
-        self.step(now, |engine| engine.layers.leasing.handle_guards(ballot, has_any));
+        self.step(now, |engine| {
+            if has_any {
+                engine.layers.leasing.handle_guards_held(ballot);
+            } else {
+                engine.layers.leasing.handle_guards_dropped(ballot);
+            }
+        });
     }
 
     /// Gives up a lease that the application has seen lapse. The next one has a greater ballot.
@@ -39,8 +45,8 @@ impl Group {
         }
         let to = self.successor(heir)?;
         // A successor that a person has named keeps the lead even against the members of higher rank that are present.
-        let is_chosen = heir.is_some();
-        self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(to, is_chosen), now.instant));
+        let cause = Cause::StepDown { heir: to, is_named: heir.is_some() };
+        self.step(now, |engine| engine.layers.begin_handover(cause, now.instant));
         Ok(())
     }
 

@@ -58,7 +58,7 @@ impl Group {
     pub fn barrier(&self) -> Option<(u64, u64)> {
         let passed = self.engine.layers.barriers.passed?;
         // If this member has confirmed other entries than its leader, reaching the same index proves nothing.
-        if self.has_diverged() { None } else { Some(passed) }
+        if self.has_diverged() { None } else { Some((passed.number, passed.index)) }
     }
 
     /// Notes the index up to which the application has saved its state, and whether the disk has all later entries.

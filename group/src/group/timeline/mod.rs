@@ -56,7 +56,7 @@ pub(super) use self::event::{Decided, TimelineEvent};
 pub use self::hole::{Direction, Hole};
 pub(super) use self::query::Lookup;
 pub use self::query::{HistoryQuery, Searchable, Selection};
-use self::quorum::Quorum;
+use self::quorum::{Quorum, Report};
 use self::recent::Prefix;
 use super::outbox::Outbox;
 use super::output::Output;
@@ -74,8 +74,18 @@ use crate::timestamp::Timestamp;
 /// An upper bound on the bytes that the pool counts for an entry beside its body.
 const ENTRY_OVERHEAD: usize = 1024;
 
-/// The fields `baseline`, `decided` and `recent` of a [`Welcome`](crate::message::Welcome).
-type WelcomedHistory = (Baseline, (Lineage<PeerId>, u64), Vec<(Index, Say)>);
+/// The part of a [`Welcome`](crate::message::Welcome) that concerns the history.
+#[derive(Debug)]
+pub(super) struct WelcomedHistory {
+    /// Says which lines of each author are confirmed.
+    pub(super) baseline: Baseline,
+    /// The lineage of the leader's confirmed history.
+    pub(super) lineage: Lineage<PeerId>,
+    /// The length of that history.
+    pub(super) decided: u64,
+    /// Its last lines.
+    pub(super) recent: Vec<(Index, Say)>,
+}
 
 /// The history of one member, and what its application has been told of it.
 #[derive(Clone, Debug)]
@@ -190,7 +200,7 @@ impl Timeline {
     /// Reports the missing voters if there is no quorum. Call it on admission, because events before that are dropped.
     pub(super) fn report_quorum(&mut self, peers: &Peers, outbox: &mut Outbox) {
         if !self.has_quorum() {
-            self.quorum.report(false, self.missing_voters(), peers, outbox);
+            self.quorum.report(Report { is_held: false, missing: self.missing_voters() }, peers, outbox);
         }
     }
 
@@ -253,22 +263,16 @@ impl Timeline {
         if !self.lookup().is_catching_up() {
             self.activity.shorten(&mut recent, now);
         }
-        (self.history.pool().baseline(), (confirmed.lineage, confirmed.len), recent)
+        let baseline = self.history.pool().baseline();
+        WelcomedHistory { baseline, lineage: confirmed.lineage, decided: confirmed.len, recent }
     }
 
-    /// Takes the leader's welcome. `baseline` says which lines of each author are confirmed, `decided` is the lineage
-    /// and length of the leader's confirmed history, and `recent` has its last lines.
-    pub(super) fn handle_welcome(
-        &mut self,
-        baseline: Baseline,
-        decided: (Lineage<PeerId>, u64),
-        mut recent: Vec<(Index, Say)>,
-        outbox: &mut Outbox,
-        now: Instant,
-    ) {
+    /// Takes the part of the leader's welcome that concerns the history.
+    pub(super) fn handle_welcome(&mut self, history: WelcomedHistory, outbox: &mut Outbox, now: Instant) {
+        let WelcomedHistory { baseline, lineage, decided, mut recent } = history;
         // These lines bypass the pool, where the author of every other line is checked.
         recent.retain(|(_, say)| say.is_authentic());
-        let welcomed = Prefix { lineage: decided.0, len: decided.1 };
+        let welcomed = Prefix { lineage, len: decided };
         if !self.is_of_own_history(&welcomed) {
             return;
         }
@@ -486,7 +490,7 @@ impl Timeline {
             LogEvent::Quorum { held, missing } => {
                 self.quorum.note_backlog(self.history.pool());
                 self.history.handle_quorum(held);
-                self.quorum.report(held, self.without_present(missing), peers, outbox);
+                self.quorum.report(Report { is_held: held, missing: self.without_present(missing) }, peers, outbox);
             }
             LogEvent::Alarm(alarm) => {
                 let detail = describe(alarm, peers);

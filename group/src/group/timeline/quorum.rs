@@ -25,6 +25,14 @@ pub(super) struct Quorum {
     backlog_end: u64,
 }
 
+/// What the application is to be told about the quorum.
+#[derive(Debug)]
+pub(super) struct Report {
+    pub(super) is_held: bool,
+    /// The voters that are to be named as missing.
+    pub(super) missing: Vec<PeerId>,
+}
+
 impl Default for Quorum {
     /// A member assumes a quorum until its log reports otherwise, so a normal start causes no event.
     fn default() -> Self {
@@ -51,7 +59,8 @@ impl Quorum {
     }
 
     /// Reports whether the quorum is held and who is missing, unless that only says that the quorum is still there.
-    pub(super) fn report(&mut self, is_held: bool, missing: Vec<PeerId>, peers: &Peers, outbox: &mut Outbox) {
+    pub(super) fn report(&mut self, report: Report, peers: &Peers, outbox: &mut Outbox) {
+        let Report { is_held, missing } = report;
         if is_held && self.is_held {
             return;
         }
@@ -68,7 +77,7 @@ impl Quorum {
         let are_all_named = self.awaiting_names.iter().all(|voter| peers.known_name(*voter).is_some());
         if !self.awaiting_names.is_empty() && are_all_named {
             let missing = std::mem::take(&mut self.awaiting_names);
-            self.report(self.is_held, missing, peers, outbox);
+            self.report(Report { is_held: self.is_held, missing }, peers, outbox);
         }
     }
 }
