@@ -97,6 +97,7 @@ pub use self::now::Now;
 pub use self::outgoing::Outgoing;
 pub use self::output::{Direct, Output, Task};
 use self::peers::Path;
+use self::requests::Asked;
 pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
@@ -347,7 +348,7 @@ impl Group {
     /// Takes the outcome of an [`Output::Execute`], and sends it to the peer that asked.
     pub fn handle_done(&mut self, from: PeerId, id: u64, done: Done, now: Now) {
         // The response is cached, so that a repeat of the request gets it without running again.
-        let response = self.engine.replies.give((from, id), requests::answer(done), now.instant);
+        let response = self.engine.replies.give(Asked { from, id }, requests::answer(done), now.instant);
         self.step(now, |engine| engine.respond(from, id, response));
     }
 

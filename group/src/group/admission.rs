@@ -20,7 +20,7 @@ use overlay::{Incarnation, PeerId, PeerInfo, Unreachable};
 use tracing::info;
 
 pub(super) use self::removal::{allow, compare_decisions, recall_decisions, remove, would_bar_majority};
-pub(super) use self::users::{follow_claims, rename};
+pub(super) use self::users::{RefusedUser, follow_claims, rename};
 use super::context::Context;
 use super::members::Members;
 use crate::error::NameRefusal;

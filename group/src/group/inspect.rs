@@ -418,14 +418,13 @@ impl Group {
         let Engine { cx, requests, replies, direct, voting, .. } = &self.engine;
         let pool = self.history().pool();
         let log = self.history().log();
-        let (privates, shown) = direct.len();
         Sizes {
             line_bytes: pool.weight(),
             sessions: pool.sessions(),
             undecided_bytes: log.undecided_bytes(),
             applied: log.applied().len(),
-            privates,
-            shown,
+            privates: direct.sent_len(),
+            shown: direct.received_len(),
             requests: requests.len(),
             answers: replies.len(),
             votes: voting.len(),

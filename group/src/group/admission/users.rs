@@ -26,14 +26,21 @@ struct Returning {
     name: Name,
 }
 
-/// Applies the claims of a home about its users, if this peer leads. Returns the id, the name and the reason for each
-/// user who is refused.
+/// A user whom the leader does not admit.
+pub(crate) struct RefusedUser {
+    pub(crate) user: PeerId,
+    /// The name that they asked for.
+    pub(crate) name: Name,
+    pub(crate) refusal: NameRefusal,
+}
+
+/// Applies the claims of a home about its users, if this peer leads. Returns the users who are refused.
 pub(crate) fn follow_claims(
     members: &mut Members,
     home: PeerId,
     claims: Vec<(PeerId, Claim)>,
     cx: &mut Context,
-) -> Vec<(PeerId, Name, NameRefusal)> {
+) -> Vec<RefusedUser> {
     let mut refused = Vec::new();
     // Users belong to one run of their home's process, so a home that has restarted must be admitted again first.
     if !members.leads() || !members.lists_run_of(home) {
@@ -50,7 +57,7 @@ pub(crate) fn follow_claims(
             Claim::Here(Join { name, member: true }) if !is_listed => returning.push(Returning { id, name }),
             Claim::Here(Join { name, .. }) if !is_listed => match admit_new(members, id, &name, cx) {
                 Ok(()) => info!(target: LOG_TARGET, %user, %name, %home, "admitted to a gateway"),
-                Err(refusal) => refused.push((user, name, refusal)),
+                Err(refusal) => refused.push(RefusedUser { user, name, refusal }),
             },
             Claim::Here(_) | Claim::Gone(_) => {}
         }

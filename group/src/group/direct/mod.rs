@@ -171,9 +171,14 @@ impl DirectMessages {
         self.sent.poll_timeout()
     }
 
-    /// Returns the number of unacknowledged messages, and the number of received ones whose ids are remembered.
-    pub(super) fn len(&self) -> (usize, usize) {
-        (self.sent.len(), self.received.len())
+    /// Returns the number of unacknowledged messages.
+    pub(super) fn sent_len(&self) -> usize {
+        self.sent.len()
+    }
+
+    /// Returns the number of received messages whose ids are remembered.
+    pub(super) fn received_len(&self) -> usize {
+        self.received.len()
     }
 
     /// Begins the delivery of a message to a user of `home`.

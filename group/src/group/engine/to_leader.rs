@@ -12,7 +12,8 @@
 use overlay::PeerId;
 
 use super::Engine;
-use crate::group::{admission, requests};
+use crate::group::admission::{self, RefusedUser};
+use crate::group::requests::{self, Asked};
 use crate::message::{Claim, Message, Request, Response};
 
 impl Engine {
@@ -44,7 +45,7 @@ impl Engine {
         let refused = admission::follow_claims(&mut self.members, home, claims, &mut self.cx);
         self.drain_members();
         // Only a refusal needs an answer, because the home sees a success in the roster.
-        for (user, name, refusal) in refused {
+        for RefusedUser { user, name, refusal } in refused {
             if home == self.members.me().id {
                 self.users.handle_refused(user, &name, refusal, &mut self.members, &mut self.cx);
             } else {
@@ -62,7 +63,8 @@ impl Engine {
         // handover waits for running requests and should get no new ones. The sender asks the successor instead.
         let is_handing_over = self.layers.handover.is_pending() || self.membership.is_leaving();
         let fence = if is_handing_over { None } else { self.layers.fence(&self.members, &self.cx) };
-        let response = requests::serve((from, id), request, fence, &mut self.replies, &mut self.members, &mut self.cx);
+        let asked = Asked { from, id };
+        let response = requests::serve(asked, request, fence, &mut self.replies, &mut self.members, &mut self.cx);
         if let Some(response) = response {
             self.drain_members();
             self.respond(from, id, response);

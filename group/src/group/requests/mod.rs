@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 use overlay::PeerId;
 
 use self::outcome::Failure;
-pub(super) use self::replies::Replies;
+pub(super) use self::replies::{Asked, Replies};
 pub use self::serving::Done;
 pub(super) use self::serving::{answer, serve};
 use super::context::Context;

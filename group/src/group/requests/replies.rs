@@ -28,8 +28,14 @@ const MAX_REPLY_BYTES: usize = 4 << 20;
 /// The most handlers that run at once. A running request is never evicted, so these need a bound of their own.
 const MAX_RUNNING: usize = 256;
 
-/// Identifies a request: the member that asks, and the number that it gave the request.
-pub(super) type Asked = (PeerId, u64);
+/// Identifies a request among those of all members.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Asked {
+    /// The member that asks.
+    pub(crate) from: PeerId,
+    /// The number that it gave the request.
+    pub(crate) id: u64,
+}
 
 /// The state of a request that the leader has seen before.
 #[derive(Clone, Debug)]
@@ -151,8 +157,8 @@ mod tests {
     fn replies(bytes: usize, count: u64) -> (Replies, PeerId, Instant) {
         let (mut replies, peer, now) = (Replies::default(), PeerId::random(), crate::clock::start());
         for id in 0..count {
-            assert!(replies.begin((peer, id)));
-            replies.give((peer, id), done(bytes), now);
+            assert!(replies.begin(Asked { from: peer, id }));
+            replies.give(Asked { from: peer, id }, done(bytes), now);
         }
         (replies, peer, now)
     }
@@ -160,11 +166,14 @@ mod tests {
     #[test]
     fn an_answer_is_kept_for_a_minute() {
         let (mut replies, peer, now) = replies(1, 1);
-        assert!(matches!(replies.known((peer, 0)), Some(Known::Given(_))));
-        replies.give((peer, 1), done(1), now + KEEP_REPLIES - Duration::from_millis(1));
-        assert!(replies.known((peer, 0)).is_some());
-        replies.give((peer, 2), done(1), now + KEEP_REPLIES);
-        assert!(replies.known((peer, 0)).is_none() && replies.known((peer, 1)).is_some());
+        assert!(matches!(replies.known(Asked { from: peer, id: 0 }), Some(Known::Given(_))));
+        replies.give(Asked { from: peer, id: 1 }, done(1), now + KEEP_REPLIES - Duration::from_millis(1));
+        assert!(replies.known(Asked { from: peer, id: 0 }).is_some());
+        replies.give(Asked { from: peer, id: 2 }, done(1), now + KEEP_REPLIES);
+        assert!(
+            replies.known(Asked { from: peer, id: 0 }).is_none()
+                && replies.known(Asked { from: peer, id: 1 }).is_some()
+        );
     }
 
     #[test]
@@ -176,9 +185,9 @@ mod tests {
     #[test]
     fn only_so_many_are_done_at_once() {
         let (mut replies, peer, now) = replies(0, 0);
-        assert!((0..256).all(|id| replies.begin((peer, id))));
-        assert!(!replies.begin((peer, 256)));
-        replies.give((peer, 0), done(0), now);
-        assert!(replies.begin((peer, 256)));
+        assert!((0..256).all(|id| replies.begin(Asked { from: peer, id })));
+        assert!(!replies.begin(Asked { from: peer, id: 256 }));
+        replies.give(Asked { from: peer, id: 0 }, done(0), now);
+        assert!(replies.begin(Asked { from: peer, id: 256 }));
     }
 }

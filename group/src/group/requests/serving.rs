@@ -50,14 +50,13 @@ pub(crate) fn serve(
     members: &mut Members,
     cx: &mut Context,
 ) -> Option<Response> {
-    let (sender, _) = asked;
     match request {
         Request::Members => members.present().map(Response::Members),
         // A repeated request for the same name changes nothing, so its response need not be cached.
         Request::Rename { user, name } => {
-            admission::rename(members, UserId { home: sender, user: *user }, name, cx).map(Response::Renamed)
+            admission::rename(members, UserId { home: asked.from, user: *user }, name, cx).map(Response::Renamed)
         }
-        Request::Remove(name) => remove(sender, name, members, cx),
+        Request::Remove(name) => remove(asked.from, name, members, cx),
         Request::Allow(peer) => admission::allow(members, *peer, cx).map(Response::Allowed),
         Request::Calc(expression) => match replies.known(asked) {
             Some(known) => known.response(),
@@ -111,7 +110,7 @@ fn start_handler(
     if !had_room {
         return Err(Unserved::Busy);
     }
-    let (from, id) = asked;
+    let Asked { from, id } = asked;
     cx.outbox.push(Output::Execute(Task { from, id, name: name.to_owned(), bytes: bytes.clone(), ballot }));
     Ok(())
 }
