@@ -1,46 +1,75 @@
-//! The bulk messages of one turn, arranged so that each peer gets all of its own in one write.
+//! Gathers the outgoing messages of one turn of the driver, so that each peer gets all of its own in one write.
+//!
+//! *Bulk* messages are all that are not urgent. They must reach each peer in their order, and a *frame* is one of them
+//! in encoded form. A write for each frame would cost a system call and wake the receiver each time.
+//!
+//! Peers that get the same frames form an *audience*, for which the driver builds one batch. Say that frame 0 is for
+//! hosts a, b and c, and frame 1 only for b. Then a and c are one audience with frame 0, and b is another with both.
 
 use overlay::PeerId;
 
-/// The most bytes that go out together. A link takes them all or none, so a longer run would lose more.
+/// The most bytes that go out together. A link takes a batch whole or not at all, so a longer one would lose more, and
+/// one that is longer than the link's queue could never arrive.
 const MAX_BULK_BYTES: usize = 256 * 1024;
 
+/// The frames that wait to be sent, and who gets which.
 #[derive(Debug, Default)]
 pub(super) struct Bulk {
     frames: Vec<Vec<u8>>,
+    /// The total length of the frames.
     bytes: usize,
-    /// Disjoint sets of peers, each with the positions of the frames that they all get.
-    audiences: Vec<(Vec<PeerId>, Vec<usize>)>,
+    /// No peer is in more than one audience.
+    audiences: Vec<Audience>,
+}
+
+/// Peers that get the same frames.
+#[derive(Debug)]
+struct Audience {
+    peers: Vec<PeerId>,
+    /// The positions of their frames in `Bulk::frames`, in ascending order.
+    positions: Vec<usize>,
 }
 
 impl Bulk {
+    /// Returns false if the frames so far should be sent before this one is added.
     pub(super) fn has_room_for(&self, frame: &[u8]) -> bool {
         self.bytes + frame.len() <= MAX_BULK_BYTES
     }
 
+    /// Adds a frame for some peers.
     pub(super) fn push(&mut self, mut to: Vec<PeerId>, frame: Vec<u8>) {
         let position = self.frames.len();
         self.bytes += frame.len();
         self.frames.push(frame);
+
+        // `to` shrinks to the receivers that no audience so far has. The loop does not visit the audiences that it
+        // adds.
         for at in 0..self.audiences.len() {
-            let (peers, positions) = &mut self.audiences[at];
+            let Audience { peers, positions } = &mut self.audiences[at];
             if *peers == to {
-                return positions.push(position);
+                positions.push(position);
+                return;
             }
-            let shared: Vec<_> = to.extract_if(.., |peer| peers.contains(peer)).collect();
-            if !shared.is_empty() {
-                peers.retain(|peer| !shared.contains(peer));
-                let positions = [positions, &[position][..]].concat();
-                self.audiences.push((shared, positions));
+            // Those of this audience who get the frame become an audience of their own, which keeps their earlier
+            // frames.
+            let receivers: Vec<_> = to.extract_if(.., |peer| peers.contains(peer)).collect();
+            if !receivers.is_empty() {
+                peers.retain(|peer| !receivers.contains(peer));
+                let positions = [positions.as_slice(), &[position]].concat();
+                self.audiences.push(Audience { peers: receivers, positions });
             }
         }
-        self.audiences.push((to, vec![position]));
-        self.audiences.retain(|(peers, _)| !peers.is_empty());
+        // For the remaining receivers, this is the first frame.
+        self.audiences.push(Audience { peers: to, positions: vec![position] });
+        self.audiences.retain(|audience| !audience.peers.is_empty());
     }
 
-    /// Returns each set of peers with its frames, in the order in which they were pushed.
+    /// Returns the peers of each audience with their frames, which are in the order in which they were pushed.
     pub(super) fn writes(&self) -> impl Iterator<Item = (&[PeerId], impl Iterator<Item = &[u8]>)> {
-        self.audiences.iter().map(|(peers, positions)| (&peers[..], positions.iter().map(|at| &self.frames[*at][..])))
+        self.audiences.iter().map(|audience| {
+            let frames = audience.positions.iter().map(|at| self.frames[*at].as_slice());
+            (audience.peers.as_slice(), frames)
+        })
     }
 }
 

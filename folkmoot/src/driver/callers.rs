@@ -4,8 +4,8 @@
 //! caller's channel under it. Later the member emits an output with that number and the answer.
 //!
 //! For example, `Node::upgrade` registers a `Caller::Upgraded` under the number 7 and calls `Member::upgrade(7)`. When
-//! `Output::Upgraded(7, verdict)` appears, the driver sends the verdict through that channel. Each variant here has the name
-//! and the type of its output, so the compiler checks that both ends agree on the answer.
+//! `Output::Upgraded(7, verdict)` appears, the driver sends the verdict through that channel. Each variant here has the
+//! name and the type of its output, so the compiler checks that both ends agree on the answer.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,8 @@ use member::takeovers::{GiveUpError, TakenOver};
 use member::{ClaimError, RunList, Verdict};
 use overlay::PeerId;
 
-/// A variant of [`Caller`] used as a function, such as `Caller::Upgraded`. It stands for a request whose answer is a `T`.
+/// A variant of [`Caller`] used as a function, such as `Caller::Upgraded`. It stands for a request whose answer is a
+/// `T`.
 pub(crate) type Kind<T> = fn(Sender<T>) -> Caller;
 
 /// The channel of a caller that waits for the output of the same name.

@@ -1,7 +1,10 @@
-//! The outputs by which the member has the driver look something up or run something. Each result goes back to it.
+//! Runs *errands*: the outputs by which the member has the driver look something up or run something for it.
+//!
+//! The member does no I/O. To learn who wrote an old message, for example, it emits `Output::FindAuthor`. The driver
+//! must not wait for the disk either, so it starts the lookup and goes on. The result comes back in a later turn as
+//! `Input::Author`, and is passed to the member. Questions that need no waiting are answered at once.
 
 use futures::FutureExt as _;
-use group::Line;
 use member::Output;
 
 use super::audit::StateAudit;
@@ -34,21 +37,26 @@ pub(super) fn run(output: Output, mut cx: Context<'_>, inputs: &mut Inputs) {
             inputs.add(copy.map(Input::ExtraCopy));
         }
         Output::FindAuthor(request, message) => {
-            let lookup = cx.find(message);
-            let author = lookup.map(|found| found.ok().flatten().map(|(line, _)| line.message.from_id));
-            inputs.add(author.map(move |author| Input::Author(request, author)));
+            inputs.add(cx.find(message).map(move |result| {
+                let found = result.ok().flatten();
+                Input::Author { request, author: found.map(|(line, _)| line.message.from_id) }
+            }));
         }
         Output::FindMessage(id) => {
-            let found = cx.find(id);
-            // Without an answer, the pager reports that it may have missed a call.
-            let answer = move |found: Option<(Line, _)>| Input::Found(id, found.map(|(line, _)| line.message));
-            inputs.add(found.map(move |found| found.map_or(Input::Wake, answer)));
+            inputs.add(cx.find(id).map(move |result| match result {
+                Ok(found) => Input::Found(id, found.map(|(line, _)| line.message)),
+                // A failed read does not prove that there is no such message. The pager, which notifies people of
+                // messages that call them, gets no answer then, and so reports that it may have missed a call.
+                Err(_) => Input::Wake,
+            }));
         }
+        // This member leads, and runs the application's handler for a request.
         Output::Group(group::Output::Execute(task)) => {
-            inputs.add(cx.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));
+            let served = cx.handlers.run(task);
+            inputs.add(served.map(|(from, request, done)| Input::Served { from, request, done }));
         }
         Output::FindLacking(request, shared) => {
-            cx.member.file_copies().handle_lacking(request, &files.lacking(shared), files.has_small_quota())
+            cx.member.file_copies().handle_lacking(request, &files.lacking(shared), files.has_small_quota());
         }
         Output::ExamineHost => inputs.add(Examination::begin_for_peer(&mut cx).map(Input::Examined)),
         _ => {}

@@ -1,4 +1,11 @@
-//! A look at this host, for its own `doctor` or for another member's. It goes by the last audit, so it is cheap to ask for.
+//! Finds the problems of this host that no other member can see, such as a disk that is nearly full.
+//!
+//! `folkmoot doctor` reports problems as *findings*, each with its remedy. If Ana runs it on host a and only that host
+//! were examined, it would call the group healthy while the disk of host b fills up. So each host examines itself, for
+//! its own `doctor` or for another member's.
+//!
+//! An *audit* reads the data directory to find damage, which takes long. An examination goes by the result of the last
+//! audit, so it is cheap to ask for.
 
 use std::time::Duration;
 
@@ -10,53 +17,73 @@ use transport::runtime::{spawn_blocking, timeout};
 
 use super::callers::Caller;
 use super::calls::Context;
-use super::monitor::{self, Monitor};
+use super::findings::host_findings;
+use super::monitor::Monitor;
 use super::outputs::Outputs;
 use crate::platform::{free_inodes, free_space};
 use crate::status::finding::{Finding, FindingKind};
 use crate::status::{capacity, defects, files, laptops, voters};
 use crate::storage::Storage;
 
-/// The longest wait for the disk. One that does not answer yields no finding here, since its writes report it.
+/// The longest wait for the disk. A disk that does not answer yields no finding here, because its writes report that.
 const DISK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What takes a moment to find out.
+/// The facts about this host that take a moment to find out. Each is `None` if it is unknown.
 pub(crate) struct Examination {
-    free_bytes: Option<u64>,
-    free_inodes: Option<u64>,
+    free: FreeSpace,
+    /// The index after which the disk has all entries of the log.
     log_base: Option<u64>,
+    /// The shared files that this member lacks, or that have too few copies.
     missing_files: Option<FileCount>,
 }
 
+/// What is left on the file system of the data directory.
+#[derive(Default)]
+struct FreeSpace {
+    bytes: Option<u64>,
+    inodes: Option<u64>,
+}
+
 impl Examination {
+    /// Begins to gather the facts. The future borrows nothing, so the driver goes on while somebody waits for it.
     pub(crate) fn begin(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
-        let missing = cx
-            .outputs
-            .replies
-            .ask(Caller::FilesCounted, |request| cx.member.file_copies().count_missing(request, cx.now));
+        let count_missing = |request| cx.member.file_copies().count_missing(request, cx.now);
+        let missing = cx.outputs.replies.ask(Caller::FilesCounted, count_missing);
         let storage = cx.outputs.storage.as_ref();
         let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));
         let free = async move {
             let path = path?;
-            timeout(DISK_TIMEOUT, spawn_blocking(move || (free_space(&path), free_inodes(&path)))).await?.ok()
+            let measure = move || FreeSpace { bytes: free_space(&path), inodes: free_inodes(&path) };
+            timeout(DISK_TIMEOUT, spawn_blocking(measure)).await?.ok()
         };
         async move {
             let (free, base, missing) = futures::join!(free, timeout(DISK_TIMEOUT, base), missing);
-            let (free_bytes, free_inodes) = free.unwrap_or_default();
-            Self { free_bytes, free_inodes, log_base: base.flatten().flatten(), missing_files: missing.unwrap_or(None) }
+            Self {
+                free: free.unwrap_or_default(),
+                // The disk may have timed out, or there may be none.
+                log_base: base.flatten().flatten(),
+                missing_files: missing.unwrap_or(None),
+            }
         }
     }
 
-    /// Also runs the first audit, which is not due until a while after the start. This host's own `doctor` always runs one.
+    /// Begins an examination that another member has asked for, together with an audit if none has passed yet.
+    ///
+    /// The first audit is not due until a while after the start, so a healthy new group would be told to run `doctor`
+    /// again. This host's own `doctor` does not come here, because it always runs an audit itself.
     pub(super) fn begin_for_peer(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
         let unaudited = cx.outputs.storage.as_ref().filter(|storage| storage.audit_report().passed_at.is_none());
         let audit = OptionFuture::from(unaudited.map(Storage::audit));
         let examination = Self::begin(cx);
-        async move { futures::join!(examination, timeout(DISK_TIMEOUT, audit)).0 }
+        async move {
+            // The audit's result is not needed here, because `report` reads it from the storage.
+            let (examination, _) = futures::join!(examination, timeout(DISK_TIMEOUT, audit));
+            examination
+        }
     }
 
-    /// Returns the findings that the monitor's regular diagnosis lacks.
+    /// Returns the findings that follow from the examination, which the monitor's regular diagnosis lacks.
     pub(crate) fn findings(&self, member: &Member, outputs: &Outputs) -> Vec<Finding> {
         let group = member.group();
         let me = group.name();
@@ -66,23 +93,26 @@ impl Examination {
         findings.extend(files::diagnose_missing(me, self.missing_files.map(|count| count.missing)));
         findings.extend(self.missing_files.and_then(|count| files::diagnose_at_risk(me, count.at_risk)));
         findings.extend(self.missing_files.and_then(|count| files::diagnose_refused(me, count.refused)));
-        findings.extend(self.free_bytes.and_then(|free| capacity::diagnose_disk(me, free)));
-        findings.extend(self.free_inodes.and_then(|free| capacity::diagnose_inodes(me, free)));
+        findings.extend(self.free.bytes.and_then(|free| capacity::diagnose_disk(me, free)));
+        findings.extend(self.free.inodes.and_then(|free| capacity::diagnose_inodes(me, free)));
         findings
     }
 
-    /// Returns all that the other members cannot know by themselves.
+    /// Returns this host's answer to `doctor`, with everything that the other members cannot know by themselves.
     pub(crate) fn report(&self, monitor: &Monitor, member: &Member, outputs: &Outputs, now: Now) -> HostReport {
         let group = member.group();
         let mut findings = self.findings(member, outputs);
-        findings.extend(monitor::host_findings(member, outputs, now));
+        findings.extend(host_findings(member, outputs, now));
         findings.extend(voters::diagnose(group, now.instant).filter(|found| found.kind == FindingKind::OutdatedVoters));
         findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
         findings.extend(voters::diagnose_seated_observer(group));
         findings.extend(voters::diagnose_lag(group, now.instant));
-        // The group hears of damage too, but perhaps only after this answer.
+        // The group hears of damage anyway, but perhaps only after this answer.
         let storage = outputs.storage.as_ref();
-        findings.extend(storage.and_then(Storage::damage).map(|_| defects::damaged(group, group.me().id)));
+        if storage.and_then(Storage::damage).is_some() {
+            findings.push(defects::damaged(group, group.me().id));
+        }
+        // Laptops come and go, so the findings that presume members which are always on do not apply to them.
         laptops::excuse_absence(&mut findings, group);
         findings.sort_by_key(|finding| finding.kind.urgency());
         HostReport {

@@ -1,4 +1,11 @@
-//! Every source of input as one stream, each with its bound for one turn of the driver.
+//! Merges everything that can happen to a member into one sequence of inputs for the driver's loop.
+//!
+//! Input comes from the links to other members (the *mesh*), the disk, the application, and *users*, who chat through
+//! this member without being members. Any of them can flood. If Ana's program says a million messages, the member must
+//! still answer its leader in time, and a user's single message must not wait for the whole million.
+//!
+//! So in each *turn* of its loop the driver takes a bounded number of inputs from each [`Source`], with
+//! [`Inputs::ready`]. Only after a turn without any does it sleep, in [`Inputs::next`].
 
 use std::future::{pending, ready};
 use std::pin::{Pin, pin};
@@ -26,36 +33,51 @@ const MAX_READS: usize = 64;
 /// The most inputs of another kind in one turn: enough for a batch, without a long wait for the rest.
 const MAX_BATCH: usize = 1024;
 
-/// The most commands of users in one turn, and the most of their messages. A thousand users may send some at once, and the
-/// member's timers and messages come first.
+/// The most commands of users in one turn, and also the most of their messages. It is small because a thousand users
+/// may send at once, and the member's own timers and messages matter more.
 const MAX_USER_BATCH: usize = 16;
 
 /// An input of the driver.
 pub(super) enum Input {
+    /// A report of the thread that writes to the data directory.
     Storage(store::Event),
+    /// Messages from a peer, or a change of the links.
     Mesh(transport::Event),
     Call(Call),
+    /// Chat messages to everyone, from the application or a user.
     Submit(Submit),
     User(UserCommand),
     Notice(Notice),
+    /// The result of a job that the disk has done in the background.
     Job(storage::Done),
+    /// A read, a write or a result of the replicated state machine.
     Machine(machine::Input),
-    /// The outcome of a request that this member carried out as the leader.
-    Served(PeerId, u64, group::Done),
+    /// The outcome of a peer's request, which this member has carried out as the leader.
+    Served {
+        from: PeerId,
+        request: u64,
+        done: group::Done,
+    },
     /// The result of a health check.
     Checked(member::work::CheckRun, Result<(), String>),
     /// The author of the message that was looked up for this request.
-    Author(u64, Option<PeerId>),
-    /// A message that was looked up for the pager.
+    Author {
+        request: u64,
+        author: Option<PeerId>,
+    },
+    /// A message that was looked up for the pager, which notifies people outside the chat.
     Found(history::MessageId, Option<group::Message>),
+    /// What a message says about its file, if the message was found.
     FileDescription(Option<member::FileDescription>),
+    /// The outcome of copying a file to this member.
     ExtraCopy(member::ExtraCopy),
+    /// The result of checking the state machine's snapshot.
     Audited(StateAudit),
-    /// What another member has asked about this host.
+    /// The facts about this host that another member has asked for.
     Examined(Examination),
     /// No input, but something may be due or possible that was not before.
     Wake,
-    /// The end of the application's handle.
+    /// The application has dropped every clone of its `Node`, so the member leaves.
     HandleDropped,
 }
 
@@ -63,19 +85,22 @@ pub(super) enum Input {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Source {
     Storage,
-    /// The work that runs beside the driver.
+    /// The results of futures that the driver has started, such as lookups and jobs of the disk.
     Work,
     Machine,
     Calls,
     Mesh,
+    /// The commands of users, and all notices.
     Users,
+    /// The chat messages of users.
     UserMessages,
+    /// The chat messages of the application.
     Messages,
 }
 
 impl Source {
-    /// All sources, in the order in which the driver takes their input. Messages of users come before those of the member
-    /// itself, which may be many.
+    /// All sources, in the order in which the driver takes their input. Messages of users come before those of the
+    /// member itself, which may be many.
     pub(super) const ALL: [Self; 8] = [
         Self::Storage,
         Self::Work,
@@ -88,7 +113,7 @@ impl Source {
     ];
 
     /// Returns the most inputs from this source in one turn.
-    pub(super) fn most(self) -> usize {
+    pub(super) fn max_per_turn(self) -> usize {
         match self {
             Self::Storage | Self::Work | Self::Machine | Self::Calls | Self::Messages => MAX_BATCH,
             Self::Mesh => MAX_READS,
@@ -97,17 +122,18 @@ impl Source {
     }
 }
 
-/// The sources that may have to wait: false while the driver takes nothing from them.
+/// Says for each source that can be held back whether the driver takes input from it at the moment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Open {
     pub(super) mesh: bool,
     pub(super) messages: bool,
 }
 
-/// A channel as a stream, which stays registered between waits. `recv` would allocate and lock for each of them.
+/// A channel that is read as a stream, and so stays registered between waits. `Receiver::recv` would allocate and take
+/// a lock for each wait.
 type Channel<T> = Pin<Box<Receiver<T>>>;
 
-/// All sources.
+/// The receiving ends of all sources.
 pub(crate) struct Inputs {
     storage: Option<Channel<store::Event>>,
     machine: Channel<machine::Input>,
@@ -118,7 +144,7 @@ pub(crate) struct Inputs {
     /// Messages that wait for room in the backlog. They come before those in `messages`.
     rest: Option<Submit>,
     users: UserInputs,
-    /// The next command of a user. It waits for the notices from before it.
+    /// The next command of a user, which is held here until the notices that came before it are handled.
     command: Option<UserCommand>,
     timer: Timer,
     /// True if the application has dropped its handle, so that no more calls come.
@@ -130,7 +156,8 @@ impl Inputs {
         storage: Option<Receiver<store::Event>>,
         machine: Receiver<machine::Input>,
         links: transport::Events,
-        (calls, messages): (Receiver<Call>, Receiver<Submit>),
+        calls: Receiver<Call>,
+        messages: Receiver<Submit>,
         users: UserInputs,
     ) -> Self {
         Self {
@@ -162,64 +189,90 @@ impl Inputs {
             Source::Machine => self.machine.try_recv().ok().map(Input::Machine),
             Source::Calls => self.calls.try_recv().ok().map(Input::Call),
             Source::Mesh => self.links.ready().map(Input::Mesh),
-            Source::Messages => {
-                let message = self.rest.take().or_else(|| self.messages.try_recv().ok())?;
-                // Calls that came before this message may have come since the driver last looked.
-                let Ok(call) = self.calls.try_recv() else { return Some(Input::Submit(message)) };
-                self.rest = Some(message);
-                Some(Input::Call(call))
-            }
-            Source::Users => {
-                self.command = self.command.take().or_else(|| self.users.commands.try_recv().ok());
-                // A user that is gone leaves its name to the next one, which may ask for it already.
-                let notice = self.users.notices.try_recv().ok().map(Input::Notice);
-                notice.or_else(|| self.command.take().map(Input::User))
-            }
+            Source::Messages => self.ready_message(),
+            Source::Users => self.ready_command(),
             Source::UserMessages => self.users.lines.try_recv().ok().map(Input::Submit),
         }
     }
 
-    /// Takes back the messages that the group had no room for, if their caller still waits.
-    pub(super) fn put_back(&mut self, rest: Submit) {
-        self.rest = Some(rest).filter(Submit::is_awaited);
+    /// Returns the application's next messages, or a call that may have been made before them.
+    fn ready_message(&mut self) -> Option<Input> {
+        let message = match self.rest.take() {
+            Some(rest) => rest,
+            None => self.messages.try_recv().ok()?,
+        };
+        // Calls and messages have separate channels, and an earlier call may have arrived since the driver last looked.
+        // Looking again after taking the message ensures that a message never overtakes a call.
+        if let Ok(call) = self.calls.try_recv() {
+            self.rest = Some(message);
+            return Some(Input::Call(call));
+        }
+        Some(Input::Submit(message))
     }
 
-    /// Waits for the first input, for the moment `due`, or for a change of anything else.
+    /// Returns the next notice, or else the next command of a user.
+    fn ready_command(&mut self) -> Option<Input> {
+        // Ben may disconnect, which is a notice, and at once join again under the same name, which is a command. The
+        // name is free only after the notice. Taking the command first ensures that all earlier notices are seen.
+        if self.command.is_none() {
+            self.command = self.users.commands.try_recv().ok();
+        }
+        if let Ok(notice) = self.users.notices.try_recv() {
+            return Some(Input::Notice(notice));
+        }
+        self.command.take().map(Input::User)
+    }
+
+    /// Takes back the messages that the group had no room for, if their caller still waits.
+    pub(super) fn put_back(&mut self, rest: Submit) {
+        self.rest = if rest.is_awaited() { Some(rest) } else { None };
+    }
+
+    /// Waits for the first input from an open source. Returns [`Input::Wake`] at the time `due`, or when `change`
+    /// resolves.
     pub(super) async fn next(&mut self, open: Open, due: Option<Instant>, change: impl Future<Output = ()>) -> Input {
-        let (Open { mesh, messages }, is_asked) = (open, !self.is_abandoned);
-        let ended = || store::Event::Damaged { what: "its writer has ended".into() };
+        // A closed channel and an empty set of work are always ready. They are left out, or the driver would spin.
+        let has_handle = !self.is_abandoned;
+        let has_work = !self.work.is_empty();
+        let has_rest = self.rest.is_some();
+
         let storage = when(self.storage.is_some(), async { self.storage.as_mut()?.next().await });
         let mut machine = pin!(when(!self.machine.is_closed(), self.machine.next()).fuse());
-        let is_working = !self.work.is_empty();
         let mut timer = pin!(self.timer.until(due).fuse());
         let mut storage = pin!(storage.fuse());
-        let mut event = pin!(when(mesh, self.links.next()).fuse());
-        let mut call = pin!(when(is_asked, self.calls.next()).fuse());
-        let mut done = pin!(when(is_working, self.work.next()).fuse());
-        let has_rest = self.rest.is_some();
-        let mut rest = pin!(when(messages && has_rest, ready(())).fuse());
-        let mut message = pin!(when(is_asked && messages && !has_rest, self.messages.next()).fuse());
+        let mut mesh = pin!(when(open.mesh, self.links.next()).fuse());
+        let mut call = pin!(when(has_handle, self.calls.next()).fuse());
+        let mut work = pin!(when(has_work, self.work.next()).fuse());
+        // Messages that were put back must stay ahead of later ones, so the channel is not read while there are any.
+        let mut rest = pin!(when(open.messages && has_rest, ready(())).fuse());
+        let mut message = pin!(when(has_handle && open.messages && !has_rest, self.messages.next()).fuse());
         let mut change = pin!(change.fuse());
-        let mut users = pin!(self.users.filled(messages).fuse());
+        // This only wakes the driver. The next turn takes the input of users from `ready`, in the right order.
+        let mut users = pin!(self.users.filled(open.messages).fuse());
+
+        let writer_ended = || store::Event::Damaged { what: "its writer has ended".into() };
         let input = select_biased! {
             () = timer => Input::Wake,
-            event = storage => Input::Storage(event.unwrap_or_else(ended)),
+            event = storage => Input::Storage(event.unwrap_or_else(writer_ended)),
             input = machine => input.map_or(Input::Wake, Input::Machine),
-            event = event => event.map_or(Input::HandleDropped, Input::Mesh),
+            event = mesh => event.map_or(Input::HandleDropped, Input::Mesh),
             call = call => call.map_or(Input::HandleDropped, Input::Call),
-            done = done => done.unwrap_or(Input::Wake),
+            done = work => done.unwrap_or(Input::Wake),
             () = users => Input::Wake,
             message = message => message.map_or(Input::HandleDropped, Input::Submit),
             () = change => Input::Wake,
             () = rest => Input::Wake,
         };
-        self.is_abandoned |= matches!(input, Input::HandleDropped);
+        if matches!(input, Input::HandleDropped) {
+            self.is_abandoned = true;
+        }
         input
     }
 
-    /// Takes no more input of callers, and drops what waits. So a caller that waits for an answer sees that the member
-    /// has left.
+    /// Closes the channels of all callers, and drops what waits in them. A caller that waits for an answer then sees
+    /// that the member has left.
     pub(super) fn end(&mut self) {
+        // Some of these texts may have been sent already, and their caller must learn which.
         if let Some(rest) = self.rest.take() {
             rest.finish(Err(group::Ended.into()));
         }

@@ -1,4 +1,11 @@
-//! The parts beside the driver that serve the member's upper layers: transfers, guests, guards, checks and the state machine.
+//! Passes outputs of the member to the parts that run beside the driver, which are called *layers* here.
+//!
+//! Some features need threads, files or the application's own code: the transfer of files, health checks, the
+//! replicated state machine, and the *guards* that a program holds while it works as the leader or under a lock. The
+//! member only decides what they do. When host a gets the lease, for example, its member emits `Output::Guard`, and
+//! `Guards` wakes the program that waits in `Node::leading`.
+//!
+//! [`Shared`] is the part that other threads use too, without asking the driver.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -16,17 +23,19 @@ use crate::settings::extras::{Concerns, PagerTask};
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
 
-/// The longest wait of a leaving member for records that [delay its exit](chat::Record::delays_exit).
+/// The further time for which a leaving member waits for a slow disk to store the records that
+/// [delay its exit](chat::Record::delays_exit), without which a once-key could be used up or missed unnoticed.
 const EXIT_DELAY: Duration = Duration::from_secs(10);
 
 /// What the driver shares with the member's other threads.
 #[derive(Clone, Debug)]
 pub(crate) struct Shared {
+    /// Requests to other members and their answers, for the pieces of files and snapshots.
     pub(crate) exchange: Arc<Exchange>,
     pub(crate) files: Arc<Files>,
-    /// The latest guests, so that checking a token costs the driver nothing.
+    /// The latest list of guests, who chat in a browser, so that checking a token costs the driver nothing.
     pub(crate) guests: Arc<Mutex<Arc<Guests>>>,
-    /// The latest rooms, so that neither does reading a message.
+    /// The latest list of rooms, so that finding the room of a message costs the driver nothing.
     pub(crate) rooms: Arc<Mutex<Arc<RoomList>>>,
     /// True while the disk lacks records that are worth the [`EXIT_DELAY`].
     pub(crate) delays_exit: Arc<AtomicBool>,
@@ -41,25 +50,34 @@ impl Shared {
     }
 }
 
+/// The parts beside the driver.
 pub(crate) struct Layers {
     pub(crate) shared: Shared,
+    /// The guards of the leader's lease, and the callers that wait for one.
     pub(crate) guards: Guards,
+    /// The guards of named locks, and the callers that wait for one.
     pub(crate) locks: Locks,
+    /// The application's health checks.
     pub(crate) checks: Checks,
+    /// The queue of the task that notifies people outside the chat, if this member does that.
     pub(crate) pager: Option<async_channel::Sender<PagerTask>>,
+    /// Asks the program around this member for its own problems, which `doctor` reports too.
     pub(crate) concerns: Option<Concerns>,
+    /// The way to the thread of the replicated state machine, if there is one.
     pub(crate) machine: Option<machine::Link>,
 }
 
 impl Layers {
-    /// Carries out an output that is for one of these parts, and returns any other.
+    /// Carries out an output that is for one of these parts, and returns any other. An output for a pager or a state
+    /// machine that this member lacks is dropped.
     pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
         let Shared { exchange, files, guests, rooms, .. } = &self.shared;
         match output {
             Output::Send(to, tag, content) => exchange.send(&to, tag, &[&content]),
             Output::Extension(Extension::Envelope(from, tag, content)) => exchange.handle_envelope(from, tag, content),
             Output::Extension(ref change @ (Extension::Contact(peer) | Extension::Lost(peer))) => {
-                exchange.handle_peer(peer, matches!(change, Extension::Contact(_)));
+                let is_in_contact = matches!(change, Extension::Contact(_));
+                exchange.handle_peer(peer, is_in_contact);
             }
             Output::DeleteFile(file) => files.remove(file),
             Output::PinFiles(needed) => files.pin(needed),
@@ -79,14 +97,16 @@ impl Layers {
         None
     }
 
-    /// Ends the transfers, the guards and the state machine.
+    /// Ends the transfers, the guards of the lease and of locks, and the state machine.
     pub(super) fn close(&mut self) {
         self.shared.exchange.close();
         self.guards.extend(None);
-        (self.locks, self.machine) = Default::default();
+        self.locks = Locks::default();
+        self.machine = None;
     }
 }
 
+/// If the driver panics, it never calls `close`. The guards and the transfers must end in that case too.
 impl Drop for Layers {
     fn drop(&mut self) {
         self.close();

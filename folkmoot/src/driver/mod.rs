@@ -1,6 +1,36 @@
-//! The loop that connects a [`Member`] to the mesh, the disk, the timers and the application. It decides nothing.
+//! The loop that connects a [`Member`] to the network, the disk, the timers and the application.
 //!
-//! Each turn handles the timers that are due, then a bounded batch from each source of input, and then the outputs.
+//! `Member` is a state machine that holds all protocols, and does no I/O, so that a simulator can run it. The *driver*
+//! is the one task that owns it in a real process. It gives the member each input together with the time, and carries
+//! out the outputs that follow. It decides nothing about the group, because the simulator would never test that code.
+//!
+//! Each *turn* of the loop handles the timers that are due, then a bounded batch from each source of input, then the
+//! outputs, and then the disk's work. After a turn without input, the driver sleeps until there is some.
+//!
+//! # The path of a chat message
+//!
+//! Ana's program calls `Node::say("hi")`, and Ben's is to see the message.
+//!
+//! 1. `Node::say` puts a `Submit` into a channel. [`Driver::take_batch`] gets it from `inputs` as an `Input::Submit`.
+//! 2. [`Driver::handle`] has `Submit::run` pass the text to `Member::say`, which gives it an id.
+//! 3. [`Driver::carry_out`] polls the member's outputs. One of them is `group::Output::Send`, addressed to Ben.
+//! 4. `Outputs::send`, in `outputs`, encodes it. `bulk` collects it with the other messages of this turn.
+//! 5. `Outputs::flush` passes these to `transport::Mesh::multicast`, which encrypts them and writes them to each
+//!    peer's socket. The *mesh* is this member's set of connections (*links*) to the others. Then `replies` gives the
+//!    id to Ana's program.
+//! 6. At Ben's member, [`Driver::handle_mesh`] gets `transport::Event::Frames`, and passes them to the group. That
+//!    yields `group::Output::News`, which `readers` puts into his program's stream of events.
+//!
+//! # Where to read
+//!
+//! - **In:** `inputs` merges all sources, and `backpressure` says when one has to wait. `calls` lets the API run a
+//!   closure on the driver.
+//! - **Out:** `outputs` routes each output. It may go to the mesh (`bulk`), the streams of events (`readers`), a
+//!   waiting caller (`replies`, `callers`), a user (`users`) or a part that runs beside the driver (`layers`).
+//!   `errands` has those whose result goes back to the member.
+//! - **Questions:** `status` describes the member, and `lookups` and `unconfirmed` read the history.
+//! - **Health:** `monitor` samples the links and logs warnings. `findings`, `examination` and `audit` find the
+//!   problems that `folkmoot doctor` reports.
 
 mod audit;
 mod backpressure;
@@ -9,12 +39,15 @@ mod callers;
 mod calls;
 mod errands;
 mod examination;
+mod findings;
 mod inputs;
 mod layers;
+mod lookups;
 mod monitor;
 mod outputs;
 mod readers;
 mod replies;
+mod status;
 mod unconfirmed;
 mod users;
 
@@ -31,7 +64,7 @@ use store::Continuation;
 use transport::runtime;
 
 pub(crate) use self::audit::StateAudit;
-use self::backpressure::Room;
+use self::backpressure::Pressure;
 pub(crate) use self::callers::{Caller, Kind, answer};
 pub(crate) use self::calls::{Call, Context, Handle};
 pub(crate) use self::examination::Examination;
@@ -54,11 +87,12 @@ use crate::time::clock::{alarm, now};
 
 const LOG_TARGET: &str = "node::driver";
 
-/// The longest time for a goodbye. With a leader's handover, it is well below the two seconds for leaving.
+/// The longest time for saying goodbye to the other members. Even together with a leader's handover, it is well below
+/// the two seconds that leaving may take.
 const GOODBYE: Duration = Duration::from_secs(1);
 
-/// How long a removed member holds back its goodbye. If that overtook the leader's announcement, the others would report
-/// that the member left of its own accord.
+/// How long a removed member holds back its goodbye. If the goodbye overtook the leader's announcement of the removal,
+/// the others would report that the member had left of its own accord.
 const REMOVAL_NOTICE: Duration = Duration::from_millis(250);
 
 /// The task of a running member.
@@ -69,21 +103,30 @@ pub(crate) struct Driver {
     handlers: Handlers,
     monitor: Monitor,
     config: Config,
-    /// The reason why the loop ends after this turn, with the error if the member never started.
-    exit: Option<(ByeReason, Option<BuildError>)>,
+    /// Why the loop ends after this turn, if it does.
+    exit: Option<Exit>,
+}
+
+/// The reason why the driver ends.
+struct Exit {
+    /// What the application is told in its last event.
+    bye: ByeReason,
+    /// The error for the caller of the start, in case that caller is still waiting.
+    failure: Option<BuildError>,
 }
 
 impl Driver {
     pub(crate) fn new(member: Member, inputs: Inputs, outputs: Outputs, config: Config) -> Self {
-        let (handlers, monitor) = (Handlers::default(), Monitor::new(&config));
-        Self { member, inputs, outputs, handlers, monitor, config, exit: None }
+        let monitor = Monitor::new(&config);
+        Self { member, inputs, outputs, handlers: Handlers::default(), monitor, config, exit: None }
     }
 
-    /// Runs until the member has left. `tasks` resolves when the gateway has ended and the tickets are saved.
+    /// Runs until the member has left. `tasks` resolves when the gateway has ended and the one-time invitations are
+    /// saved.
     pub(crate) async fn run(mut self, tasks: impl Future) {
         let _guard = self.outputs.abort_on_panic();
-        let (bye, failure) = loop {
-            let now = self.catch_up();
+        let Exit { bye, failure } = loop {
+            let now = self.begin_turn();
             let is_busy = self.take_batch(now);
             self.carry_out();
             self.drive_storage(now);
@@ -91,22 +134,28 @@ impl Driver {
                 break exit;
             }
             if is_busy {
+                // More input may be waiting, but other tasks share this thread, and must run during a flood too.
                 runtime::yield_now().await;
             } else {
                 let input = self.wait().await;
-                let now = self.catch_up();
+                let now = self.begin_turn();
                 self.handle(input, now);
             }
         };
         self.finish(bye, failure, tasks).await;
     }
 
-    /// Does what is due before any other input, and returns the time. A member that slept must notice that first.
-    fn catch_up(&mut self) -> Now {
-        let (now, Self { member, outputs, monitor, .. }) = (now(), self);
+    /// Does what is due before any input, and returns the time.
+    ///
+    /// Timers come first because the process may have been paused, or its machine asleep. A leader must notice that
+    /// before it handles anything, since another member may lead by then.
+    fn begin_turn(&mut self) -> Now {
+        let now = now();
+        let Self { member, outputs, monitor, .. } = self;
         if member.poll_timeout().is_some_and(|due| due <= now.instant) {
-            let patience = outputs.mesh().health().into_iter().map(|(peer, link)| (peer, link.patience));
-            member.group_mut().handle_patience(&patience.collect(), now);
+            // A link's patience is how long it may be silent. It grows on a slow link, and the group's timeouts follow.
+            let patience = outputs.mesh().health().into_iter().map(|(peer, link)| (peer, link.patience)).collect();
+            member.group_mut().handle_patience(&patience, now);
             member.handle_timeout(now);
         }
         monitor.sample(member, outputs, now);
@@ -117,57 +166,73 @@ impl Driver {
         now
     }
 
-    /// Handles the input that is there already, up to a bound for each source. Returns true if there was any.
+    /// Handles the input that is there already, and sends the waiting casts (a program's broadcasts, which bypass the
+    /// member). Returns true if there was anything to do.
+    ///
+    /// Each source has a bound, so that a flood from one of them holds up neither the others nor the timers.
     fn take_batch(&mut self, now: Now) -> bool {
-        let mut is_busy = false;
+        let mut has_handled_input = false;
         for source in Source::ALL {
-            for _ in 0..source.most() {
+            for _ in 0..source.max_per_turn() {
                 if !self.is_open(source, now.instant) {
                     break;
                 }
                 let Some(input) = self.inputs.ready(source) else { break };
                 self.handle(input, now);
-                is_busy = true;
+                has_handled_input = true;
+                // One read of a link may hold a thousand messages. Their events go to the readers at once, so that
+                // `is_open` sees whether a reader has fallen behind before the next read.
                 if source == Source::Mesh {
                     self.carry_out();
                 }
             }
         }
-        self.outputs.send_casts() || is_busy
+        let has_sent_casts = self.outputs.send_casts();
+        has_handled_input || has_sent_casts
     }
 
-    /// Returns true if the driver takes input from a source at the moment.
+    /// Returns true if the driver takes input from a source at the moment. `backpressure` explains the exceptions.
     fn is_open(&mut self, source: Source, now: Instant) -> bool {
         match source {
             Source::Mesh => !self.outputs.readers.are_behind(now),
             Source::Messages | Source::UserMessages => {
-                let (has_backlog, has_quorum) = (self.member.group().has_room(), self.member.group().has_quorum());
-                Room { is_congested: self.outputs.mesh().is_congested(), has_backlog, has_quorum }.takes_messages()
+                let pressure = Pressure {
+                    backlog_has_room: self.member.group().has_room(),
+                    has_quorum: self.member.group().has_quorum(),
+                    is_congested: self.outputs.mesh().is_congested(),
+                };
+                pressure.takes_messages()
             }
             Source::Storage | Source::Work | Source::Machine | Source::Calls | Source::Users => true,
         }
     }
 
-    /// Waits for the first input, or until something is due or possible that was not before.
+    /// Waits for the first input, for the next deadline, or until a source that was closed may have opened.
     async fn wait(&mut self) -> Input {
         let now = now().instant;
         let open = Open { mesh: self.is_open(Source::Mesh, now), messages: self.is_open(Source::Messages, now) };
-        let storage = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
-        let dues = [self.member.poll_timeout(), self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
-        let due = dues.into_iter().flatten().min().map(alarm).into_iter().chain(storage).min();
+        // The disk's deadline is on the timer's own clock. The others are on a clock that also counts the time for
+        // which the machine slept, so `alarm` converts them.
+        let disk_due = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
+        let deadlines = [self.member.poll_timeout(), self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
+        let member_due = deadlines.into_iter().flatten().min().map(alarm);
+        let due = member_due.into_iter().chain(disk_due).min();
         self.inputs.next(open, due, self.outputs.change()).await
     }
 
+    /// Passes one input to the part that it is for. The resulting outputs wait in the member for `carry_out`.
     fn handle(&mut self, input: Input, now: Now) {
         let Self { member, inputs, outputs, handlers, monitor, .. } = self;
         match input {
             Input::Mesh(event) => self.handle_mesh(event, now),
             Input::Storage(event) => self.handle_storage(event, now),
             Input::Job(done) => self.handle_job(done, now),
+            Input::Notice(notice) => self.handle_notice(notice, now),
             Input::Call(Call::Run(call)) => call(Context { member, outputs, handlers, monitor, now }),
             Input::Call(Call::AsUser(command)) | Input::User(command) => self.handle_user(command, now),
             Input::Submit(mut submit) => match submit.run(member, now) {
                 Some(outcome) => outputs.replies.note_sent(submit, outcome),
+                // The backlog of unconfirmed messages is full, so the remaining texts wait for room.
                 None => inputs.put_back(submit),
             },
             Input::Machine(input) => {
@@ -175,65 +240,79 @@ impl Driver {
                     machine.handle(input, member, now);
                 }
             }
-            Input::Notice(Notice::Gone { id, why, caller }) => {
-                if outputs.users.remove(id) {
+            Input::Checked(run, result) => member.handle_check(run, result, now),
+            Input::Served { from, request, done } => member.group_mut().handle_done(from, request, done, now),
+            Input::Author { request, author } => member.handle_author(request, author, now),
+            Input::Found(id, message) => member.handle_found(id, message.as_ref()),
+            Input::FileDescription(description) => member.file_copies().handle_description(description),
+            Input::ExtraCopy(outcome) => member.file_copies().handle_extra_copy(outcome),
+            // Only `doctor` needs the finding. Here it is enough that the damage is logged and repaired.
+            Input::Audited(audit) => _ = audit.finish(member),
+            Input::Examined(examination) => {
+                let report = examination.report(monitor, member, outputs, now);
+                member.reports().handle_host_report(report);
+            }
+            Input::HandleDropped => member.leave(now),
+            Input::Wake => {}
+        }
+    }
+
+    /// Handles a notice from code that cannot wait for the driver, such as the `Drop` of a user or a guard.
+    fn handle_notice(&mut self, notice: Notice, now: Now) {
+        let Self { member, outputs, .. } = self;
+        match notice {
+            Notice::Gone { id, why, caller } => {
+                let was_known = outputs.users.remove(id);
+                if was_known {
                     member.group_mut().drop_user(id, why, now);
                 }
                 if let Some(caller) = caller {
                     let _ = caller.send(());
                 }
             }
-            Input::Notice(Notice::Handed { sender, id, taken }) => member.group_mut().handle_handed(sender, id, taken),
-            Input::Notice(Notice::Seen(id)) => member.chat_mut().mark_seen(id),
-            Input::Notice(Notice::Read(id)) => member.handle_read(id),
-            Input::Notice(Notice::Report(person, report)) => member.handle_report(person, report, now),
-            Input::Notice(Notice::Disconnected(person, device)) => member.disconnect_device(person, device),
-            Input::Notice(Notice::Paged(call, has_succeeded)) => member.handle_paged(call, has_succeeded, now),
-            Input::Notice(Notice::Uploaded(number, file)) => member.chat_mut().handle_uploaded(number, file),
-            Input::Notice(Notice::UploadEnded(number, is_announced)) => {
+            Notice::Handed { sender, id, taken } => member.group_mut().handle_handed(sender, id, taken),
+            Notice::Seen(id) => member.chat_mut().mark_seen(id),
+            Notice::Read(id) => member.handle_read(id),
+            Notice::Report(person, report) => member.handle_report(person, report, now),
+            Notice::Disconnected(person, device) => member.disconnect_device(person, device),
+            Notice::Paged(call, has_succeeded) => member.handle_paged(call, has_succeeded, now),
+            Notice::Uploaded(number, file) => member.chat_mut().handle_uploaded(number, file),
+            Notice::UploadEnded(number, is_announced) => {
                 outputs.replies.forget_upload(number);
                 member.end_upload(number, is_announced, now);
             }
-            Input::Notice(Notice::GuardDropped(ballot, failure)) => member.handle_guard_dropped(ballot, failure, now),
-            Input::Notice(Notice::Unlock { request, has_stopped, caller }) => {
+            Notice::Discarded(file, size) => member.file_copies().handle_discarded(file, size, now),
+            Notice::GuardDropped(ballot, failure) => member.handle_guard_dropped(ballot, failure, now),
+            Notice::Unlock { request, has_stopped, caller } => {
                 outputs.layers.locks.handle_dropped(request, caller);
                 member.unlock(request, has_stopped, now);
             }
-            Input::Notice(Notice::WaitEnded) => {
+            Notice::WaitEnded => {
+                // All callers that wait for the lease share one request, which stands while any of them is left.
                 if !outputs.layers.guards.is_awaited() {
                     member.cancel_guard();
                 }
             }
-            Input::Checked(run, result) => member.handle_check(run, result, now),
-            Input::Notice(Notice::TurnBegun(claim)) => member.begin_run(claim),
-            Input::Notice(Notice::TurnDropped { claim, state }) => member.end_run(claim, state, None),
-            Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
-            Input::Author(request, author) => member.handle_author(request, author, now),
-            Input::Found(id, message) => member.handle_found(id, message.as_ref()),
-            Input::FileDescription(description) => member.file_copies().handle_description(description),
-            Input::ExtraCopy(outcome) => member.file_copies().handle_extra_copy(outcome),
-            Input::Audited(audit) => _ = audit.finish(member),
-            Input::Examined(examination) => {
-                let report = examination.report(monitor, member, outputs, now);
-                member.reports().handle_host_report(report);
-            }
-            Input::Notice(Notice::Discarded(file, size)) => member.file_copies().handle_discarded(file, size, now),
-            Input::HandleDropped => member.leave(now),
-            Input::Wake => {}
+            Notice::TurnBegun(claim) => member.begin_run(claim),
+            Notice::TurnDropped { claim, state } => member.end_run(claim, state, None),
         }
     }
 
+    /// Handles a command of a user: somebody who chats through this member, or the member itself.
     fn handle_user(&mut self, command: UserCommand, now: Now) {
-        let (member, Outputs { replies, users, .. }) = (&mut self.member, &mut self.outputs);
+        let member = &mut self.member;
+        let Outputs { replies, users, .. } = &mut self.outputs;
         match command {
             UserCommand::Msg(msg) => {
                 let sent = member.msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
                 self.answer_in_order(msg.reply, sent);
             }
             UserCommand::Rename { user, name, reply } => {
-                member.rename(replies.add(Caller::Renamed(reply)), user, name, now)
+                let request = replies.add(Caller::Renamed(reply));
+                member.rename(request, user, name, now);
             }
             UserCommand::Members(caller) => self.answer_in_order(caller, self.member.group().members()),
+            // The caller has given up, so nobody would ever use this user.
             UserCommand::Add { reply, .. } if reply.is_canceled() => {}
             UserCommand::Add { id, name, inbox, reply } => {
                 users.add(id, inbox, reply);
@@ -248,6 +327,7 @@ impl Driver {
         let _ = caller.send(answer);
     }
 
+    /// Tells the group what has happened to the links, or what has arrived on them.
     fn handle_mesh(&mut self, event: transport::Event, now: Now) {
         let group = self.member.group_mut();
         match event {
@@ -270,15 +350,20 @@ impl Driver {
         }
     }
 
-    /// Leaves, because the peers know a later run of this member. If that one has ended, a restart takes its place.
+    /// Leaves, because another process has this member's identity, for example on a copy of its data directory.
     fn give_way_to_later_run(&mut self) {
+        // Peers ignore a run (one start of a member) whose number is lower than one that they know. Saving the greater
+        // number lets the next start be accepted, in case that other process has ended.
         let later = self.outputs.mesh().later_run();
-        if let Some((storage, later)) = self.outputs.storage.as_mut().zip(later) {
+        if let Some(storage) = &mut self.outputs.storage
+            && let Some(later) = later
+        {
             storage.save_run_elsewhere(later);
         }
         self.exit(ByeReason::IdInUse, Some(StartError::IdInUse.into()));
     }
 
+    /// Handles a report of the thread that writes to the data directory.
     fn handle_storage(&mut self, event: store::Event, now: Now) {
         if let Some(storage) = &mut self.outputs.storage {
             storage.handle_event(&event);
@@ -295,10 +380,10 @@ impl Driver {
         }
     }
 
+    /// Handles the result of a job that the disk has done in the background, such as a read or a sync.
     fn handle_job(&mut self, done: Done, now: Now) {
-        let (member, Outputs { storage: Some(storage), layers, .. }) = (&mut self.member, &mut self.outputs) else {
-            return;
-        };
+        let member = &mut self.member;
+        let Outputs { storage: Some(storage), layers, .. } = &mut self.outputs else { return };
         match done {
             Done::ReadForPeer(read, Continuation::Entries(entries)) => {
                 member.group_mut().handle_read(read, entries, now)
@@ -308,14 +393,18 @@ impl Driver {
             Done::ReadLog(stored) => member.handle_stored_log(stored, now),
             Done::CharterSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),
+            // Trimming the log takes three jobs: measure what has expired, take it out of the search index, delete it.
             Done::Measured(used, expired) => {
-                let may_delete = member.handle_usage(used, expired.as_ref().map(|it| (it.index, it.has_entries)), now);
-                if let Some(expired) = expired.filter(|_| may_delete) {
+                let extent = expired.as_ref().map(|expired| (expired.index, expired.has_entries));
+                let may_delete = member.handle_usage(used, extent, now);
+                if may_delete && let Some(expired) = expired {
                     storage.push(Job::Unindex(expired));
                 }
             }
             Done::Unindexed(expired) => {
-                expired.files.iter().for_each(|file| layers.shared.files.expire(*file));
+                for file in &expired.files {
+                    layers.shared.files.expire(*file);
+                }
                 storage.push(Job::Delete(expired));
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
@@ -330,19 +419,27 @@ impl Driver {
     /// Shows the member how the disk keeps up, and then gives the disk its remaining work.
     fn drive_storage(&mut self, now: Now) {
         let Some(storage) = &self.outputs.storage else { return };
-        let is_newly_damaged = storage.damage().is_some_and(|what| self.member.handle_damage(what, now));
-        if self.member.handle_disk(storage.sample(), now) || is_newly_damaged {
+        let is_newly_damaged = match storage.damage() {
+            Some(what) => self.member.handle_damage(what, now),
+            None => false,
+        };
+        let may_have_outputs = self.member.handle_disk(storage.sample(), now);
+        if may_have_outputs || is_newly_damaged {
             self.carry_out();
         }
+
         let Some(storage) = &mut self.outputs.storage else { return };
         if let Some(event) = storage.poll_trouble(self.member.group()) {
             self.outputs.readers.push(event);
         }
         storage.write_behind(self.member.group(), Instant::now());
+
+        // Whoever waits for this member to leave reads these two, to know how long that may take.
         self.outputs.layers.shared.delays_exit.store(storage.delays_exit(), Ordering::Relaxed);
         if let Some(deadline) = self.member.group().history().log().seat_deadline() {
             self.outputs.layers.shared.seat_deadline.get_or_init(|| deadline);
         }
+
         while let Some(job) = storage.start_job() {
             self.inputs.add(job.map(Input::Job));
         }
@@ -354,10 +451,10 @@ impl Driver {
         }
     }
 
-    /// Carries out all outputs of the member.
+    /// Carries out all outputs of the member, and then sends the messages, events and answers that have gathered.
     fn carry_out(&mut self) {
         let now = now();
-        self.outputs.follow_partners(self.member.group());
+        self.outputs.update_cast_receivers(self.member.group());
         while let Some(output) = self.member.poll_output(now) {
             // A start that has failed must not succeed in the same turn.
             if self.exit.is_some() && matches!(output, Output::Group(group::Output::Admitted(_))) {
@@ -374,26 +471,37 @@ impl Driver {
     fn carry_out_own(&mut self, output: Output, now: Now) {
         let group = self.member.group_mut();
         match output {
-            Output::ExtendGuards(until) if !self.outputs.layers.guards.extend(until) => group.forfeit_lease(now),
-            // A member without a disk has nowhere to put it.
+            Output::ExtendGuards(until) => {
+                // If the guards of the lease lapsed before this extension, the application may have seen that and
+                // stopped its work. They must not come back to life, so the member gives up the lease for a new one.
+                let is_in_time = self.outputs.layers.guards.extend(until);
+                if !is_in_time {
+                    group.forfeit_lease(now);
+                }
+            }
+            // `Storage` takes this output if there is a disk. Without one, there is nothing to wait for.
             Output::Duty(Duty::Store(_)) => group.handle_stored(now),
             Output::Group(group::Output::Refused(reason)) => {
                 let failure = StartError::NameRefused { name: self.config.name.clone(), reason };
                 self.exit(ByeReason::Left, Some(failure.into()));
             }
             Output::Group(group::Output::NotJoined(attempts)) => {
-                let failure = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
+                let not_joined = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
+                // If the group knows what stood in the way, that says more than the list of attempts.
                 let failure = match (group.obstacle(), self.config.data_dir.clone()) {
                     (Some(Obstacle::OwnVoters(count)), Some(path)) => BuildError::OtherVoters(path, count),
-                    (obstacle, _) => obstacle.map_or(failure.into(), BuildError::Obstacle),
+                    (Some(obstacle), _) => BuildError::Obstacle(obstacle),
+                    (None, _) => not_joined.into(),
                 };
                 self.exit(ByeReason::Left, Some(failure));
             }
+            // The group replicates locks where this member has a program's state machine, or the other way round.
             Output::OtherMachine(theirs) => {
                 let failure = if theirs == Machine::Keyspace { BuildError::HasLocks } else { BuildError::HasProgram };
                 if self.outputs.replies.is_starting() {
                     self.exit(ByeReason::Left, Some(failure));
                 } else {
+                    // No caller is left to take the error, so it goes to the log.
                     tracing::error!(target: LOG_TARGET, "this member leaves: {failure}");
                     self.exit(ByeReason::Fault, None);
                 }
@@ -409,11 +517,13 @@ impl Driver {
 
     /// Ends the loop after this turn. The first reason stands.
     fn exit(&mut self, bye: ByeReason, failure: Option<BuildError>) {
-        self.exit.get_or_insert((bye, failure));
+        self.exit.get_or_insert(Exit { bye, failure });
     }
 
-    /// Says goodbye to the other members and to users, and releases everything that the member has. A caller of the start
-    /// gets the `failure` once the port is free again.
+    /// Says goodbye to the other members and to users, and releases everything that the member has.
+    ///
+    /// Callers get their answers last, when the port and the data directory are free. So a program can start another
+    /// member as soon as it hears that this one has left, or has failed to start.
     async fn finish(self, bye: ByeReason, failure: Option<BuildError>, tasks: impl Future) {
         let Self { mut inputs, mut outputs, .. } = self;
         outputs.layers.close();
@@ -422,17 +532,21 @@ impl Driver {
             runtime::sleep(REMOVAL_NOTICE).await;
         }
         join(outputs.say_goodbye(GOODBYE), runtime::timeout(GOODBYE, tasks)).await;
-        let closing = GOODBYE + outputs.layers.shared.exit_delay();
+
+        let disk_timeout = GOODBYE + outputs.layers.shared.exit_delay();
         let Outputs { storage, mut readers, mut replies, .. } = outputs;
         if let Some(storage) = storage {
-            // A disk that hangs holds up nobody. The directory stays locked until it answers.
-            runtime::timeout(closing, storage.close()).await;
+            // Without a limit, a disk that hangs would hold up every caller. Its directory stays locked until it
+            // answers.
+            runtime::timeout(disk_timeout, storage.close()).await;
         }
+
         if let Some(failure) = failure {
             replies.handle_start(Err(failure));
         }
         readers.push(Event::Bye(bye));
         readers.flush();
+        // This ends the streams of events, before the callers that wait for the end are woken.
         drop(readers);
         replies.handle_end();
         inputs.end();

@@ -1,36 +1,50 @@
-//! The regular sample of this member's addresses, links and disk, and the warnings that follow from it.
+//! Measures this member's addresses, links and disk about once a second, and logs a warning for a lasting problem.
+//!
+//! The *mesh* (this member's connections) and the member's state machine do not know each other, but each needs facts
+//! that the other has. If the link from host a to host b loses packets, only the mesh sees it. A *sample* passes that
+//! to the member as its `Condition`, which the other members hear too. In the other direction, the mesh learns who the
+//! voters are, and at which further addresses it can dial each peer.
+//!
+//! Every few seconds a *diagnosis* looks for the same problems (*findings*) as `folkmoot doctor`, so that an operator
+//! who never runs that command still reads of them in the log. For this, the monitor also remembers why dials of
+//! *seeds* have failed. Those are the addresses that were configured to join through.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use chat::Capacity;
-use group::{Condition, Group, Listed, Now};
+use group::{Condition, Group, Now};
 use member::Member;
 use overlay::{Address, DialError, LinkHealth, PeerId, PeerInfo, Refusal};
 use tracing::warn;
 use transport::Mesh;
 
+use super::findings::{Joining, group_findings};
 use super::outputs::Outputs;
 use crate::settings::config::Config;
-use crate::status::diagnosis::{Host, black_hole_to_group, blame_secrets, diagnose, missed_secret};
+use crate::status::diagnosis::black_hole_to_group;
 use crate::status::finding::Finding;
-use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, outage, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
 
-/// The least time between two samples. They happen when the driver wakes anyway.
+/// The least time between two samples. They have no timer of their own, and happen when the driver wakes anyway.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
 
-/// The time between two diagnoses. A warning needs two in a row, so that links which are coming up cause none.
-const WARN_INTERVAL: Duration = Duration::from_secs(3);
+/// The number of diagnoses in a row that must find a problem before it is logged. Links that are just coming up look
+/// like a problem for a moment, and must cause no warning.
+const DIAGNOSES_BEFORE_WARNING: u8 = 2;
+
+/// The time between two diagnoses in a small group. It grows with the number of members.
+const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How long a diagnosis waits for the driver to wake anyway: a little more than the default heartbeat.
 const SLACK: Duration = Duration::from_millis(300);
 
+/// The times of the next sample and diagnosis, and what the dials so far have shown.
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
     group_name: String,
+    /// The configured time after which a silent link counts as lost.
     timeout: Duration,
     /// The configured addresses to join through.
     seeds: Vec<Address>,
@@ -38,6 +52,7 @@ pub(crate) struct Monitor {
     next_diagnosis: Option<Instant>,
     /// The current warnings, each with the number of diagnoses that have found it.
     warnings: BTreeMap<String, u8>,
+    /// The seeds at which another version of the protocol answers, and about which a warning has been logged.
     other_versions: BTreeSet<Address>,
     /// The seed addresses that lead to this member itself.
     own_addresses: BTreeSet<Address>,
@@ -59,44 +74,71 @@ impl Monitor {
         }
     }
 
-    /// Passes what the mesh has measured to the member, and what the member has heard to the mesh, if it is time for that.
+    /// Takes a sample if one is due, and then makes a diagnosis if that is due too.
     pub(super) fn sample(&mut self, member: &mut Member, outputs: &Outputs, now: Now) {
-        if self.next_sample > Some(now.instant) {
+        if self.next_sample.is_some_and(|due| now.instant < due) {
             return;
         }
+        self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
+
+        // The member learns what the mesh and the disk have measured.
         let mesh = outputs.mesh();
         follow_secrets(member, mesh, now);
         let group = member.group_mut();
-        self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
-        let mut own = condition(group, mesh, self.timeout);
-        own.has_slow_disk = group.has_slow_disk();
+        let own = condition(group, mesh, self.timeout);
         group.handle_condition(own, now);
-        // During a merge, most displaced messages are about to be confirmed again.
-        if let Some(storage) = outputs.storage.as_ref().filter(|_| !group.is_salvaging()) {
+        // A message is stranded if it is on the disk, but a merge of two histories has left it out of the log. While
+        // the merge is under way, most of these are about to be confirmed again, so the count would mislead.
+        if let Some(storage) = &outputs.storage
+            && !group.is_salvaging()
+        {
             group.handle_stranded(storage.details().displaced.stranded);
         }
         group.handle_seeds(group.is_member() && self.has_seed(), now);
+
+        // The mesh learns whom it must keep dialling, and where.
         mesh.set_voters(group.history().log().voters().into_iter().collect());
-        for (peer, theirs) in group.conditions().iter().filter(|(_, theirs)| !theirs.addresses.is_empty()) {
-            mesh.set_alternates(*peer, &theirs.addresses);
-        }
-        if self.next_diagnosis <= Some(now.instant) {
-            self.next_diagnosis = Some(now.instant + overlay::stretch(WARN_INTERVAL, group.roster().count()));
-            let (mut findings, me) = (findings(self, member, outputs, now), member.group().name());
-            // A newcomer has no roster, and so no links to diagnose.
-            if !member.group().is_member() && mesh.health().values().any(|link| link.has_black_hole) {
-                findings.push(black_hole_to_group(me));
+        for (peer, theirs) in group.conditions() {
+            if !theirs.addresses.is_empty() {
+                mesh.set_alternates(*peer, &theirs.addresses);
             }
-            self.warn(findings.iter().filter(|finding| finding.is_warning_for(me)));
+        }
+
+        if self.next_diagnosis.is_none_or(|due| due <= now.instant) {
+            self.diagnose(member, outputs, now);
         }
     }
 
-    /// Returns the latest time for the next diagnosis. Nothing else may wake a member that is alone.
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.next_diagnosis.max(self.next_sample).map(|due| due + SLACK)
+    /// Looks for problems, and logs those that last and that this member is the one to warn of.
+    fn diagnose(&mut self, member: &Member, outputs: &Outputs, now: Now) {
+        let group = member.group();
+        self.next_diagnosis = Some(now.instant + overlay::stretch(DIAGNOSIS_INTERVAL, group.roster().count()));
+        let mut findings = self.findings(member, outputs, now);
+        let me = group.name();
+        // A black hole is a path that drops large packets. The diagnosis covers only the links between members, so a
+        // newcomer that cannot join because of one must look at its own links.
+        if !group.is_member() && outputs.mesh().health().values().any(|link| link.has_black_hole) {
+            findings.push(black_hole_to_group(me));
+        }
+        self.warn(findings.iter().filter(|finding| finding.is_warning_for(me)));
     }
 
-    /// Notes the seeds that lead to this member, and warns once about each at which another protocol answers.
+    /// Returns the problems in the part of the group that this member reaches, the most urgent first.
+    pub(super) fn findings(&self, member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
+        let joining =
+            Joining { group_name: &self.group_name, has_seed: self.has_seed(), other_secrets: &self.other_secrets };
+        group_findings(&joining, member, outputs, now)
+    }
+
+    /// Returns the latest time for the next diagnosis. It needs a timer, since nothing else may wake a member that is
+    /// alone.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        // A diagnosis happens only as a part of a sample, so both must be due.
+        let due = self.next_diagnosis.max(self.next_sample)?;
+        Some(due + SLACK)
+    }
+
+    /// Notes why the dial of a seed or a remembered member has failed. `is_member` is true once this peer has joined.
     pub(super) fn handle_seed_failed(&mut self, address: &Address, error: &DialError, is_member: bool) {
         if !is_member {
             self.seed_errors.insert(address.clone(), error.clone());
@@ -107,30 +149,39 @@ impl Monitor {
             self.other_secrets.remove(address);
         }
         match error {
+            // All hosts may have the same list of seeds, which then has each one's own address.
             DialError::Refused(Refusal::Oneself) | DialError::OnlyOneself => {
-                _ = self.own_addresses.insert(address.clone())
+                self.own_addresses.insert(address.clone());
             }
-            DialError::Version { .. } if is_member && self.other_versions.insert(address.clone()) => {
-                warn!(target: LOG_TARGET, "going on without the member at {address}: {error}");
+            // The dial is repeated, but one warning for each address is enough.
+            DialError::Version { .. } if is_member => {
+                let is_first = self.other_versions.insert(address.clone());
+                if is_first {
+                    warn!(target: LOG_TARGET, "going on without the member at {address}: {error}");
+                }
             }
             _ => {}
         }
     }
 
-    /// Forgets who had another secret, because it may have been this peer. The others refuse again within seconds.
+    /// Notes the address of a peer that has come into reach.
     pub(super) fn handle_reachable(&mut self, peer: &PeerInfo) {
+        // This peer may be one of those that had another secret. The others refuse again within seconds.
         self.other_secrets.clear();
         self.reachable.insert(peer.id, peer.address.clone());
     }
 
-    /// Has a laptop watch the address of a peer that has gone, as it would after a restart. If the peer comes back with
-    /// a new secret, only these dials reveal that.
+    /// Notes that a peer is out of reach.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, group: &Group, mesh: &Mesh) {
-        if let Some(address) = self.reachable.remove(&peer).filter(|_| group.voter_view().is_among_laptops()) {
+        let Some(address) = self.reachable.remove(&peer) else { return };
+        // In a group of laptops, which come and go, this member keeps dialling the address, as it would after a
+        // restart. If the peer comes back with a new secret, only these dials reveal that.
+        if group.voter_view().is_among_laptops() {
             mesh.remember(peer, address);
         }
     }
 
+    /// Returns true if a seed is known to lead to this member itself.
     pub(crate) fn is_own(&self, address: &Address) -> bool {
         self.own_addresses.contains(address)
     }
@@ -140,15 +191,17 @@ impl Monitor {
         self.seeds.iter().any(|seed| !self.is_own(seed))
     }
 
+    /// Returns why the last dial of a seed failed before this peer had joined.
     pub(crate) fn seed_error(&self, address: &Address) -> Option<&DialError> {
         self.seed_errors.get(address)
     }
 
+    /// Logs each finding once, when it has lasted. One that goes away is forgotten, and logged again if it returns.
     fn warn<'a>(&mut self, findings: impl Iterator<Item = &'a Finding>) {
         let before = std::mem::take(&mut self.warnings);
         for text in findings.map(Finding::to_string) {
             let count = before.get(&text).map_or(1, |count| count.saturating_add(1));
-            if count == 2 {
+            if count == DIAGNOSES_BEFORE_WARNING {
                 warn!(target: LOG_TARGET, "{}", group::text::escape(&text));
             }
             self.warnings.insert(text, count);
@@ -156,114 +209,58 @@ impl Monitor {
     }
 }
 
+/// Tells the member which secrets the mesh accepts. Call it whenever they may have changed.
 pub(crate) fn follow_secrets(member: &mut Member, mesh: &Mesh, now: Now) {
     member.handle_secrets(mesh.secrets().iter().map(|secret| secret.id().0).collect(), now);
 }
 
+/// Returns what this member tells the others about its own addresses, links and disk.
 fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
-    let (mut own, health) = (Condition::default(), mesh.health());
-    let with =
-        |trouble: &dyn Fn(&LinkHealth) -> bool| health.keys().copied().filter(|peer| trouble(&health[peer])).collect();
-    (own.lossy, own.black_holes) = (with(&|link| link.is_lossy), with(&|link| link.has_black_hole));
-    (own.timeout, own.distant) = (timeout, with(&|link| link.base_round_trip > timeout / 2));
-    (own.undialable, own.has_lost_address) = (mesh.undialable(), mesh.has_lost_address());
-    let observe = |(peer, theirs): (&PeerId, &Condition)| {
-        let (best, ip) = (theirs.addresses.first()?, mesh.observed_address(*peer)?);
-        (!ip.is_loopback() && best.host_and_port().0.parse() != Ok(ip)).then_some((*peer, ip))
+    let health = mesh.health();
+    let peers_whose_link = |has_trouble: &dyn Fn(&LinkHealth) -> bool| {
+        health.iter().filter(|(_, link)| has_trouble(link)).map(|(peer, _)| *peer).collect()
     };
-    own.observed = group.conditions().iter().filter_map(observe).collect();
+    let mut own = Condition::default();
+    own.lossy = peers_whose_link(&|link| link.is_lossy);
+    own.black_holes = peers_whose_link(&|link| link.has_black_hole);
+    own.timeout = timeout;
+    own.distant = peers_whose_link(&|link| link.base_round_trip > timeout / 2);
+    own.undialable = mesh.undialable();
+    own.has_lost_address = mesh.has_lost_address();
+    own.observed = observed_addresses(group, mesh);
+    // A member that was given its address announces no others.
     if mesh.learns_addresses() {
-        own.addresses = mesh.addresses();
-        // Behind NAT, the address that peers see works if the port is forwarded.
-        let seen =
-            group.conditions().values().flat_map(|theirs| &theirs.observed).filter(|(peer, _)| *peer == group.me().id);
-        let mut seen = seen.map(|(_, ip)| Address::from(SocketAddr::new(*ip, mesh.port())));
-        let outer = seen.find(|address| !own.addresses.contains(address));
-        own.addresses.extend(outer);
+        own.addresses = own_addresses(group, mesh);
     }
+    own.has_slow_disk = group.has_slow_disk();
     own
 }
 
-/// Diagnoses the part of the group that this member reaches.
-pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
-    let (group, mesh) = (member.group(), outputs.mesh());
-    let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
-    let mut secrets: BTreeMap<_, _> = mesh.links().into_iter().map(|link| (link.peer.id, link.accepts)).collect();
-    secrets.insert(group.me().id, mesh.secrets().iter().map(|secret| secret.id()).collect());
-    let host = |Listed { rank, name, address, .. }: Listed<'_>| {
-        let host = Host {
-            name: name.clone(),
-            address: address.clone(),
-            version: group.version_of(rank.peer)?.to_owned(),
-            neighbours: edges.remove(&rank.peer)?,
-            secrets: secrets.remove(&rank.peer).unwrap_or_default(),
-            condition: group.conditions().get(&rank.peer).cloned(),
-            is_indispensable: indispensable.contains(&rank.peer),
-            is_observer: rank.peer != group.me().id && group.is_observer(rank.peer),
-        };
-        Some((rank.peer, host))
-    };
-    let missing = (!group.has_quorum()).then(|| group.missing_voters());
-    let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
-    let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
-    voters::blame_missing(&mut findings, group);
-    if !group.missing_voters().is_empty() {
-        blame_secrets(&mut findings, &monitor.other_secrets);
-    } else if group.voter_view().is_among_laptops() {
-        findings.extend(missed_secret(&monitor.other_secrets));
+/// Returns the neighbours that this member sees at another IP address than the best one that they announce, each with
+/// that address. A peer behind NAT can learn its outer address only in this way.
+fn observed_addresses(group: &Group, mesh: &Mesh) -> Vec<(PeerId, IpAddr)> {
+    let mut observed = Vec::new();
+    for (peer, theirs) in group.conditions() {
+        let Some(best) = theirs.addresses.first() else { continue };
+        let Some(ip) = mesh.observed_address(*peer) else { continue };
+        let (host, _) = best.host_and_port();
+        // A loopback address is of no use to anybody on another machine.
+        if !ip.is_loopback() && host.parse() != Ok(ip) {
+            observed.push((*peer, ip));
+        }
     }
-    foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
-    findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
-    outage::explain(&mut findings, group);
-    outage::explain_stall_after_takeover(&mut findings, group, now.wall);
-    findings.extend(voters::diagnose(group, now.instant));
-    findings.extend(voters::diagnose_lone_founder(group, monitor.has_seed()));
-    findings.extend(voters::diagnose_seated_observer(group));
-    findings.extend(voters::diagnose_lag(group, now.instant));
-    findings.extend(host_findings(member, outputs, now));
-    bottlenecks::diagnose(group, &mut findings);
-    defects::diagnose(group, &mut findings);
-    // A member that is catching up may not have come to the beginning of the locks.
-    let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
-    findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
-    let shared = usage(member, outputs, now).into_iter().filter(|(limit, _)| !capacity::is_per_host(*limit));
-    findings.extend(capacity::diagnose(member, shared));
-    findings.extend(member.keyspace().into_iter().flat_map(|image| locks::diagnose_queues(&image.keyspace)));
-    findings.extend(accounts::diagnose(member.chat().guests()));
-    findings.extend(hooks::diagnose(member, now));
-    findings.sort_by_key(|finding| finding.kind.urgency());
-    findings
+    observed
 }
 
-/// Diagnoses what only this member sees of its own host.
-pub(super) fn host_findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
-    let group = member.group();
-    let audited = outputs.storage.as_ref().map(|storage| defects::diagnose_own(group, storage.audit_report()));
-    let mut findings = audited.unwrap_or_default();
-    let own = usage(member, outputs, now).into_iter().filter(|(limit, _)| capacity::is_per_host(*limit));
-    findings.extend(capacity::diagnose(member, own));
-    findings.extend(defects::diagnose_withheld(group));
-    findings.extend(hooks::diagnose_fallback(member));
-    findings.extend(files::diagnose(group.name(), &outputs.layers.shared.files.damaged()));
-    findings
-}
-
-/// Returns the used part of each lasting limit.
-pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capacity, f64)> {
-    let (used, quota) = outputs.layers.shared.files.usage();
-    let used = used.saturating_sub(outputs.layers.shared.files.extra_bytes());
-    // A member with a quota of nothing is meant to hold no files.
-    let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
-    let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(&image.keyspace)).collect();
-    let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
-    let unread = (Capacity::Unread, member.unread_usage());
-    // With a quorum, a flood fills the pool only for a moment.
-    let percent = if member.group().has_quorum() { 0 } else { member.group().backlog().usage() };
-    let unconfirmed = (Capacity::Unconfirmed, f64::from(percent) / 100.0);
-    [
-        vec![files, once_keys, unread, unconfirmed, (Capacity::Removals, member.group().register().usage())],
-        member.chat().usage(),
-        of_locks,
-    ]
-    .concat()
+/// Returns the addresses of this machine, followed by at most one other at which a peer sees this member.
+fn own_addresses(group: &Group, mesh: &Mesh) -> Vec<Address> {
+    let mut addresses = mesh.addresses();
+    // Behind NAT, the address that peers see works if the port is forwarded.
+    let observations = group.conditions().values().flat_map(|theirs| &theirs.observed);
+    let outer = observations
+        .filter(|(peer, _)| *peer == group.me().id)
+        .map(|(_, ip)| Address::from(SocketAddr::new(*ip, mesh.port())))
+        .find(|address| !addresses.contains(address));
+    addresses.extend(outer);
+    addresses
 }

@@ -1,4 +1,15 @@
-//! The routing of the member's outputs: to the disk, the layers, the mesh, the readers of events or a caller.
+//! Takes each output of the member to its destination: the disk, the network, the application or a waiting caller.
+//!
+//! The member does no I/O. When Ana says something, it only emits "send this to Ben" and "show this event".
+//! [`Outputs::carry_out`] offers each output to the disk, then to the `layers` that run beside the driver, and handles
+//! most others itself. What remains goes back to the driver.
+//!
+//! Messages, events and the answers to `say` are gathered first, and [`Outputs::flush`] passes them on together, which
+//! saves writes and wake-ups. Events are flushed before a request is answered. So when Ana's call to rename herself
+//! returns, the events from before that answer are in her stream already.
+//!
+//! The *mesh* is this member's set of links to the others. A *cast* is a program's broadcast that bypasses the member
+//! and the history. A *reader* is a stream of events, and a *user* chats through this member without being one.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -26,7 +37,8 @@ use crate::storage::Storage;
 
 const LOG_TARGET: &str = "node::driver::outputs";
 
-/// The guard against a panic of the driver. Nobody waits for the driver then, and the others see this member end.
+/// Ends the casts and the mesh when it is dropped. If the driver panics, callers that cast would otherwise wait for
+/// ever, and the links would stay up, so that the other members would not see this one end.
 pub(super) struct Abort {
     mesh: Mesh,
     casts: Arc<Casts>,
@@ -43,8 +55,8 @@ impl Drop for Abort {
 pub(crate) struct Outputs {
     mesh: Mesh,
     casts: Arc<Casts>,
-    /// The receivers of casts.
-    partners: Vec<PeerId>,
+    /// A copy of the list that `casts` has, so that noticing a change takes no lock.
+    cast_receivers: Vec<PeerId>,
     bulk: Bulk,
     pub(crate) storage: Option<Storage>,
     pub(crate) layers: Layers,
@@ -55,31 +67,44 @@ pub(crate) struct Outputs {
 
 impl Outputs {
     pub(crate) fn new(
-        (mesh, casts): (Mesh, Arc<Casts>),
+        mesh: Mesh,
+        casts: Arc<Casts>,
         storage: Option<Storage>,
         layers: Layers,
         readers: Readers,
         replies: Replies,
     ) -> Self {
-        let (partners, bulk, users) = Default::default();
-        Self { mesh, casts, partners, bulk, storage, layers, readers, replies, users }
+        Self {
+            mesh,
+            casts,
+            cast_receivers: Vec::new(),
+            bulk: Bulk::default(),
+            storage,
+            layers,
+            readers,
+            replies,
+            users: LocalUsers::default(),
+        }
     }
 
     pub(crate) fn mesh(&self) -> &Mesh {
         &self.mesh
     }
 
+    /// Returns the guard that the driver holds for as long as it runs.
     pub(super) fn abort_on_panic(&self) -> Abort {
         Abort { mesh: self.mesh.clone(), casts: self.casts.clone() }
     }
 
-    /// Casts go to the group's partners from now on, and the connection log calls their links accepted.
-    pub(super) fn follow_partners(&mut self, group: &Group) {
-        if !group.peer_view().cast_receivers().eq(self.partners.iter().copied()) {
-            self.partners = group.peer_view().cast_receivers().collect();
-            self.mesh.record_members(&self.partners);
-            self.casts.set_partners(self.partners.clone());
+    /// Directs casts to the members that are in reach. The log of connections also records their links as accepted.
+    pub(super) fn update_cast_receivers(&mut self, group: &Group) {
+        let is_unchanged = group.peer_view().cast_receivers().eq(self.cast_receivers.iter().copied());
+        if is_unchanged {
+            return;
         }
+        self.cast_receivers = group.peer_view().cast_receivers().collect();
+        self.mesh.record_members(&self.cast_receivers);
+        self.casts.set_partners(self.cast_receivers.clone());
     }
 
     /// Carries out an output, or returns it if it is for the driver itself.
@@ -93,6 +118,8 @@ impl Outputs {
             Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
             Output::Duty(Duty::RefuseOlder) => self.mesh.refuse_older(),
             Output::Duty(Duty::RequireLevel3) => self.mesh.require_level_3(),
+
+            // These are events for the application.
             Output::Annotated(message, annotation) => self.readers.push(Update::Annotated(message, annotation)),
             Output::Moving(event) => self.readers.push(Update::Moving(event)),
             Output::Lease(ballot, held) => self.readers.push(Update::Lease { fence: Fence(ballot), held }),
@@ -106,11 +133,15 @@ impl Outputs {
             Output::Notice(Notice::Authors) => self.readers.push(Update::Authors),
             Output::Notice(Notice::Pages) => self.readers.push(Update::Pages),
             Output::Notice(Notice::Kept(kept)) => {
-                if !self.replies.handle_attempt(&kept) && kept.state != KeptState::Waiting {
+                // The final outcome of a private message becomes an event only if no caller has got it as an answer.
+                let has_told_caller = self.replies.handle_attempt(&kept);
+                if !has_told_caller && kept.state != KeptState::Waiting {
                     self.readers.push(Update::Kept(kept));
                 }
             }
             Output::RecordChanged(person) => self.readers.push(Update::Record(person)),
+
+            // These answer the request with the number `id`.
             Output::Placed(id, is_here) => answer!(self.caller(id), Placed, is_here),
             Output::Claimed(id, verdict) => answer!(self.caller(id), Claimed, verdict),
             Output::Answered(id, answer) => answer!(self.replies.take(id), Answered, answer),
@@ -127,18 +158,20 @@ impl Outputs {
             Output::Readiness(id, verdict) => answer!(self.caller(id), Readiness, verdict),
             Output::HostsAnswered(id, answers) => answer!(self.caller(id), HostsAnswered, answers),
             Output::LeadExplained(id, why) => answer!(self.caller(id), LeadExplained, why),
-            Output::TakeoverBegun => {}
             Output::Runs(id, list) => answer!(self.caller(id), Runs, list),
             Output::Upgraded(id, verdict) => answer!(self.caller(id), Upgraded, verdict),
             Output::HandedOver(id, verdict) => answer!(self.caller(id), HandedOver, verdict),
             Output::GuestRemoved(id, receipt, files) => answer!(self.caller(id), GuestRemoved, (receipt, files)),
+
             Output::Replicating(upload, bytes) => self.replies.handle_replicating(upload, bytes),
             Output::Replicated(upload, copies) => self.replies.handle_replicated(upload, copies),
+            Output::TakeoverBegun => {}
             other => return Some(other),
         }
         None
     }
 
+    /// Carries out an output of the group, which is the layer of membership, election and log, or returns it.
     fn carry_out_for_group(&mut self, output: group::Output) -> Option<group::Output> {
         use group::Output;
         match output {
@@ -150,8 +183,8 @@ impl Outputs {
                 self.readers.push(news);
             }
             Output::Admitted(members) => self.replies.handle_start(Ok(members)),
-            // The caller first hears what happened before the answer.
             Output::Delivered(message, delivered) => {
+                // The caller first hears what happened before the answer.
                 self.readers.flush();
                 self.replies.handle_delivered(message, delivered);
             }
@@ -165,7 +198,7 @@ impl Outputs {
             Output::Renamed(id, answer) => answer!(self.caller(id), Renamed, answer),
             Output::User(id, outcome) => self.users.handle_admission(id, outcome),
             Output::Direct(direct) => {
-                // The user first hears what happened before the message.
+                // The user first hears what happened before this private message.
                 self.readers.flush();
                 self.users.deliver(direct);
             }
@@ -174,29 +207,31 @@ impl Outputs {
         None
     }
 
-    /// Returns the caller of a request that has its answer. It first hears of all that happened before that answer.
+    /// Ends a request and returns its caller, after delivering the events that came before the answer.
     fn caller(&mut self, request: u64) -> Option<Caller> {
         self.readers.flush();
         self.replies.take(request)
     }
 
+    /// Encodes a message for other members, and sends it at once if it is urgent. Any other waits for `send_bulk`.
     fn send(&mut self, to: Vec<PeerId>, message: &Outgoing) {
-        if let Some((newcomer, refusal)) = message.refusal().filter(|(newcomer, _)| to.contains(newcomer)) {
+        // The mesh cannot read messages, so it must be told for its log of connections that a newcomer was refused.
+        if let Some((newcomer, refusal)) = message.refusal()
+            && to.contains(&newcomer)
+        {
             self.mesh.record_rejection(newcomer, refusal);
         }
         let frame = match message.to_frame() {
             Ok(frame) => frame,
             Err(error) => {
-                return tracing::error!(
-                    target: LOG_TARGET,
-                    %error,
-                    kind = message.kind(),
-                    "a message that cannot be sent"
-                );
+                tracing::error!(target: LOG_TARGET, %error, kind = message.kind(), "a message that cannot be sent");
+                return;
             }
         };
+        // Urgent messages, such as those of an election, overtake the others, so that a flood cannot delay them.
         if message.class() == Class::Urgent {
-            return self.mesh.multicast_urgent(&to, &frame);
+            self.mesh.multicast_urgent(&to, &frame);
+            return;
         }
         if !self.bulk.has_room_for(&frame) {
             self.send_bulk();
@@ -204,11 +239,15 @@ impl Outputs {
         self.bulk.push(to, frame);
     }
 
+    /// Hands the gathered messages to the mesh, in one batch for each peer. Here they enter the crate `transport`.
     fn send_bulk(&mut self) {
-        for (to, frames) in std::mem::take(&mut self.bulk).writes() {
+        let bulk = std::mem::take(&mut self.bulk);
+        for (to, frames) in bulk.writes() {
             let mut batch = Batch::default();
-            for error in frames.filter_map(|frame| batch.push(&[frame]).err()) {
-                tracing::error!(target: LOG_TARGET, %error, "a message that cannot be sent");
+            for frame in frames {
+                if let Err(error) = batch.push(&[frame]) {
+                    tracing::error!(target: LOG_TARGET, %error, "a message that cannot be sent");
+                }
             }
             self.mesh.multicast(to, batch);
         }
@@ -217,10 +256,12 @@ impl Outputs {
     /// Sends the messages so far, delivers the events, and answers the callers whose wait is over.
     pub(super) fn flush(&mut self, member: &Member) {
         let group = member.group();
+        // A member that got a snapshot in place of entries has no events for them, and the application must know.
         if let Some(index) = group.missed_through() {
             self.readers.report(Report::Missed(index));
         }
         self.replies.handle_covered(|id| group.backlog().has_settled(id), |id| group.history().withholding().fate(id));
+        // A caller of `say` is answered only after the mesh has its message, and the readers have its event.
         self.send_bulk();
         self.readers.flush();
         self.replies.flush(member);
@@ -236,11 +277,13 @@ impl Outputs {
     /// Waits until the driver can do what it could not do before: send casts, take messages, or read the mesh.
     pub(super) async fn change(&mut self) {
         let Self { mesh, casts, readers, .. } = self;
-        let casts = async { if mesh.is_congested() { mesh.uncongested().await } else { casts.filled().await } };
-        select(pin!(casts), pin!(readers.room())).await;
+        // Neither casts nor chat messages go out while some link's queue is full, so waiting casts must not wake the
+        // driver then.
+        let can_send = async { if mesh.is_congested() { mesh.uncongested().await } else { casts.filled().await } };
+        select(pin!(can_send), pin!(readers.room())).await;
     }
 
-    /// Ends all casts, and says goodbye to the other members, in `limit` at most.
+    /// Ends all casts, and says goodbye to the other members. It takes no longer than `limit`.
     pub(super) async fn say_goodbye(&mut self, limit: Duration) {
         self.casts.end();
         self.mesh.close(Farewell::Left, limit).await;

@@ -1,4 +1,11 @@
-//! The readers of events: the application, and each front end that has a stream of its own.
+//! Delivers the member's events to everybody who reads them.
+//!
+//! A *reader* is one stream of events with a bounded queue. The application gets the first at the start, the gateway
+//! for chat clients has one, and *subscribers*, such as a console or a web page, can be added at any time. If Ben says
+//! something, Ana's console and her browser each get a copy of that event.
+//!
+//! Events are gathered, and [`Readers::flush`] delivers them together, so that a reader wakes once for many. While a
+//! reader's queue is full, the driver stops reading its links for a limited time, as `backpressure` explains.
 
 use std::mem::discriminant;
 use std::time::{Duration, Instant};
@@ -16,7 +23,7 @@ use crate::status::reports::Report;
 #[derive(Debug)]
 pub(crate) struct Reader {
     sender: EventSender,
-    /// Returns true for the events that the reader gets. `None`: it gets everything.
+    /// Returns true for the events that the reader gets. Without this filter it gets all of them.
     wants: Option<fn(&News) -> bool>,
     /// True unless it is the application's first stream or the gateway's.
     is_subscriber: bool,
@@ -27,12 +34,14 @@ pub(crate) struct Reader {
 #[derive(Debug)]
 pub(crate) struct Readers {
     readers: Vec<Reader>,
-    /// The events that nobody has yet.
-    news: Vec<Item>,
-    /// The latest report of each kind, with which each new stream begins.
+    /// The events that wait for `flush`.
+    pending: Vec<Item>,
+    /// The latest report of each kind. A report describes a lasting state, such as a gap in the history, so each new
+    /// stream begins with these.
     reports: Vec<Report>,
-    patience: Duration,
-    /// True if nobody reads private messages on the application's first stream or through a pager.
+    /// The longest time for which the driver waits for a reader that takes no events.
+    max_wait: Duration,
+    /// True if nobody reads private messages on the application's first stream, and no pager passes them to a person.
     is_unattended: bool,
 }
 
@@ -56,23 +65,27 @@ impl Reader {
     }
 
     fn wants(&self, item: &Item) -> bool {
-        self.wants.is_none_or(|wants| match item {
+        let Some(wants) = self.wants else { return true };
+        match item {
             Item::News(news) => wants(news),
-            Item::Update(update) => {
-                update.clone().and_then(Update::into_event).is_some_and(|event| wants(&event.into()))
-            }
-        })
+            // The filter knows only plain events, so an update passes only if it can be expressed as one.
+            Item::Update(update) => match update.clone().and_then(Update::into_event) {
+                Some(event) => wants(&event.into()),
+                None => false,
+            },
+        }
     }
 }
 
 impl Readers {
-    /// `patience` is the longest time for which the driver waits for a reader that takes no events.
-    pub(crate) fn new(readers: Vec<Reader>, patience: Duration, is_unattended: bool) -> Self {
-        Self { readers, news: Vec::new(), reports: Vec::new(), patience, is_unattended }
+    /// Begins with these readers. The other arguments are described at the fields of the same names.
+    pub(crate) fn new(readers: Vec<Reader>, max_wait: Duration, is_unattended: bool) -> Self {
+        Self { readers, pending: Vec::new(), reports: Vec::new(), max_wait, is_unattended }
     }
 
     /// Adds a reader of all events from now on.
     pub(crate) fn subscribe(&mut self) -> Events {
+        // The events so far belong only to the earlier readers.
         self.flush();
         let (reader, events) = Reader::subscriber();
         reader.sender.push(self.reports.iter().map(|report| Update::Report(report.clone()).into()));
@@ -80,8 +93,9 @@ impl Readers {
         events
     }
 
+    /// Adds an event, which the next `flush` delivers.
     pub(crate) fn push(&mut self, news: impl Into<Item>) {
-        self.news.push(news.into());
+        self.pending.push(news.into());
     }
 
     /// Passes on a report, unless it repeats the last of its kind.
@@ -93,48 +107,53 @@ impl Readers {
         }
     }
 
-    /// Returns true if somebody would see a private message.
+    /// Returns true if somebody would see a private message. Otherwise its sender is told that it was not delivered.
     pub(super) fn is_attended(&self) -> bool {
         !self.is_unattended || self.readers.iter().any(|reader| reader.is_subscriber && !reader.sender.is_abandoned())
     }
 
     /// Delivers the events so far, and forgets the readers that are gone.
     pub(super) fn flush(&mut self) {
-        if self.news.is_empty() {
+        if self.pending.is_empty() {
             return;
         }
-        let (news, mut others) = (&mut self.news, self.readers.len());
+        let pending = &mut self.pending;
+        let mut readers_left = self.readers.len();
+        // `push` returns false for a reader whose stream was dropped.
         self.readers.retain(|reader| {
-            others -= 1;
-            let wants = |news: &Item| reader.wants(news);
-            if others == 0 {
-                // A single reader costs no copy.
-                reader.sender.push(news.drain(..).filter(wants))
+            readers_left -= 1;
+            if readers_left == 0 {
+                // The last reader gets the originals, so the usual case of a single reader costs no copy.
+                reader.sender.push(pending.drain(..).filter(|item| reader.wants(item)))
             } else {
-                reader.sender.push(news.iter().filter(|news| wants(news)).cloned())
+                reader.sender.push(pending.iter().filter(|item| reader.wants(item)).cloned())
             }
         });
-        news.clear();
+        // Without any reader, the events are still here.
+        pending.clear();
     }
 
     /// Returns true if the driver waits for a reader that is behind.
     pub(super) fn are_behind(&mut self, now: Instant) -> bool {
         let mut is_behind = false;
+        // `waits` also begins and ends the wait for each reader, so the loop must visit all of them.
         for reader in &mut self.readers {
-            is_behind |= reader.patience.waits(reader.sender.is_full(), self.patience, now);
+            is_behind |= reader.patience.waits(reader.sender.is_full(), self.max_wait, now);
         }
         is_behind
     }
 
-    /// Returns the end of the present wait.
+    /// Returns the time at which the earliest of the present waits reaches its limit.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.readers.iter().filter_map(|reader| reader.patience.waits_since()).min().map(|since| since + self.patience)
+        let earliest = self.readers.iter().filter_map(|reader| reader.patience.waits_since()).min()?;
+        Some(earliest + self.max_wait)
     }
 
-    /// Waits until a reader for which the driver waits has taken some events, for ever if there is none.
+    /// Waits until a reader for which the driver waits has taken some events. Without such a reader it waits for ever.
     pub(super) async fn room(&self) {
         let full = self.readers.iter().filter(|reader| reader.patience.waits_since().is_some());
         let rooms: Vec<_> = full.map(|reader| reader.sender.room().boxed()).collect();
+        // `select_all` panics on an empty list.
         if rooms.is_empty() {
             return pending().await;
         }

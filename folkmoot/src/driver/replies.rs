@@ -1,4 +1,12 @@
-//! The callers that wait for an answer, each with the event that brings it.
+//! Keeps the callers that wait for the member, until the thing that each waits for has happened.
+//!
+//! The driver never waits on behalf of a caller. When Ana's program appends an entry to the history, for example, the
+//! driver passes it to the member, keeps her channel here under the entry's id, and goes on. Once the group has
+//! *confirmed* the entry, which gives it its *index* in the history, [`Replies::handle_entries`] sends her that index.
+//!
+//! Each `await_*` method registers a caller, and each `handle_*` method answers those whom an output concerns. A caller
+//! may have stopped waiting, so a failure to send is ignored. If the member ends first, the channels are dropped, which
+//! their callers see as the error `Ended`.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +19,7 @@ use super::callers::{Caller, Kind};
 use crate::messaging::commands::Submit;
 use crate::settings::error::BuildError;
 
+/// A test of whether the member is in the state for which a caller waits.
 type Condition = fn(&member::Member) -> bool;
 
 /// The caller that waits until the member has started.
@@ -19,9 +28,22 @@ type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
 /// A function that is told how many bytes are copied. It must not block.
 type Progress = Box<dyn Fn(u64) + Send + Sync>;
 
+/// A caller that waits until other members have copied its file. The answer is the number of copies.
 struct Upload {
     progress: Progress,
     caller: oneshot::Sender<usize>,
+}
+
+/// Chat messages that the member has taken or refused, and whose caller has not heard that yet.
+struct Sent {
+    submit: Submit,
+    outcome: Result<(), SayError>,
+}
+
+/// A caller that waits until a condition holds.
+struct Watcher {
+    condition: Condition,
+    caller: oneshot::Sender<()>,
 }
 
 /// All callers that wait.
@@ -29,21 +51,24 @@ struct Upload {
 pub(crate) struct Replies {
     /// The caller that waits for the start. `None` once the driver has answered it.
     started: Option<Started>,
-    /// The answers about messages that are not out yet. All callers of one turn wake up together.
-    sent: Vec<(Submit, Result<(), SayError>)>,
+    /// The answers about chat messages. They wait for `flush`, so that all callers of one turn wake up together.
+    sent: Vec<Sent>,
     /// The caller of each open request, by the request's number.
     requests: BTreeMap<u64, Caller>,
-    next_request: u64,
+    /// The number that the latest request has got.
+    last_request: u64,
+    /// The callers that wait to hear whether a private message was delivered.
     deliveries: BTreeMap<MessageId, Vec<oneshot::Sender<Delivery>>>,
     /// The callers that wait until the group confirms their entries.
     entries: BTreeMap<MessageId, oneshot::Sender<Result<Index, AppendError>>>,
     /// The callers that wait until this member has confirmed the history up to an index.
     indexes: BTreeMap<Index, Vec<oneshot::Sender<()>>>,
     /// The callers that wait until the member is in some state.
-    informed: Vec<(Condition, oneshot::Sender<()>)>,
+    watchers: Vec<Watcher>,
     /// The callers that wait until other members have copied a file, by the number of its upload.
     uploads: BTreeMap<u64, Upload>,
-    /// The callers that wait for the first attempt to deliver a private message that may wait.
+    /// The callers that wait for the first attempt to deliver a private message that is kept until its recipient
+    /// is there.
     attempts: BTreeMap<MessageId, Vec<oneshot::Sender<Kept>>>,
     /// The callers that wait until the member has left.
     ends: Vec<oneshot::Sender<()>>,
@@ -51,20 +76,25 @@ pub(crate) struct Replies {
 
 impl Replies {
     pub(crate) fn new(started: Started) -> Self {
-        // A leader remembers the numbers of requests, so another run of this peer must not use them again.
-        Self { started: Some(started), next_request: rand::random::<u64>() >> 1, ..Self::default() }
+        // A leader remembers the numbers of requests, so this peer must not use them again after a restart.
+        // They begin at random, in the lower half of the range so that counting up cannot overflow.
+        Self { started: Some(started), last_request: rand::random::<u64>() >> 1, ..Self::default() }
     }
 
     /// Notes the answer about messages. [`flush`](Self::flush) passes it on.
     pub(super) fn note_sent(&mut self, submit: Submit, outcome: Result<(), SayError>) {
-        self.sent.push((submit, outcome));
+        self.sent.push(Sent { submit, outcome });
     }
 
     /// Answers the callers whose messages were sent, or whose condition holds.
     pub(super) fn flush(&mut self, member: &member::Member) {
-        let informed = self.informed.extract_if(.., |(holds, caller)| caller.is_canceled() || holds(member));
-        informed.for_each(|(_, caller)| _ = caller.send(()));
-        self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
+        let is_done = |watcher: &mut Watcher| watcher.caller.is_canceled() || (watcher.condition)(member);
+        for watcher in self.watchers.extract_if(.., is_done) {
+            let _ = watcher.caller.send(());
+        }
+        for Sent { submit, outcome } in self.sent.drain(..) {
+            submit.finish(outcome);
+        }
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
@@ -74,17 +104,19 @@ impl Replies {
         id
     }
 
-    /// Starts a request of the driver's own, and returns its answer.
+    /// Makes a request on behalf of the driver itself, and returns the channel for its answer. `start` gets the
+    /// request's number, and passes it to the member.
     pub(super) fn ask<T>(&mut self, kind: Kind<T>, start: impl FnOnce(u64)) -> oneshot::Receiver<T> {
         let (caller, answer) = oneshot::channel();
-        start(self.add(kind(caller)));
+        let request = self.add(kind(caller));
+        start(request);
         answer
     }
 
     /// Returns a number that no other request has.
     pub(crate) fn next_number(&mut self) -> u64 {
-        self.next_request += 1;
-        self.next_request
+        self.last_request += 1;
+        self.last_request
     }
 
     /// Returns the channel for the outcome of a private message.
@@ -103,7 +135,7 @@ impl Replies {
     }
 
     pub(crate) fn await_state(&mut self, condition: Condition, caller: oneshot::Sender<()>) {
-        self.informed.push((condition, caller));
+        self.watchers.push(Watcher { condition, caller });
     }
 
     pub(crate) fn await_copies(&mut self, upload: u64, progress: Progress, caller: oneshot::Sender<usize>) {
@@ -112,6 +144,7 @@ impl Replies {
 
     pub(crate) fn await_attempt(&mut self, id: MessageId, caller: oneshot::Sender<Kept>) {
         let callers = self.attempts.entry(id).or_default();
+        // A message that is repeated under the same key has the same id. Callers that gave up must not pile up there.
         callers.retain(|earlier| !earlier.is_canceled());
         callers.push(caller);
     }
@@ -120,6 +153,7 @@ impl Replies {
         self.ends.push(caller);
     }
 
+    /// Returns true while the caller of the start has no answer.
     pub(super) fn is_starting(&self) -> bool {
         self.started.is_some()
     }
@@ -136,12 +170,14 @@ impl Replies {
         self.requests.remove(&request)
     }
 
+    /// Tells the caller of an upload how many bytes the other members have copied so far.
     pub(super) fn handle_replicating(&self, upload: u64, bytes: u64) {
         if let Some(upload) = self.uploads.get(&upload) {
             (upload.progress)(bytes);
         }
     }
 
+    /// Answers the caller of an upload whose copying has ended.
     pub(super) fn handle_replicated(&mut self, upload: u64, copies: usize) {
         if let Some(upload) = self.uploads.remove(&upload) {
             let _ = upload.caller.send(copies);
@@ -159,10 +195,15 @@ impl Replies {
         }
     }
 
-    /// Answers the caller that waits for this attempt. Returns false if there is none.
+    /// Answers the callers that wait for this attempt to deliver a private message. Returns true if any was still
+    /// there.
     pub(super) fn handle_attempt(&mut self, kept: &Kept) -> bool {
         let callers = self.attempts.remove(&kept.id).unwrap_or_default();
-        callers.into_iter().filter_map(|caller| caller.send(kept.clone()).ok()).count() > 0
+        let mut has_told_any = false;
+        for caller in callers {
+            has_told_any |= caller.send(kept.clone()).is_ok();
+        }
+        has_told_any
     }
 
     /// Answers the callers whose entries are confirmed.
@@ -174,18 +215,28 @@ impl Replies {
         }
     }
 
-    /// Answers the callers whose entries are settled without an event, because a snapshot covers them or they were
-    /// withheld. The group settles a member's entries in their order, so only the first needs checking.
+    /// Answers the callers whose entries will never be reported as confirmed, and who would otherwise wait for ever.
+    ///
+    /// That happens if this member gets a snapshot in place of the part of the log that has the entry. It also happens
+    /// if the entry is *withheld*: given up because it was written for another history. Only such an entry has a
+    /// `fate`.
     pub(super) fn handle_covered(
         &mut self,
         is_settled: impl Fn(MessageId) -> bool,
         fate: impl Fn(MessageId) -> Option<Fate>,
     ) {
-        while let Some(first) = self.entries.first_entry().filter(|first| is_settled(*first.key())) {
-            // The enum is frozen, so each outcome takes the variant that says whether it is safe to append again.
+        // The group settles a member's entries in their order, so the search ends at the first that is still open.
+        while let Some(first) = self.entries.first_entry()
+            && is_settled(*first.key())
+        {
+            // `AppendError` is released and cannot get new variants. So each outcome takes the variant that tells the
+            // caller correctly whether it is safe to append the entry again.
             let error = match fate(*first.key()) {
+                // The entry is confirmed, but its index is unknown.
                 None => AppendError::Unplaced,
+                // The entry will never be confirmed.
                 Some(Fate::Skipped) => BacklogFull.into(),
+                // The entry may or may not be confirmed.
                 Some(Fate::Unknown) => Ended.into(),
             };
             let _ = first.remove().send(Err(error));
@@ -194,14 +245,20 @@ impl Replies {
 
     /// Answers the callers whose index is confirmed.
     pub(super) fn handle_confirmed(&mut self, confirmed: u64) {
-        while let Some(first) = self.indexes.first_entry().filter(|first| first.key().number() <= confirmed) {
-            first.remove().into_iter().for_each(|reply| _ = reply.send(()));
+        while let Some(first) = self.indexes.first_entry()
+            && first.key().number() <= confirmed
+        {
+            for reply in first.remove() {
+                let _ = reply.send(());
+            }
         }
     }
 
     /// Answers the callers that wait for the end. All others see that their channel has closed.
     pub(super) fn handle_end(self) {
-        self.ends.into_iter().for_each(|reply| _ = reply.send(()));
+        for reply in self.ends {
+            let _ = reply.send(());
+        }
     }
 }
 

@@ -1,4 +1,8 @@
-//! The users of this member: who waits for their admission, and where their private messages go.
+//! Keeps track of the *users* of this member: people who chat through it without being members themselves.
+//!
+//! When Dora connects, for example through the gateway, her front end calls `Node::add_user`. The group's leader must
+//! admit her name, so that call waits here for the answer. Afterwards this module passes her private messages to her
+//! inbox, until she is gone.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +19,15 @@ type Caller = oneshot::Sender<Result<Name, UserRefusal>>;
 #[derive(Debug, Default)]
 pub(super) struct LocalUsers {
     users: BTreeMap<PeerId, LocalUser>,
-    /// The answers about admissions that are not out yet.
-    answers: Vec<(Caller, Result<Name, UserRefusal>)>,
+    /// The answers that wait for `flush`.
+    answers: Vec<Answer>,
+}
+
+/// The name under which a user is admitted, or the reason for the refusal, with the caller that is to hear it.
+#[derive(Debug)]
+struct Answer {
+    caller: Caller,
+    outcome: Result<Name, UserRefusal>,
 }
 
 #[derive(Debug)]
@@ -32,19 +43,23 @@ impl LocalUsers {
         self.users.insert(id, LocalUser { inbox, caller: Some(caller) });
     }
 
-    /// Handles the group's answer about a user.
+    /// Notes the group's answer about a user, and forgets a user that it has refused.
     pub(super) fn handle_admission(&mut self, id: PeerId, outcome: Result<Name, UserRefusal>) {
         let caller = match &outcome {
             Ok(_) => self.users.get_mut(&id).and_then(|user| user.caller.take()),
             Err(_) => self.users.remove(&id).and_then(|user| user.caller),
         };
-        self.answers.extend(caller.map(|caller| (caller, outcome)));
+        if let Some(caller) = caller {
+            self.answers.push(Answer { caller, outcome });
+        }
     }
 
-    /// Answers the callers whose users are admitted or refused. Call it when the events so far are out: the user's own
-    /// arrival comes first.
+    /// Answers the callers whose users are admitted or refused. Call it after the events so far are delivered, so that
+    /// the event of a user's arrival comes before the answer.
     pub(super) fn flush(&mut self) {
-        self.answers.drain(..).for_each(|(caller, outcome)| _ = caller.send(outcome));
+        for Answer { caller, outcome } in self.answers.drain(..) {
+            let _ = caller.send(outcome);
+        }
     }
 
     /// Delivers a private message to its user.

@@ -150,13 +150,13 @@ async fn start_holding(
     let (calls, call_inputs) = async_channel::bounded(CALL_QUEUE);
     let (lines, message_inputs) = async_channel::bounded(MESSAGE_QUEUE);
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
-    let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
+    let inputs = Inputs::new(storage_events, machine_inputs, links, call_inputs, message_inputs, user_inputs);
     let casts = Arc::new(Casts::new(mesh.clone()));
     let (started, admitted) = oneshot::channel();
     // The owner's pager reads private messages too, though it has no stream.
     let is_unattended = extras.is_unattended() && extras.paging.owner.is_none();
     let readers = Readers::new(readers, config.timeout / 5, is_unattended);
-    let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
+    let outputs = Outputs::new(mesh.clone(), casts.clone(), storage, layers, readers, Replies::new(started));
     let handle = Handle(calls.downgrade());
     let ports = [mesh.port()].into_iter().chain(gateway.map(|address| address.port())).collect();
     let lifetime = predecessors::register(config, ports, handle.clone());
