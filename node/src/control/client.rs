@@ -26,7 +26,7 @@ use super::held::{self, Holdings};
 use super::streams::{self, Piece, Transfer};
 use crate::command::json::{Request, failure};
 use crate::command::{Command, CommandError};
-use crate::session::seats::{Seat, Seats};
+use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 use crate::stdio::stdin::{Input, Partial};
 use crate::stdio::stdout::MAX_WAITING_BYTES;
 
@@ -34,16 +34,20 @@ use crate::stdio::stdout::MAX_WAITING_BYTES;
 /// client does, they leave room for subcommands and cron jobs.
 const MAX_FOLLOWERS: usize = 100;
 
-/// The limits on clients that stay connected for long, which all connections share. Each such client takes a [`Seat`].
+/// The limits on clients that stay connected for long, which all connections share. Each such client takes a
+/// [`Permit`].
 pub(super) struct Places {
-    /// The seats of clients that hold or await the leader's lease, a lock or a once-key.
-    pub(super) holders: Seats,
-    followers: Seats,
+    /// The limit on clients that hold or await the leader's lease, a lock or a once-key.
+    pub(super) holders: ClientLimit,
+    followers: ClientLimit,
 }
 
 impl Places {
     pub(super) fn new() -> Self {
-        Self { holders: held::seats(), followers: Seats::new("the control socket", "followers", MAX_FOLLOWERS) }
+        Self {
+            holders: held::client_limit(),
+            followers: ClientLimit::new("the control socket", "followers", MAX_FOLLOWERS),
+        }
     }
 }
 
@@ -58,7 +62,7 @@ pub(super) struct Client<'a> {
     answer: Fuse<LocalBoxFuture<'a, String>>,
     /// The events, if the client wants them.
     events: Option<Subscription>,
-    follower_seat: Option<Seat>,
+    follower_permit: Option<Permit>,
     holdings: Holdings,
     places: &'a Places,
     /// True if the end of the input cancels the last command, because that may take long.
@@ -92,7 +96,7 @@ impl<'a> Client<'a> {
             partial: Partial::default(),
             answer: Fuse::terminated(),
             events: None,
-            follower_seat: None,
+            follower_permit: None,
             holdings: Holdings::default(),
             places,
             is_cancellable: false,
@@ -238,12 +242,12 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Answers the command `events`, and makes the client a follower if there is a seat for it.
+    /// Answers the command `events`, and makes the client a follower if there is a permit for it.
     async fn follow_events(&mut self, request: Request) {
-        if self.follower_seat.is_none() {
-            self.follower_seat = self.places.followers.take(("the command", "events".into()));
+        if self.follower_permit.is_none() {
+            self.follower_permit = self.places.followers.take(Purpose { kind: "the command", name: "events".into() });
         }
-        if self.follower_seat.is_none() {
+        if self.follower_permit.is_none() {
             return self.tell(&failure(&request.wishes, &CommandError::TooManyFollowers(MAX_FOLLOWERS)));
         }
         // The subscription begins before the answer is made, so that no event falls between the two. It is put in place

@@ -34,14 +34,14 @@ use crate::command::json::{Object, Wishes, answer, failure, line};
 use crate::command::wire::{Concluded, Guard, Kind};
 use crate::command::{CommandError, Held, LockRequest, Promises};
 use crate::platform::socket::has_peer_exited;
-use crate::session::seats::{Seat, Seats};
+use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 
-/// The most clients that hold something or wait for it. They stay for long, so each takes one of these *seats* instead
+/// The most clients that hold something or wait for it. They stay for long, so each takes a [`Permit`] instead
 /// of one of the places that short commands need.
 const MAX_HOLDERS: usize = 256;
 
 /// The higher limit for clients that return to running work after the member's restart. The waiters may be back first,
-/// and must not take all the seats, because refusing a holder would stop its work.
+/// and must not take all the permits, because refusing a holder would stop its work.
 const MAX_WITH_RETURNING: usize = 1_024;
 
 /// How long to wait for a client's process to exit after its connection has ended. A failing program may close the
@@ -69,7 +69,7 @@ struct Inner {
     /// Set if the client promised heartbeats when it last got a lock.
     heartbeat: Option<Heartbeat>,
     run: RunSlot,
-    seat: Option<Seat>,
+    permit: Option<Permit>,
 }
 
 /// What a client is told about its guard.
@@ -87,19 +87,19 @@ struct Heartbeat {
     max_silence: Duration,
 }
 
-/// Returns the seats for the clients that hold something or wait for it.
-pub(super) fn seats() -> Seats {
-    Seats::new("the control socket", "holders and waiters", MAX_HOLDERS)
+/// Returns the limit on the clients that hold something or wait for it.
+pub(super) fn client_limit() -> ClientLimit {
+    ClientLimit::new("the control socket", "holders and waiters", MAX_HOLDERS)
 }
 
 impl Holdings {
     /// Carries out a command, and returns the line with its answer.
-    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Seats) -> String {
+    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &ClientLimit) -> String {
         let answered = self.carry_out(command, &wishes, node, holders).await;
-        // A client that has released everything, or has got nothing, needs no seat.
+        // A client that has released everything, or has got nothing, needs no permit.
         let mut inner = self.0.borrow_mut();
         if inner.guard.is_none() && inner.lock.is_none() && !inner.run.is_taken() {
-            inner.seat = None;
+            inner.permit = None;
         }
         answered.unwrap_or_else(|failed| failure(&wishes, &failed))
     }
@@ -127,7 +127,7 @@ impl Holdings {
     /// lease, its work has failed. Without that verdict, a program in a crash loop would keep the work from healthy
     /// members.
     pub(super) async fn close(self, stream: &UnixStream) {
-        // The lock, the run and the seat are dropped here already, and only the guard waits for the verdict.
+        // The lock, the run and the permit are dropped here already, and only the guard waits for the verdict.
         let Some(guard) = self.0.take().guard.filter(Leading::is_valid) else { return };
         if !has_peer_exited(stream) {
             sleep(EXIT_TIME).await;
@@ -137,10 +137,10 @@ impl Holdings {
         }
     }
 
-    async fn carry_out(&self, command: Held, wishes: &Wishes, node: &Node, seats: &Seats) -> Answered {
+    async fn carry_out(&self, command: Held, wishes: &Wishes, node: &Node, holders: &ClientLimit) -> Answered {
         self.check_free_for(&command)?;
-        let is_seated = self.take_seat(&command, seats, node);
-        if !is_seated {
+        let is_permitted = self.take_permit(&command, holders, node);
+        if !is_permitted {
             // A scheduled run must not be skipped without a trace.
             if let Held::Once(request) = command {
                 let _ = node.jobs().miss_run(request.name, None, Some("its member had too many callers".into())).await;
@@ -192,23 +192,24 @@ impl Holdings {
         Err(CommandError::Invalid(conflict.into()))
     }
 
-    /// Takes a seat, unless the client has one or the command needs none. Returns false if all seats are taken.
-    fn take_seat(&self, command: &Held, seats: &Seats, node: &Node) -> bool {
-        let seat = &mut self.0.borrow_mut().seat;
-        // Each seat names its purpose, so that a crowd that waits for one lock cannot shut out all other purposes.
-        *seat = match command {
-            _ if seat.is_some() => return true,
-            Held::Lead => seats.take(("the lease of", node.group().into())),
-            Held::Lock(request) => seats.take(("the lock", request.name.clone())),
-            Held::Once(request) => seats.take(("the family of once-keys", request.name.stem())),
+    /// Takes a permit, unless the client has one or the command needs none. Returns false if all permits are taken.
+    fn take_permit(&self, command: &Held, holders: &ClientLimit, node: &Node) -> bool {
+        let permit = &mut self.0.borrow_mut().permit;
+        // Each permit names its purpose, so that a crowd that waits for one lock cannot shut out all other purposes.
+        *permit = match command {
+            _ if permit.is_some() => return true,
+            Held::Lead => holders.take(Purpose { kind: "the lease of", name: node.group().into() }),
+            Held::Lock(request) => holders.take(Purpose { kind: "the lock", name: request.name.clone() }),
+            Held::Once(request) => holders.take(Purpose { kind: "the family of once-keys", name: request.name.stem() }),
             Held::Resume(..) | Held::ResumeRun(..) | Held::ReleaseEarlier(_) => {
-                seats.take_below(MAX_WITH_RETURNING, ("work from before the restart of", node.name().to_string()))
+                let purpose = Purpose { kind: "work from before the restart of", name: node.name().to_string() };
+                holders.take_below(MAX_WITH_RETURNING, purpose)
             }
             Held::Alive | Held::Release(_) | Held::Finish(_) | Held::FinishEarlier(..) | Held::Withdraw(_) => {
                 return true;
             }
         };
-        seat.is_some()
+        permit.is_some()
     }
 
     /// Takes the client's `alive`, which serves as both heartbeat and handshake.

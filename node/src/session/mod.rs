@@ -1,6 +1,6 @@
 //! The session that all interfaces share: join, show events, act on input, leave.
 
-pub(crate) mod seats;
+pub(crate) mod client_limit;
 pub(crate) mod tasks;
 
 use std::any::Any;

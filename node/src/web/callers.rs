@@ -10,7 +10,7 @@ use folkmoot::{Bearer, Guest, Guests, Node, Token};
 use futures::future::{Either, LocalBoxFuture, select};
 
 use super::journal::Reader;
-use super::seats::Seats;
+use super::local_guests::LocalGuests;
 
 /// Somebody with a token.
 #[derive(Clone, Debug)]
@@ -77,11 +77,11 @@ impl Pass {
 
     /// Does the work of a request, and checks the pass before each step and after the last. A revocation drops the work
     /// wherever it waits, and yields `None`. The box keeps the work out of the memory of every open connection.
-    pub(super) async fn authorize<T>(&self, seats: &Seats, mut work: LocalBoxFuture<'_, T>) -> Option<T> {
+    pub(super) async fn authorize<T>(&self, local_guests: &LocalGuests, mut work: LocalBoxFuture<'_, T>) -> Option<T> {
         let mut checked =
             poll_fn(|cx| if self.is_valid() { work.as_mut().poll(cx).map(Some) } else { Poll::Ready(None) });
         loop {
-            let review = seats.next_review();
+            let review = local_guests.next_review();
             if let Either::Left((done, _)) = select(&mut checked, pin!(review.recv())).await {
                 let done = done?;
                 return if self.is_valid() { Some(done) } else { None };

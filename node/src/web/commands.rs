@@ -25,9 +25,9 @@ use transport::OtherEnd;
 use super::callers::{Caller, Pass};
 use super::journal::{Journal, Reader};
 use super::latest::Latest;
+use super::local_guests::{LocalGuest, LocalGuests};
 use super::older;
 use super::own::{Own, Personal};
-use super::seats::{Seat, Seats};
 use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
@@ -65,7 +65,7 @@ pub(super) struct Upload {
 /// The way of the page's commands to the member.
 pub(super) struct Commands {
     pub(super) node: Node,
-    pub(super) seats: Seats,
+    pub(super) local_guests: LocalGuests,
     pub(super) latest: Rc<Latest>,
     pub(super) journal: Rc<RefCell<Journal>>,
     pub(super) spawner: LocalSpawner,
@@ -155,9 +155,9 @@ impl Commands {
         let is_seen = moderates || is_personal && !matches!(command, Command::Waiting | Command::Leave);
         if is_seen
             && from.is_some()
-            && let Ok(seat) = self.seats.visit(guest.person, from)
+            && let Ok(local_guest) = self.local_guests.visit(guest.person, from)
         {
-            seat.pace().await;
+            local_guest.pace().await;
         }
         // The home may be too old to know the role, and none of this needs it.
         if moderates {
@@ -229,7 +229,10 @@ impl Commands {
         let stored = async {
             let message = match caller {
                 Caller::Guest(guest) => {
-                    let user = self.seats.take(&*self.seats.visit(guest.person, from)?, &guest.name).await?;
+                    let user = self
+                        .local_guests
+                        .ensure_user(&*self.local_guests.visit(guest.person, from)?, &guest.name)
+                        .await?;
                     speaker.for_user(&user).announce(&file, text).await?
                 }
                 _ => speaker.announce(&file, text).await?,
@@ -253,7 +256,7 @@ impl Commands {
                     Forwarded::LabelledUpload(upload, text) => self.announce(&pass.caller, None, upload, &text).await,
                 }
             };
-            pass.authorize(&self.seats, work.boxed_local()).await
+            pass.authorize(&self.local_guests, work.boxed_local()).await
         };
         let line = line.await.unwrap_or_else(|| error(&Wishes::default(), "left", &"this guest's token is revoked"));
         self.node.exchange().answer(&asked, line.as_bytes());
@@ -267,9 +270,10 @@ impl Commands {
         let exchange = self.node.exchange();
         // The pass has the home from the time of the request, which that very request may have changed.
         let guest = self.node.lobby().guests().get(person).filter(|guest| exchange.peers().contains(&guest.home))?;
-        let is_seated = |members: Vec<folkmoot::Member>| members.iter().any(|member| Person::of(member.id) == person);
-        let may_be_moving = from.is_none() || self.seats.get(person).is_some_and(|seat| seat.is_shared());
-        (may_be_moving || self.node.present().await.is_ok_and(is_seated)).then_some(guest.home)
+        let is_present = |members: Vec<folkmoot::Member>| members.iter().any(|member| Person::of(member.id) == person);
+        let may_be_moving =
+            from.is_none() || self.local_guests.get(person).is_some_and(|local_guest| local_guest.is_shared());
+        (may_be_moving || self.node.present().await.is_ok_and(is_present)).then_some(guest.home)
     }
 
     /// Asks a guest's home. Returns `None` if no answer came.
@@ -297,7 +301,7 @@ impl Commands {
             }
             (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,
             (Caller::Guest(guest), command) => {
-                self.run_as(guest, &*self.seats.visit(guest.person, from)?, command).await
+                self.run_as(guest, &*self.local_guests.visit(guest.person, from)?, command).await
             }
             (_, Command::Leave) => {
                 let node = self.node.clone();
@@ -309,12 +313,12 @@ impl Commands {
         }
     }
 
-    async fn run_as(&self, guest: &Guest, seat: &Seat, command: Command) -> Outcome {
+    async fn run_as(&self, guest: &Guest, local_guest: &LocalGuest, command: Command) -> Outcome {
         let lobby = self.node.lobby();
         if command == Command::Leave {
             let leave = async {
                 lobby.revoke(guest.person).await?;
-                self.seats.review();
+                self.local_guests.review();
                 Ok(Reply::Leaving)
             };
             return Ok(self.node.durably::<_, CommandError>(leave).await?);
@@ -325,7 +329,7 @@ impl Commands {
         if command.permission() == Permission::MembersOnly {
             return Err(command::members_only(&self.node).await);
         }
-        let user = self.seats.take(seat, &guest.name).await?;
+        let user = self.local_guests.ensure_user(local_guest, &guest.name).await?;
         let reply = command.run_as(&user, &self.node).await?;
         if let Reply::Renamed { name } = &reply
             && let Ok(name) = name.parse()
@@ -358,20 +362,20 @@ impl Commands {
             return Err(AccountError::Special(name).into());
         }
         // Without this look, each attempt at a name that is taken would use up one of the URL's guests.
-        if self.seats.is_taken(&name, known).await {
+        if self.local_guests.is_taken(&name, known).await {
             let in_use = refuse(NameRefusal::InUse);
             let is_reserved = self.node.lobby().guests().reserved(given).is_some_and(|it| Some(it.person()) != known);
             return Err(if is_reserved { CommandError::Reserved(name) } else { in_use });
         }
         let token = match caller {
             Caller::Newcomer(link) => {
-                self.seats.check_room()?;
+                self.local_guests.check_room()?;
                 Some(self.node.lobby().enrol(*link, name.clone()).await??)
             }
             _ => None,
         };
         let person = known.or(token.map(Token::person)).ok_or(folkmoot::Ended)?;
-        let user = self.seats.take(&*self.seats.visit(person, from)?, &name).await?;
+        let user = self.local_guests.ensure_user(&*self.local_guests.visit(person, from)?, &name).await?;
         let token = json!(token.map(|token| token.to_string()));
         let id = json!(user.id().to_string());
         Ok(Object([("token", token), ("id", id), ("name", json!(user.name()))]))

@@ -12,10 +12,10 @@ use super::callers::{Caller, Pass};
 use super::commands::Commands;
 use super::guard::Refusal;
 use super::journal::Reader;
+use super::local_guests::Presence;
 use super::news::{News, successors};
 use super::records::Backlog;
 use super::refusals::{CROWDED, FULL, GONE, NAME_TAKEN};
-use super::seats::Presence;
 use super::stream::{EventStream, Opening};
 use super::tally::Tally;
 use crate::command::CommandError;
@@ -57,7 +57,7 @@ pub(super) struct Opener<'a> {
 impl Opener<'_> {
     /// Opens the stream of a connection. It goes on where the reader's last one broke, or begins with the present state.
     pub(super) async fn open(self, headers: &HeaderMap, connection: u64) -> Result<EventStream, Refusal> {
-        let Commands { journal, seats, .. } = self.commands;
+        let Commands { journal, local_guests, .. } = self.commands;
         let device =
             if headers.get(DEVICES).is_some_and(|value| value == "1") { Device::Sharing } else { Device::Sole };
         let mut last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
@@ -66,11 +66,11 @@ impl Opener<'_> {
             // Any member but the home may have dropped its copy of the record during the break.
             if last_id.is_some()
                 && device == Device::Sharing
-                && seats.get(guest.person).is_none_or(|seat| seat.user().is_none())
+                && local_guests.get(guest.person).is_none_or(|local_guest| local_guest.user().is_none())
             {
                 last_id = None;
             }
-            presence = Some(self.seat(guest, device).await?);
+            presence = Some(self.admit(guest, device).await?);
         }
         let next = last_id.and_then(|id| journal.borrow().resume(id));
         let start = match next {
@@ -83,18 +83,18 @@ impl Opener<'_> {
     }
 
     /// Makes a guest a user of this member, unless their device can share them with their home.
-    async fn seat(&self, guest: &Guest, device: Device) -> Result<Presence, Refusal> {
-        let Commands { node, seats, .. } = self.commands;
-        let seat = seats.visit(guest.person, Some(self.from)).map_err(|_| FULL)?;
-        let presence = seat.attend(device, node).await.map_err(|_| GONE)?;
+    async fn admit(&self, guest: &Guest, device: Device) -> Result<Presence, Refusal> {
+        let Commands { node, local_guests, .. } = self.commands;
+        let local_guest = local_guests.visit(guest.person, Some(self.from)).map_err(|_| FULL)?;
+        let presence = local_guest.attend(device, node).await.map_err(|_| GONE)?;
         if device == Device::Sharing && !node.devices().place_guest(guest.person).await.map_err(|_| GONE)? {
             return Ok(presence);
         }
-        match seats.take(&seat, &guest.name).await {
+        match local_guests.ensure_user(&local_guest, &guest.name).await {
             Ok(_) => Ok(presence),
             // Another member has taken the guest at the same moment, and won.
-            Err(_) if device == Device::Sharing && !seats.is_home_of(guest.person) => Ok(presence),
-            Err(CommandError::NameRefused { .. }) if seats.is_taken(&guest.name, Some(guest.person)).await => {
+            Err(_) if device == Device::Sharing && !local_guests.is_home_of(guest.person) => Ok(presence),
+            Err(CommandError::NameRefused { .. }) if local_guests.is_taken(&guest.name, Some(guest.person)).await => {
                 Err(NAME_TAKEN)
             }
             Err(_) => Err(GONE),
@@ -107,7 +107,7 @@ impl Opener<'_> {
         // Other requests must notice this one while its text is made.
         let _coming = guest.map(|_| self.openings.add(MAX_PAGE_BYTES));
         let Backlog { lines: private, receipt, next } = match guest {
-            Some(guest) => guest.seat().record.advance(Some(guest.device()), node, journal).await?,
+            Some(guest) => guest.local_guest().record.advance(Some(guest.device()), node, journal).await?,
             None => Backlog { lines: journal.borrow().owners_private(), receipt: None, next: journal.borrow().end() },
         };
         // What changes from here on is in the stream as well. To read of a change twice does no harm.

@@ -190,7 +190,7 @@ impl Server {
             }
             downloads::answer(&self.node, path.trim_start_matches("/files/"), head).await
         };
-        let answer = pass.authorize(&self.commands.seats, Box::pin(work)).await.ok_or_else(refusal)??;
+        let answer = pass.authorize(&self.commands.local_guests, Box::pin(work)).await.ok_or_else(refusal)??;
         Ok(answer.map(|content| Content::Restricted(content.into(), pass.into())))
     }
 
@@ -271,7 +271,7 @@ impl Server {
     /// Lets a guest wait who asks too much.
     async fn charge(&self, caller: &Caller, bytes: usize, ends: Ends) -> Result<(), Refusal> {
         if let Caller::Guest(guest) = caller {
-            self.commands.seats.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?.pay(bytes).await;
+            self.commands.local_guests.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?.pay(bytes).await;
         }
         Ok(())
     }

@@ -19,9 +19,9 @@ use super::doors::Doors;
 use super::guard::Guard;
 use super::journal::Journal;
 use super::latest::Latest;
+use super::local_guests::LocalGuests;
 use super::metrics::Metrics;
 use super::news::News;
-use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
 use super::tls::Tls;
@@ -86,7 +86,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
     let metrics = Metrics::new(node.group(), node.id(), leader, Instant::now());
     let commands = Commands {
         node: node.clone(),
-        seats: Seats::new(node.clone(), journal.clone(), spawner.clone()),
+        local_guests: LocalGuests::new(node.clone(), journal.clone(), spawner.clone()),
         latest: latest.clone(),
         journal: journal.clone(),
         spawner,
@@ -122,8 +122,8 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
             // A flood may have pushed out the news of a revocation.
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
-                server.commands.seats.review();
-                settle_seats(server);
+                server.commands.local_guests.review();
+                settle_guests(server);
                 let _ = changes.try_send(());
                 // The very next message may mention a new account.
                 if std::mem::replace(&mut known, accounts()) != known {
@@ -142,11 +142,11 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
             }
             if let Update::Record(person) = update {
                 // This wakes only that person's streams, or each report of reading would cost as much as a message.
-                server.commands.seats.follow_records(Some(person));
+                server.commands.local_guests.follow_records(Some(person));
                 continue;
             }
             if let Update::Moving(Event::Left { id, .. }) = &update {
-                server.commands.seats.reclaim_name(Person::of(*id));
+                server.commands.local_guests.reclaim_name(Person::of(*id));
             }
             has_lagged |= matches!(update, Update::Event(Event::Lagged { .. }));
             server.handle_update(&update);
@@ -155,7 +155,7 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
         // The lost events may have brought new names.
         if has_lagged {
             refresh_audience(server).await;
-            server.commands.seats.follow_records(None);
+            server.commands.local_guests.follow_records(None);
         }
         if has_new_names && let Ok(names) = server.node.away().await {
             server.journal.borrow_mut().push(None, super::news::away(&names, &server.node.lobby().guests()));
@@ -185,10 +185,11 @@ async fn refresh_audience(server: &Server) {
     server.news.borrow_mut().set_audience(audience);
 }
 
-fn settle_seats(server: &Rc<Server>) {
-    for seat in server.commands.seats.unsettled() {
+fn settle_guests(server: &Rc<Server>) {
+    for local_guest in server.commands.local_guests.unsettled() {
         let own = server.clone();
-        let _ = server.commands.spawner.spawn_local(async move { own.commands.seats.settle(&seat).await });
+        let _ =
+            server.commands.spawner.spawn_local(async move { own.commands.local_guests.settle(&local_guest).await });
     }
 }
 
@@ -266,8 +267,8 @@ async fn attend(
 async fn sweep(server: Rc<Server>) {
     loop {
         runtime::sleep(SWEEP_INTERVAL).await;
-        server.commands.seats.handle_timeout(Instant::now());
-        settle_seats(&server);
+        server.commands.local_guests.handle_timeout(Instant::now());
+        settle_guests(&server);
         // No update says that a member's disk has caught up or failed.
         announce_pages(&server).await;
     }

@@ -13,7 +13,7 @@ use member::personal::Device;
 
 use super::connection::Clock;
 use super::journal::{Journal, Reader, Receipt};
-use super::seats::Presence;
+use super::local_guests::Presence;
 use super::tally::Share;
 
 /// The time between signs of life. A page that gets none for a while knows that its member hangs.

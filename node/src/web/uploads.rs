@@ -60,9 +60,9 @@ pub(super) async fn answer(
     let reply_to =
         field("reply_to").map(|id| id.parse()).transpose().map_err(|_| invalid("reply_to is no message id"))?;
     let guest = if let Caller::Guest(guest) = &pass.caller { Some(guest.person) } else { None };
-    let seat = guest.and_then(|guest| commands.seats.visit(guest, Some(from)).ok());
-    let _turn = match &seat {
-        Some(seat) => Some(seat.pace().then(|()| seat.uploading.lock()).await),
+    let local_guest = guest.and_then(|guest| commands.local_guests.visit(guest, Some(from)).ok());
+    let _turn = match &local_guest {
+        Some(local_guest) => Some(local_guest.pace().then(|()| local_guest.uploading.lock()).await),
         None => None,
     };
     let free = select_all(uploads.iter().map(Mutex::lock)).map(|(slot, _, _)| slot);

@@ -20,7 +20,7 @@ use super::super::guard::{self, Guard};
 use super::super::tally::Tally;
 use super::answer::{self, Answer};
 use super::request::{Call, Refusal, parse};
-use crate::session::seats::{Purpose, Seat, Seats};
+use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 
 /// The most reads that block at once, beside a reserve.
 const MAX_BLOCKED: usize = 256;
@@ -35,7 +35,7 @@ pub(super) struct Server {
     node: Arc<OnceLock<Node>>,
     guard: Guard,
     token: Option<GatewayToken>,
-    blocked: Seats,
+    blocked: ClientLimit,
     unread: Tally,
 }
 
@@ -45,7 +45,7 @@ impl Server {
             node,
             guard,
             token,
-            blocked: Seats::new("the Consul API", "blocking reads", MAX_BLOCKED.min(descriptors::for_consul())),
+            blocked: ClientLimit::new("the Consul API", "blocking reads", MAX_BLOCKED.min(descriptors::for_consul())),
             unread: Tally::default(),
         }
     }
@@ -120,20 +120,20 @@ impl Server {
     async fn read(&self, node: &Node, query: Query, blocking: Option<(u64, Duration)>) -> Result<Found, Refusal> {
         let began = Instant::now();
         let (known, wait) = blocking.unwrap_or_default();
-        let mut seat = blocking.and_then(|_| self.take_seat(MAX_BLOCKED, &query));
+        let mut permit = blocking.and_then(|_| self.take_permit(MAX_BLOCKED, &query));
         loop {
             let request = match wait.saturating_sub(began.elapsed()) {
-                left if left.is_zero() || seat.is_none() => Request::Read(query.clone()),
+                left if left.is_zero() || permit.is_none() => Request::Read(query.clone()),
                 left => Request::Watch(query.clone(), known, left),
             };
             let Response::Found(found) = node.sessions().ask_keyspace(request).await? else { continue };
-            if seat.is_some() || wait.is_zero() || known < found.index {
+            if permit.is_some() || wait.is_zero() || known < found.index {
                 return Ok(found);
             }
             // `consul lock` watches the key that it holds, and kills its command if that fails.
             let is_held = found.items.iter().any(|item| item.holder.is_some());
-            seat = is_held.then(|| self.take_seat(MAX_BLOCKED_ON_LOCKS, &query)).flatten();
-            if seat.is_none() {
+            permit = is_held.then(|| self.take_permit(MAX_BLOCKED_ON_LOCKS, &query)).flatten();
+            if permit.is_none() {
                 let limit = MAX_BLOCKED.min(descriptors::for_consul());
                 let why = format!("{limit} reads are blocked at this member already: watch a prefix, or ask another");
                 return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
@@ -141,7 +141,7 @@ impl Server {
         }
     }
 
-    fn take_seat(&self, limit: usize, query: &Query) -> Option<Seat> {
+    fn take_permit(&self, limit: usize, query: &Query) -> Option<Permit> {
         if self.blocked.count() >= descriptors::for_consul() {
             return None;
         }
@@ -151,7 +151,7 @@ impl Server {
 
 fn purpose(query: &Query) -> Purpose {
     match query {
-        Query::Key(key) | Query::Tree(key) => ("the path", format!("kv/{key}")),
-        _ => ("the path", "session".into()),
+        Query::Key(key) | Query::Tree(key) => Purpose { kind: "the path", name: format!("kv/{key}") },
+        _ => Purpose { kind: "the path", name: "session".into() },
     }
 }

@@ -9,12 +9,17 @@ use keyspace::reserve::{Crowd, most_common};
 
 use crate::display::concerns;
 
-/// What a seat is used for: a kind, such as "the lock", and a name.
-pub(crate) type Purpose = (&'static str, String);
+/// What a permit is used for, such as the lock `backup`.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Purpose {
+    /// The words that `doctor` puts before the name, such as "the lock".
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+}
 
-/// Clones are the same seats.
+/// Gives out a limited number of [`Permit`]s, one for each client. Clones share the same permits.
 #[derive(Clone)]
-pub(crate) struct Seats {
+pub(crate) struct ClientLimit {
     /// The server and its clients, in words for `doctor`.
     server: &'static str,
     clients: &'static str,
@@ -22,29 +27,34 @@ pub(crate) struct Seats {
     taken: Rc<RefCell<BTreeMap<u64, Purpose>>>,
 }
 
-/// One seat, until it is dropped.
-pub(crate) struct Seat(Seats, u64);
+/// Counts one client against a [`ClientLimit`], until it is dropped.
+pub(crate) struct Permit {
+    limit: ClientLimit,
+    /// The key of this permit among those that are taken.
+    number: u64,
+}
 
-impl Seats {
+impl ClientLimit {
     pub(crate) fn new(server: &'static str, clients: &'static str, limit: usize) -> Self {
         Self { server, clients, limit, taken: Rc::default() }
     }
 
-    /// Takes a seat below the limit or in its reserve, if there is one for this purpose.
-    pub(crate) fn take(&self, purpose: Purpose) -> Option<Seat> {
+    /// Takes a permit below the limit or in its reserve, if there is one for this purpose.
+    pub(crate) fn take(&self, purpose: Purpose) -> Option<Permit> {
         self.take_below(self.limit, purpose)
     }
 
     /// Does the same with a higher limit, for a client whose refusal would stop running work.
-    pub(crate) fn take_below(&self, limit: usize, purpose: Purpose) -> Option<Seat> {
+    pub(crate) fn take_below(&self, limit: usize, purpose: Purpose) -> Option<Permit> {
         let mut taken = self.taken.borrow_mut();
-        if !Crowd::count(taken.values().map(|(kind, name)| (*kind, name)), &purpose.0, &&purpose.1).has_room(limit) {
+        let purposes = taken.values().map(|other| (other.kind, &other.name));
+        if !Crowd::count(purposes, &purpose.kind, &&purpose.name).has_room(limit) {
             return None;
         }
         let number = taken.last_key_value().map_or(0, |(last, _)| last + 1);
         taken.insert(number, purpose);
         self.report(&taken);
-        Some(Seat(self.clone(), number))
+        Some(Permit { limit: self.clone(), number })
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -54,7 +64,7 @@ impl Seats {
     fn report(&self, taken: &BTreeMap<u64, Purpose>) {
         let Self { server, clients, limit, .. } = *self;
         let is_near = taken.len() as f64 >= WARN_FROM * limit as f64;
-        let problem = is_near.then(|| most_common(taken.values())).flatten().map(|((kind, name), count)| {
+        let problem = is_near.then(|| most_common(taken.values())).flatten().map(|(Purpose { kind, name }, count)| {
             let name = folkmoot::text::quote(name);
             let used = taken.len().min(limit);
             format!("{server} is serving {used} of at most {limit} {clients}, with {count} for {kind} `{name}`")
@@ -63,10 +73,10 @@ impl Seats {
     }
 }
 
-impl Drop for Seat {
+impl Drop for Permit {
     fn drop(&mut self) {
-        let mut taken = self.0.taken.borrow_mut();
-        taken.remove(&self.1);
-        self.0.report(&taken);
+        let mut taken = self.limit.taken.borrow_mut();
+        taken.remove(&self.number);
+        self.limit.report(&taken);
     }
 }

@@ -1,7 +1,7 @@
 //! The guests at this member's page.
 //!
-//! A guest's token works at every member, but the guest is a user of only one: their home, where a stream of theirs
-//! is open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
+//! A guest's token works at every member, but the guest is a user of only one: their home, where a stream of theirs is
+//! open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ const ACTS_AT_ONCE: u32 = 1000;
 
 /// A guest who has used this page lately.
 #[derive(Debug)]
-pub(super) struct Seat {
+pub(super) struct LocalGuest {
     person: Person,
     /// The address from which the guest first came.
     from: Option<SocketAddr>,
@@ -53,7 +53,7 @@ pub(super) struct Seat {
     user: RefCell<Option<User>>,
     /// Held while the guest becomes that.
     joining: Mutex<()>,
-    /// The version of the guest's seat to which their sharing devices have been [settled](Seats::settle).
+    /// The version of the guest's registration to which their sharing devices have been [settled](LocalGuests::settle).
     settled: Cell<Option<u64>>,
     pub(super) record: RecordFeed,
     /// The open streams.
@@ -67,40 +67,40 @@ pub(super) struct Seat {
 }
 
 /// All guests at this page.
-pub(super) struct Seats {
+pub(super) struct LocalGuests {
     node: Node,
     journal: Rc<RefCell<Journal>>,
     spawner: LocalSpawner,
-    seats: RefCell<BTreeMap<Person, Rc<Seat>>>,
+    by_person: RefCell<BTreeMap<Person, Rc<LocalGuest>>>,
     reviews: RefCell<(Sender<()>, Receiver<()>)>,
 }
 
 /// An open stream of a guest, who does not leave meanwhile.
 #[derive(Debug)]
 pub(super) struct Presence {
-    seat: Rc<Seat>,
+    local_guest: Rc<LocalGuest>,
     device: Device,
     _connected: Connected,
 }
 
-impl Seats {
+impl LocalGuests {
     pub(super) fn new(node: Node, journal: Rc<RefCell<Journal>>, spawner: LocalSpawner) -> Self {
-        Self { node, journal, spawner, seats: RefCell::default(), reviews: async_channel::bounded(1).into() }
+        Self { node, journal, spawner, by_person: RefCell::default(), reviews: async_channel::bounded(1).into() }
     }
 
     pub(super) fn check_room(&self) -> Result<(), CommandError> {
-        if self.seats.borrow().len() < MAX_USERS { Ok(()) } else { Err(CommandError::Crowded(MAX_USERS)) }
+        if self.by_person.borrow().len() < MAX_USERS { Ok(()) } else { Err(CommandError::Crowded(MAX_USERS)) }
     }
 
     /// Notes a request of a guest.
-    pub(super) fn visit(&self, person: Person, from: Option<SocketAddr>) -> Result<Rc<Seat>, CommandError> {
+    pub(super) fn visit(&self, person: Person, from: Option<SocketAddr>) -> Result<Rc<LocalGuest>, CommandError> {
         let now = Instant::now();
-        if let Some(seat) = self.seats.borrow().get(&person) {
-            seat.absent_since.set(now);
-            return Ok(seat.clone());
+        if let Some(local_guest) = self.by_person.borrow().get(&person) {
+            local_guest.absent_since.set(now);
+            return Ok(local_guest.clone());
         }
         self.check_room()?;
-        let seat = Rc::new(Seat {
+        let local_guest = Rc::new(LocalGuest {
             person,
             from,
             user: RefCell::new(None),
@@ -113,23 +113,23 @@ impl Seats {
             acts: RefCell::new(TokenBucket::new(ACTS_A_SECOND, ACTS_AT_ONCE, now)),
             uploading: Mutex::new(()),
         });
-        self.seats.borrow_mut().insert(person, seat.clone());
-        Ok(seat)
+        self.by_person.borrow_mut().insert(person, local_guest.clone());
+        Ok(local_guest)
     }
 
     /// Makes a guest a user of this member under a name, unless they are one.
-    pub(super) async fn take(&self, seat: &Seat, name: &Name) -> Result<User, CommandError> {
-        let _alone = seat.joining.lock().await;
-        if let Some(user) = seat.user() {
+    pub(super) async fn ensure_user(&self, local_guest: &LocalGuest, name: &Name) -> Result<User, CommandError> {
+        let _alone = local_guest.joining.lock().await;
+        if let Some(user) = local_guest.user() {
             return Ok(user);
         }
-        let other = OtherEnd { kind: "web", address: seat.from, name: name.as_str() };
-        let user = self.admit(seat.person, name).await.map_err(|refusal| {
+        let other = OtherEnd { kind: "web", address: local_guest.from, name: name.as_str() };
+        let user = self.admit(local_guest.person, name).await.map_err(|refusal| {
             other.rejected(&refusal);
             CommandError::of_name(name.to_string(), refusal)
         })?;
         other.accepted();
-        seat.user.replace(Some(user.clone()));
+        local_guest.user.replace(Some(user.clone()));
         self.review();
         Ok(user)
     }
@@ -139,10 +139,10 @@ impl Seats {
     pub(super) fn review(&self) {
         let guests = self.node.lobby().guests();
         let mut journal = self.journal.borrow_mut();
-        self.seats.borrow_mut().retain(|person, seat| {
+        self.by_person.borrow_mut().retain(|person, local_guest| {
             let home = guests.get(*person).map(|guest| guest.home);
             if home != Some(self.node.id())
-                && seat.release(if home.is_some() { "it moved" } else { "its token is revoked" })
+                && local_guest.release(if home.is_some() { "it moved" } else { "its token is revoked" })
             {
                 journal.push_to(*person, Some(Device::Sole), line("moved", Object([])));
             }
@@ -152,47 +152,54 @@ impl Seats {
         self.reviews.replace(async_channel::bounded(1));
     }
 
-    /// Returns the seats with a sharing device whose guests may have moved since they were last settled.
-    pub(super) fn unsettled(&self) -> Vec<Rc<Seat>> {
+    /// Returns the guests with a sharing device who may have moved since they were last settled.
+    pub(super) fn unsettled(&self) -> Vec<Rc<LocalGuest>> {
         let guests = self.node.lobby().guests();
-        let has_moved = |seat: &&Rc<Seat>| {
-            let version = guests.get(seat.person).map(|guest| guest.version);
-            seat.settled.replace(version) != version
+        let has_moved = |local_guest: &&Rc<LocalGuest>| {
+            let version = guests.get(local_guest.person).map(|guest| guest.version);
+            local_guest.settled.replace(version) != version
         };
-        self.seats.borrow().values().filter(|seat| seat.is_shared()).filter(has_moved).cloned().collect()
+        self.by_person
+            .borrow()
+            .values()
+            .filter(|local_guest| local_guest.is_shared())
+            .filter(has_moved)
+            .cloned()
+            .collect()
     }
 
     /// Admits a guest whose home this member has become. Tells their devices if it can serve them neither way.
-    pub(super) async fn settle(&self, seat: &Seat) {
-        let Some(guest) = self.node.lobby().guests().get(seat.person) else { return };
+    pub(super) async fn settle(&self, local_guest: &LocalGuest) {
+        let Some(guest) = self.node.lobby().guests().get(local_guest.person) else { return };
         let is_cut_off = if guest.home != self.node.id() {
-            self.node.devices().is_at_older_member(seat.person).await
-        } else if self.take(seat, &guest.name).await.is_err() {
-            seat.settled.set(None);
-            self.is_taken(&guest.name, Some(seat.person)).await
+            self.node.devices().is_at_older_member(local_guest.person).await
+        } else if self.ensure_user(local_guest, &guest.name).await.is_err() {
+            local_guest.settled.set(None);
+            self.is_taken(&guest.name, Some(local_guest.person)).await
         } else {
             false
         };
         if is_cut_off {
             let mut journal = self.journal.borrow_mut();
-            journal.push_to(seat.person, Some(Device::Sharing), line("moved", Object([])));
+            journal.push_to(local_guest.person, Some(Device::Sharing), line("moved", Object([])));
             journal.wake();
         }
     }
 
     /// Passes the changes of a guest's record on to their streams, or those of all guests.
     pub(super) fn follow_records(&self, only: Option<Person>) {
-        let seats = self.seats.borrow();
-        for (_, seat) in only.map_or_else(|| seats.range(..), |person| seats.range(person..=person)) {
-            let seat = seat.clone();
+        let by_person = self.by_person.borrow();
+        for (_, local_guest) in only.map_or_else(|| by_person.range(..), |person| by_person.range(person..=person)) {
+            let local_guest = local_guest.clone();
             let node = self.node.clone();
             let journal = self.journal.clone();
-            let _ = self.spawner.spawn_local(async move { _ = seat.record.advance(None, &node, &journal).await });
+            let _ =
+                self.spawner.spawn_local(async move { _ = local_guest.record.advance(None, &node, &journal).await });
         }
     }
 
-    pub(super) fn get(&self, person: Person) -> Option<Rc<Seat>> {
-        self.seats.borrow().get(&person).cloned()
+    pub(super) fn get(&self, person: Person) -> Option<Rc<LocalGuest>> {
+        self.by_person.borrow().get(&person).cloned()
     }
 
     pub(super) fn is_home_of(&self, person: Person) -> bool {
@@ -201,7 +208,7 @@ impl Seats {
 
     /// Gives a guest their name back after their visit at another member has ended, which may have held it.
     pub(super) fn reclaim_name(&self, person: Person) {
-        let user = self.seats.borrow().get(&person).and_then(|seat| seat.user());
+        let user = self.by_person.borrow().get(&person).and_then(|local_guest| local_guest.user());
         let name = self.node.lobby().guests().get(person).map(|guest| guest.name.clone());
         let Some((user, name)) = user.zip(name) else { return };
         let _ = self.spawner.spawn_local(async move {
@@ -219,10 +226,10 @@ impl Seats {
 
     /// Takes the guests out of the chat that have been away for too long.
     pub(super) fn handle_timeout(&self, now: Instant) {
-        self.seats.borrow_mut().retain(|_, seat| {
-            let stays = !seat.streams.borrow().is_empty() || now < seat.absent_since.get() + ABSENCE;
+        self.by_person.borrow_mut().retain(|_, local_guest| {
+            let stays = !local_guest.streams.borrow().is_empty() || now < local_guest.absent_since.get() + ABSENCE;
             if !stays {
-                seat.release("its browser is gone");
+                local_guest.release("its browser is gone");
             }
             stays
         });
@@ -258,7 +265,7 @@ impl Seats {
     }
 }
 
-impl Seat {
+impl LocalGuest {
     pub(super) fn user(&self) -> Option<User> {
         self.user.borrow().clone()
     }
@@ -287,7 +294,7 @@ impl Seat {
     pub(super) async fn attend(self: &Rc<Self>, device: Device, node: &Node) -> Result<Presence, Ended> {
         let _connected = node.devices().connect(self.person, device).await?;
         self.streams.borrow_mut().push(device);
-        Ok(Presence { seat: self.clone(), device, _connected })
+        Ok(Presence { local_guest: self.clone(), device, _connected })
     }
 
     /// Returns true if a device here relies on the guest's home, wherever that is.
@@ -309,17 +316,17 @@ impl Presence {
         self.device
     }
 
-    pub(super) fn seat(&self) -> &Seat {
-        &self.seat
+    pub(super) fn local_guest(&self) -> &LocalGuest {
+        &self.local_guest
     }
 }
 
 impl Drop for Presence {
     fn drop(&mut self) {
-        let mut streams = self.seat.streams.borrow_mut();
+        let mut streams = self.local_guest.streams.borrow_mut();
         if let Some(at) = streams.iter().position(|device| *device == self.device) {
             streams.remove(at);
         }
-        self.seat.absent_since.set(Instant::now());
+        self.local_guest.absent_since.set(Instant::now());
     }
 }
