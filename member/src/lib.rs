@@ -19,8 +19,9 @@
 //! - **People:** `people` delivers private messages to all of a guest's devices and pages them, with the types in
 //!   `personal` and `call`. `identity` decides who may take a name. `removals` removes guests, and `embargo` holds
 //!   content back until its receiver knows of every removal.
-//! - **The disk:** `files` keeps copies of each file, helped by `seats` and `file_description`. `retention` compacts
-//!   the log, `audits` paces the checks for rot, and `durability` tells whether a change outside the log is stored.
+//! - **The disk:** `files` keeps copies of each file, helped by `fixed_voters` and `file_description`. `retention`
+//!   compacts the log, `audits` paces the checks for rot, and `durability` tells whether a change outside the log is
+//!   stored.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
 //! - **Between members:** `envelope` has this crate's messages, and `rpc` pairs requests with their answers.
@@ -42,6 +43,7 @@ mod embargo;
 mod envelope;
 mod file_description;
 mod files;
+mod fixed_voters;
 mod group_commit;
 mod guards;
 mod holdback;
@@ -63,7 +65,6 @@ mod response;
 mod retention;
 mod rpc;
 mod safety;
-mod seats;
 mod setup;
 pub mod state;
 #[doc(hidden)]

@@ -8,11 +8,11 @@ use overlay::PeerId;
 
 use super::questions::{Questions, Task};
 use super::survey::Survey;
+use crate::fixed_voters::FixedVoters;
 use crate::holdback::has_facts;
 use crate::output::Output;
 use crate::reports::{FileCount, Lack};
 use crate::rpc::Ended;
-use crate::seats::Seats;
 
 /// How long a caller waits. The files that no survey has covered by then count as missing.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -87,7 +87,7 @@ impl Census {
         request: u64,
         chat: &Chat,
         group: &Group,
-        seats: &Seats,
+        fixed_voters: &FixedVoters,
         questions: &mut Questions<'_>,
     ) -> bool {
         match &mut self.phase {
@@ -99,7 +99,7 @@ impl Census {
             Phase::Surveying { unsurveyed, batch, survey, count } => {
                 while survey.is_complete() {
                     for lack in batch.iter().filter(|lack| survey.has_holder(lack.file)) {
-                        self.purpose.tally(*lack, survey, seats, count);
+                        self.purpose.tally(*lack, survey, fixed_voters, count);
                     }
                     *batch = unsurveyed.split_off(unsurveyed.len().saturating_sub(COUNT_BATCH));
                     if batch.is_empty() {
@@ -114,12 +114,12 @@ impl Census {
     }
 
     /// Returns `None` until this member knows which files there are.
-    pub(super) fn count(&self, seats: &Seats) -> Option<FileCount> {
+    pub(super) fn count(&self, fixed_voters: &FixedVoters) -> Option<FileCount> {
         let Phase::Surveying { unsurveyed, batch, survey, count } = &self.phase else { return None };
         let mut count = *count;
         // No answer names an unsurveyed file, so it counts as one with too few copies.
         for lack in batch.iter().chain(unsurveyed) {
-            self.purpose.tally(*lack, survey, seats, &mut count);
+            self.purpose.tally(*lack, survey, fixed_voters, &mut count);
         }
         Some(count)
     }
@@ -127,12 +127,13 @@ impl Census {
 
 impl Purpose {
     /// Adds a file to the count, if the answers so far give a reason.
-    fn tally(self, lack: Lack, survey: &Survey, seats: &Seats, count: &mut FileCount) {
+    fn tally(self, lack: Lack, survey: &Survey, fixed_voters: &FixedVoters, count: &mut FileCount) {
         let holders: Vec<_> = survey.holders(lack.file).collect();
         // One silent peer casts no doubt on a file of which the others have enough copies.
         let is_short = survey.has_few_copies(lack.file);
-        let is_last_copy = seats.are_fixed() && holders.len() == 1;
-        let is_only_on_spares = seats.include_me() && !holders.iter().any(|holder| seats.include(*holder));
+        let is_last_copy = fixed_voters.exist() && holders.len() == 1;
+        let is_only_on_spares =
+            fixed_voters.include_me() && !holders.iter().any(|holder| fixed_voters.include(*holder));
         match self {
             Self::Removal(member) => count.at_risk += usize::from(holders == [member]),
             _ if is_short && !lack.was_refused => count.missing += 1,

@@ -3,7 +3,7 @@
 //! Both begin with a [survey] of who holds what, followed by a [placement] of the missing copies. The member only
 //! decides who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
 //!
-//! With fixed voters, one copy is on [a voter](crate::seats). The laptops of a saved group also take [extras].
+//! With fixed voters, one copy is on [a voter](crate::fixed_voters). The laptops of a saved group also take [extras].
 
 mod census;
 mod extras;
@@ -30,10 +30,10 @@ use self::questions::{File, Occasion, Questions, Task};
 use self::repair::Repair;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
+use crate::fixed_voters::FixedVoters;
 use crate::output::{Outbox, Output};
 use crate::reports::{FileCount, Lack};
 use crate::rpc::{Ended, Rpc};
-use crate::seats::Seats;
 use crate::setup::Setup;
 
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ pub(crate) struct Files {
     repair: Option<Repair>,
     /// `None` unless this is a laptop of a group without fixed voters.
     extras: Option<Extras>,
-    seats: Seats,
+    fixed_voters: FixedVoters,
     /// The revision of the group's register at the last poll.
     revision: Option<(usize, u64)>,
     /// The number of removed members in that revision.
@@ -78,7 +78,7 @@ impl Files {
             was_complete: false,
             repair,
             extras,
-            seats: Seats::default(),
+            fixed_voters: FixedVoters::default(),
             revision: None,
             removed: None,
         }
@@ -109,7 +109,7 @@ impl Files {
     }
 
     pub(crate) fn count_missing(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
-        if self.takes_copies || self.has_disk && self.seats.are_fixed() {
+        if self.takes_copies || self.has_disk && self.fixed_voters.exist() {
             self.censuses.insert(request, Census::new(Purpose::Diagnosis, now));
         } else {
             outbox.push_back(Output::FilesCounted(request, Some(FileCount::default())));
@@ -158,7 +158,11 @@ impl Files {
 
     pub(crate) fn handle_check(&mut self, is_held: bool, outbox: &mut Outbox, now: Instant) {
         if let Some(repair) = &mut self.repair {
-            repair.handle_check(is_held, &self.seats, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
+            repair.handle_check(
+                is_held,
+                &self.fixed_voters,
+                &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now),
+            );
         }
     }
 
@@ -179,7 +183,7 @@ impl Files {
             && self.censuses.is_empty()
             && self.extras.is_none()
             && self.repair.as_ref().is_none_or(Repair::is_idle)
-            && self.seats.are_current(group)
+            && self.fixed_voters.are_current(group)
             && self.revision == Some(group.register().revision())
     }
 
@@ -191,7 +195,7 @@ impl Files {
             return true;
         }
         let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now.instant);
-        self.repair.as_mut().is_some_and(|repair| repair.poll(&self.seats, &mut questions, now.instant))
+        self.repair.as_mut().is_some_and(|repair| repair.poll(&self.fixed_voters, &mut questions, now.instant))
             || self.poll_extras(chat, group, outbox, now)
             || self.poll_censuses(chat, group, outbox, now.instant)
     }
@@ -206,8 +210,8 @@ impl Files {
 
     /// Schedules a repair if the fixed voters have changed, or a member was removed.
     fn follow_group(&mut self, group: &Group, now: Instant) {
-        if !self.seats.are_current(group) {
-            self.seats = Seats::of(group);
+        if !self.fixed_voters.are_current(group) {
+            self.fixed_voters = FixedVoters::of(group);
             if let Some(repair) = &mut self.repair {
                 repair.schedule(now);
             }
@@ -242,10 +246,10 @@ impl Files {
     fn poll_censuses(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
         self.censuses.retain(|&request, census| {
             let mut questions = Questions::new(&mut self.rpc, Task::Census(request), outbox, now);
-            if now < census.deadline && !census.advance(request, chat, group, &self.seats, &mut questions) {
+            if now < census.deadline && !census.advance(request, chat, group, &self.fixed_voters, &mut questions) {
                 return true;
             }
-            outbox.push_back(match (census.purpose, census.count(&self.seats)) {
+            outbox.push_back(match (census.purpose, census.count(&self.fixed_voters)) {
                 (Purpose::Diagnosis, None) if !self.takes_copies => {
                     Output::FilesCounted(request, Some(FileCount::default()))
                 }
@@ -297,8 +301,10 @@ impl Files {
             && survey.is_complete()
         {
             let spread = match occasion {
-                Occasion::Upload(_) => survey.spread(file.id, self.has_disk, &self.seats),
-                Occasion::Discard(_) if survey.has_holder(file.id) => survey.spread_among_peers(file.id, &self.seats),
+                Occasion::Upload(_) => survey.spread(file.id, self.has_disk, &self.fixed_voters),
+                Occasion::Discard(_) if survey.has_holder(file.id) => {
+                    survey.spread_among_peers(file.id, &self.fixed_voters)
+                }
                 Occasion::Discard(_) => return,
             };
             let mut questions = Questions::new(&mut self.rpc, Task::Copy(occasion), outbox, now);

@@ -9,9 +9,9 @@ use overlay::PeerId;
 use super::placement::Placement;
 use super::questions::{File, Questions, Task};
 use super::survey::{FILES_AT_ONCE, Survey};
+use crate::fixed_voters::FixedVoters;
 use crate::output::Output;
 use crate::rpc::Ended;
-use crate::seats::Seats;
 
 /// The time after a change among the members before copies are counted again. A member that restarts is back by then.
 const REPAIR_DELAY: Duration = Duration::from_secs(10);
@@ -100,11 +100,11 @@ impl Repair {
         }
     }
 
-    pub(super) fn handle_check(&mut self, is_held: bool, seats: &Seats, questions: &mut Questions<'_>) {
+    pub(super) fn handle_check(&mut self, is_held: bool, fixed_voters: &FixedVoters, questions: &mut Questions<'_>) {
         if let Some(pass) = &mut self.pass
             && let Step::Checking(file) = pass.step
         {
-            let spread = pass.survey.spread(file.id, self.has_disk, seats);
+            let spread = pass.survey.spread(file.id, self.has_disk, fixed_voters);
             pass.step = if is_held { Step::Placing(Placement::begin(file, spread, questions)) } else { Step::Choosing };
         }
     }
@@ -126,7 +126,7 @@ impl Repair {
     }
 
     /// Takes the next step. Returns true if there was one.
-    pub(super) fn poll(&mut self, seats: &Seats, questions: &mut Questions<'_>, now: Instant) -> bool {
+    pub(super) fn poll(&mut self, fixed_voters: &FixedVoters, questions: &mut Questions<'_>, now: Instant) -> bool {
         let Some(pass) = &mut self.pass else {
             if self.due.take_if(|due| *due <= now).is_some() {
                 let follows_removal = std::mem::take(&mut self.has_removal);
@@ -142,7 +142,7 @@ impl Repair {
                 pass.step = Step::Choosing;
             }
             Step::Choosing if pass.survey.is_complete() => {
-                if let Some(file) = pass.next_to_repair(self.me, self.has_disk, seats) {
+                if let Some(file) = pass.next_to_repair(self.me, self.has_disk, fixed_voters) {
                     pass.step = Step::Checking(file);
                     questions.ask_driver(Output::CheckFile(file.id));
                 } else if pass.unsurveyed.is_empty() {
@@ -192,9 +192,9 @@ impl Pass {
         }
     }
 
-    fn next_to_repair(&mut self, me: PeerId, has_disk: bool, seats: &Seats) -> Option<File> {
+    fn next_to_repair(&mut self, me: PeerId, has_disk: bool, fixed_voters: &FixedVoters) -> Option<File> {
         while let Some(file) = self.batch.pop_front() {
-            if !self.survey.spread(file.id, has_disk, seats).is_short() {
+            if !self.survey.spread(file.id, has_disk, fixed_voters).is_short() {
                 continue;
             }
             // It is enough that the first holder in line acts. But that one may have got its copy after its own pass, so

@@ -8,7 +8,7 @@ use chat::file::{COPIES, Copies, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
-use crate::seats::Seats;
+use crate::fixed_voters::FixedVoters;
 
 /// The most files in one survey.
 pub(super) const FILES_AT_ONCE: usize = 256;
@@ -57,25 +57,29 @@ impl Survey {
     }
 
     /// Returns the spread of a file that this member holds, on disk or in memory.
-    pub(super) fn spread(&self, file: FileId, has_disk: bool, seats: &Seats) -> Spread {
-        let mut spread = self.spread_among_peers(file, seats);
-        spread.needs_voter &= !seats.include_me();
+    pub(super) fn spread(&self, file: FileId, has_disk: bool, fixed_voters: &FixedVoters) -> Spread {
+        let mut spread = self.spread_among_peers(file, fixed_voters);
+        spread.needs_voter &= !fixed_voters.include_me();
         spread.copies.add(has_disk);
         spread
     }
 
-    pub(super) fn spread_among_peers(&self, file: FileId, seats: &Seats) -> Spread {
+    pub(super) fn spread_among_peers(&self, file: FileId, fixed_voters: &FixedVoters) -> Spread {
         let mut copies = Copies::default();
         let mut lacking = Vec::new();
         for (peer, holdings) in &self.answers {
             if holdings.files.contains(&file) {
                 copies.add(holdings.has_disk);
             } else {
-                lacking.push(Candidate { peer: *peer, has_disk: holdings.has_disk, is_voter: seats.include(*peer) });
+                lacking.push(Candidate {
+                    peer: *peer,
+                    has_disk: holdings.has_disk,
+                    is_voter: fixed_voters.include(*peer),
+                });
             }
         }
         lacking.sort_by_cached_key(|candidate| rank(file, candidate.peer, candidate.has_disk));
-        let needs_voter = seats.are_fixed() && !self.holders(file).any(|holder| seats.include(holder));
+        let needs_voter = fixed_voters.exist() && !self.holders(file).any(|holder| fixed_voters.include(holder));
         Spread { copies, lacking, needs_voter, is_partial: self.answers.len() < self.asked }
     }
 

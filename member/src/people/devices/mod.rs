@@ -37,10 +37,10 @@ use self::table::ReplicaTable;
 use super::context::Context;
 use super::outgoing::Outgoing;
 use crate::envelope::{self, TAG_DEVICES};
+use crate::fixed_voters::FixedVoters;
 use crate::holdback;
 use crate::output::Output;
 use crate::personal::{Changes, Device, Entry, EntryState, Marks, Report};
-use crate::seats::Seats;
 
 /// The time between two reviews of a record that waits for something.
 const TICK: Duration = Duration::from_millis(500);
@@ -53,7 +53,7 @@ pub(crate) struct Devices {
     has_disk: bool,
     table: ReplicaTable,
     /// The voters for which the standbys were chosen.
-    voters: Seats,
+    fixed_voters: FixedVoters,
     /// The guests to review with the next tick.
     waiting: BTreeSet<Person>,
     tick_at: Option<Instant>,
@@ -89,7 +89,7 @@ impl Devices {
         Self {
             has_disk,
             table: ReplicaTable::restore(rows, seed),
-            voters: Seats::default(),
+            fixed_voters: FixedVoters::default(),
             waiting: BTreeSet::new(),
             tick_at: None,
             expire_at: now,
@@ -242,8 +242,8 @@ impl Devices {
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> bool {
         self.handle_time(cx.now);
         // The choice of standbys depends on who the voters are.
-        if !self.voters.are_current(cx.group) {
-            self.voters = Seats::of(cx.group);
+        if !self.fixed_voters.are_current(cx.group) {
+            self.fixed_voters = FixedVoters::of(cx.group);
             self.review_all();
         }
         // Only one sync is under way at a time.

@@ -11,8 +11,8 @@ use chat::Chat;
 use group::Group;
 use overlay::PeerId;
 
+use crate::fixed_voters::FixedVoters;
 use crate::people::context::Context;
-use crate::seats::Seats;
 
 /// How good a standby a peer would be. The fields are compared in order, and true is better.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -34,12 +34,12 @@ pub(super) fn choose(
     has_copy: impl Fn(&PeerId) -> bool,
     cx: &Context<'_>,
 ) -> Option<PeerId> {
-    let voters = Seats::of(cx.group);
+    let fixed_voters = FixedVoters::of(cx.group);
     let reachable = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
     reachable.max_by_key(|&peer| Preference {
         keeps_messages: !cx.group.peer_view().predates_lasting_records(peer),
         is_home: peer == home,
-        adds_voter: !voters.include_me() && voters.include(peer),
+        adds_voter: !fixed_voters.include_me() && fixed_voters.include(peer),
         is_current: Some(peer) == current,
         has_copy: has_copy(&peer),
     })

@@ -4,28 +4,28 @@ use group::Group;
 use overlay::PeerId;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seats {
+pub(crate) struct FixedVoters {
     /// Empty unless the voters are fixed.
-    voters: Vec<PeerId>,
+    ids: Vec<PeerId>,
     includes_me: bool,
 }
 
-impl Seats {
+impl FixedVoters {
     pub(crate) fn of(group: &Group) -> Self {
-        let voters = fixed_voters(group).to_vec();
-        Self { includes_me: voters.contains(&group.me().id), voters }
+        let ids = current_ids(group).to_vec();
+        Self { includes_me: ids.contains(&group.me().id), ids }
     }
 
     pub(crate) fn are_current(&self, group: &Group) -> bool {
-        self.voters == fixed_voters(group)
+        self.ids == current_ids(group)
     }
 
-    pub(crate) fn are_fixed(&self) -> bool {
-        !self.voters.is_empty()
+    pub(crate) fn exist(&self) -> bool {
+        !self.ids.is_empty()
     }
 
     pub(crate) fn include(&self, peer: PeerId) -> bool {
-        self.voters.contains(&peer)
+        self.ids.contains(&peer)
     }
 
     pub(crate) fn include_me(&self) -> bool {
@@ -33,7 +33,7 @@ impl Seats {
     }
 }
 
-fn fixed_voters(group: &Group) -> &[PeerId] {
+fn current_ids(group: &Group) -> &[PeerId] {
     match group.charter().and_then(|_| group.history().log().config()) {
         Some((_, config)) => &config.voters,
         None => &[],
