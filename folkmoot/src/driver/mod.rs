@@ -15,9 +15,9 @@
 //! 2. [`Driver::handle`] has `Submit::run` pass the text to `Member::say`, which gives it an id.
 //! 3. [`Driver::carry_out`] polls the member's outputs. One of them is `group::Output::Send`, addressed to Ben.
 //! 4. `Outputs::send`, in `outputs`, encodes it. `bulk` collects it with the other messages of this turn.
-//! 5. `Outputs::flush` passes these to `transport::Mesh::multicast`, which encrypts them and writes them to each
-//!    peer's socket. The *mesh* is this member's set of connections (*links*) to the others. Then `replies` gives the
-//!    id to Ana's program.
+//! 5. `Outputs::flush` passes these to `transport::Mesh::multicast`. The *mesh* is this member's set of encrypted
+//!    connections (*links*) to the others. It writes a short batch to Ben's socket at once if nothing else waits, and
+//!    otherwise queues it on his link. Then `replies` gives the id to Ana's program.
 //! 6. At Ben's member, [`Driver::handle_mesh`] gets `transport::Event::Frames`, and passes them to the group. That
 //!    yields `group::Output::News`, which `readers` puts into his program's stream of events.
 //!

@@ -5,8 +5,8 @@
 //! most others itself. What remains goes back to the driver.
 //!
 //! Messages, events and the answers to `say` are gathered first, and [`Outputs::flush`] passes them on together, which
-//! saves writes and wake-ups. Events are flushed before a request is answered. So when Ana's call to rename herself
-//! returns, the events from before that answer are in her stream already.
+//! saves writes and wake-ups. Events are flushed before most requests are answered. So when Ana's call to rename
+//! herself returns, the events from before that answer are in her stream already.
 //!
 //! The *mesh* is this member's set of links to the others. A *cast* is a program's broadcast that bypasses the member
 //! and the history. A *reader* is a stream of events, and a *user* chats through this member without being one.
@@ -144,6 +144,7 @@ impl Outputs {
             // These answer the request with the number `id`.
             Output::Placed(id, is_here) => answer!(self.caller(id), Placed, is_here),
             Output::Claimed(id, verdict) => answer!(self.caller(id), Claimed, verdict),
+            // This answer, about locks, goes out without waiting for the earlier events.
             Output::Answered(id, answer) => answer!(self.replies.take(id), Answered, answer),
             Output::RunEnded(id) => answer!(self.caller(id), RunEnded, ()),
             Output::Edited(id, outcome) => answer!(self.caller(id), Edited, outcome),
