@@ -24,17 +24,20 @@ pub(crate) struct GroupCommit {
     due: Option<Instant>,
 }
 
+/// The writes that have yet to be appended.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Waiting {
+    pub(crate) count: usize,
+    /// The time at which the oldest of them came.
+    pub(crate) since: Instant,
+}
+
 impl GroupCommit {
-    /// Returns true if the `waiting` writes should go on. The oldest of them came at `since`.
-    pub(crate) fn is_due(
-        &mut self,
-        (waiting, since): (usize, Instant),
-        is_confirmed: impl Fn(MessageId) -> bool,
-        now: Instant,
-    ) -> bool {
+    /// Returns true if the `waiting` writes should go on.
+    pub(crate) fn is_due(&mut self, waiting: Waiting, is_confirmed: impl Fn(MessageId) -> bool, now: Instant) -> bool {
         self.sent.drain(..self.sent.partition_point(|id| is_confirmed(*id)));
-        self.expected = self.expected.max(self.sent.len() + waiting).min(FULL_BATCH);
-        self.due = Some(since + MAX_WAIT).filter(|due| now < *due && waiting < self.expected);
+        self.expected = self.expected.max(self.sent.len() + waiting.count).min(FULL_BATCH);
+        self.due = Some(waiting.since + MAX_WAIT).filter(|due| now < *due && waiting.count < self.expected);
         self.due.is_none()
     }
 

@@ -18,6 +18,13 @@ pub(crate) struct Guards {
     is_requested: bool,
 }
 
+/// Whether the lease of a guard still holds at the time when the application drops the guard.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LeaseState {
+    Current,
+    Ended,
+}
+
 impl Guards {
     pub(crate) fn set_requested(&mut self, is_requested: bool) {
         self.is_requested = is_requested;

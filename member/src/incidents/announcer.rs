@@ -203,8 +203,8 @@ fn describe_trouble(work: &WorkStatus, streak: &Streak, group: &Group) -> Option
         let doubt = if group.has_quorum() { "" } else { ", unless it runs on a host out of reach" };
         return Some(format!("the job has stalled for over {} s: {}{doubt}", STALL_AFTER.as_secs(), verbatim(why)));
     }
-    let (host, reason) = streak.crash_loop()?;
-    Some(format!("the job keeps failing, last at {host}: {}", verbatim(reason)))
+    let crash_loop = streak.crash_loop()?;
+    Some(format!("the job keeps failing, last at {}: {}", crash_loop.host, verbatim(&crash_loop.reason)))
 }
 
 /// Derives an odd serial number from the start of the last work. A member that has restarted may have forgotten the

@@ -24,6 +24,7 @@ use tracing::info;
 
 use super::context::{Context, REQUEST_TIMEOUT};
 use super::handle;
+use super::options::IfHeld;
 use super::renewals::{Attempt, Renewals, SessionKind};
 use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
 use crate::guards::fence_text;
@@ -56,8 +57,7 @@ pub(crate) struct Holds {
 #[derive(Clone, Debug)]
 struct Hold {
     terms: Terms,
-    /// False if the caller would rather fail than wait for another holder.
-    waits: bool,
+    if_held: IfHeld,
     asked_at: Instant,
     /// Its place in the lock's queue, once the `Lock` command has been appended.
     ticket: Option<Ticket>,
@@ -84,7 +84,7 @@ impl Holds {
     }
 
     /// Takes a request for a lock. It joins the lock's queue in a later poll.
-    pub(crate) fn add(&mut self, request: u64, terms: Terms, waits: bool, now: Instant) -> Result<(), LockError> {
+    pub(crate) fn add(&mut self, request: u64, terms: Terms, if_held: IfHeld, now: Instant) -> Result<(), LockError> {
         if self.is_leaving {
             return Err(Ended.into());
         }
@@ -94,7 +94,7 @@ impl Holds {
         if !Crowd::count(names, &(), &&terms.name).has_room(MAX_SESSIONS) {
             return Err(Refusal::SessionsFull.into());
         }
-        self.holds.insert(request, Hold { terms, waits, asked_at: now, ticket: None });
+        self.holds.insert(request, Hold { terms, if_held, asked_at: now, ticket: None });
         Ok(())
     }
 
@@ -279,7 +279,7 @@ impl Holds {
                 let terms = session.terms;
                 info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
-                self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
+                self.holds.insert(request, Hold { terms, if_held: IfHeld::Wait, asked_at, ticket });
                 event = LockEvent::Granted(token, until);
             }
         }
@@ -334,7 +334,8 @@ impl Hold {
             && !cx.predates_takeover(watcher)
         {
             let id = handle::create(seed, counter, watcher);
-            let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits: self.waits });
+            let waits = self.if_held == IfHeld::Wait;
+            let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits });
             self.ticket = sent.map(|_| Ticket::new(id, Phase::Sent, cx.now.instant));
         }
     }
@@ -352,7 +353,7 @@ impl Hold {
         if self.is_granted() {
             return None;
         }
-        if !self.waits && cx.is_due_or_wake(self.asked_at + QUEUE_TIMEOUT) {
+        if self.if_held == IfHeld::Fail && cx.is_due_or_wake(self.asked_at + QUEUE_TIMEOUT) {
             return Some(cx.obstacle());
         }
         // A caller that waits for the lock also waits for a quorum. But if the group works and the command still cannot

@@ -48,4 +48,15 @@ impl LockOptions {
         let terms = Terms { name: name.into(), member: member.into(), ttl: self.ttl, delay: self.stop_after };
         terms.check_for_lock().map(|()| terms)
     }
+
+    pub(crate) fn if_held(self) -> IfHeld {
+        if self.waits { IfHeld::Wait } else { IfHeld::Fail }
+    }
+}
+
+/// What a request for a lock does if somebody else holds it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum IfHeld {
+    Wait,
+    Fail,
 }

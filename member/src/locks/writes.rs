@@ -16,7 +16,7 @@ use history::MessageId;
 use keyspace::{Command, Operation, Outcome, Refusal};
 
 use super::context::{Context, REQUEST_TIMEOUT};
-use crate::group_commit::GroupCommit;
+use crate::group_commit::{GroupCommit, Waiting};
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, Response};
 
@@ -136,8 +136,8 @@ impl Writes {
     fn is_batch_due(&mut self, cx: &mut Context) -> bool {
         let mut unsent = self.open.iter().filter(|write| write.sent.is_none());
         let Some(oldest) = unsent.next() else { return false };
-        let count = 1 + unsent.count();
-        let is_due = self.batch.is_due((count, oldest.began), |id| cx.group.backlog().has_settled(id), cx.now.instant);
+        let waiting = Waiting { count: 1 + unsent.count(), since: oldest.began };
+        let is_due = self.batch.is_due(waiting, |id| cx.group.backlog().has_settled(id), cx.now.instant);
         is_due || self.batch.poll_timeout().is_some_and(|due| cx.is_due_or_wake(due))
     }
 }

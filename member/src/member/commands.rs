@@ -189,7 +189,7 @@ impl Member {
     pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
         let locks = self.locks.as_mut().ok_or(LockError::Disabled);
         let terms = options.terms(name, self.group.name().as_str());
-        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.waits, now.instant)) {
+        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.if_held(), now.instant)) {
             self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
         }
     }

@@ -32,7 +32,7 @@ use crate::durability::Durability;
 use crate::edits::Edits;
 use crate::embargo::Embargo;
 use crate::files::Files;
-use crate::guards::Guards;
+use crate::guards::{Guards, LeaseState};
 use crate::holdback;
 use crate::identity::{self, Removable};
 use crate::incidents::{Incidents, RunCounts};
@@ -172,8 +172,11 @@ impl Member {
 
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.
     pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, failure: Option<Failure>, now: Now) {
-        let is_current = self.group.lease_for_guards(now.instant).is_some_and(|(lease, _)| lease.ballot == ballot);
-        self.work.handle_guard_dropped(is_current, failure, now.instant);
+        let lease = match self.group.lease_for_guards(now.instant) {
+            Some((lease, _)) if lease.ballot == ballot => LeaseState::Current,
+            _ => LeaseState::Ended,
+        };
+        self.work.handle_guard_dropped(lease, failure, now.instant);
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use group::{Group, Now};
 
-use crate::group_commit::GroupCommit;
+use crate::group_commit::{GroupCommit, Waiting};
 use crate::output::{Outbox, Output};
 
 /// The longest wait for a quorum, or for room in the backlog.
@@ -56,7 +56,8 @@ impl Requests {
             self.reads.pop_front();
             outbox.push_back(Output::ReadIndex(request, index));
         }
-        let waiting = self.writes.front().map(|oldest| (self.writes.len(), oldest.0 - QUORUM_TIMEOUT));
+        let waiting =
+            self.writes.front().map(|oldest| Waiting { count: self.writes.len(), since: oldest.0 - QUORUM_TIMEOUT });
         let is_due = waiting
             .is_some_and(|waiting| self.batch.is_due(waiting, |id| group.backlog().has_settled(id), now.instant));
         while is_due && let Some((deadline, request, kind, bytes)) = self.writes.front() {

@@ -46,7 +46,7 @@ pub(crate) use self::streak::Streak;
 use self::watch::Watch;
 pub use crate::check::{CheckKind, CheckRun};
 use crate::envelope::{self, TAG_WORK};
-use crate::guards::Guards;
+use crate::guards::{Guards, LeaseState};
 use crate::output::{Outbox, Output};
 
 /// The time after which an unchanged candidacy is sent again, because a member that relays it may lose it.
@@ -138,9 +138,9 @@ impl Work {
         true
     }
 
-    /// Notes that the application has dropped a guard. `is_current` is true if the guard's lease still holds.
-    pub(crate) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
-        self.own.handle_guard_dropped(is_current, failure, now);
+    /// Notes that the application has dropped a guard, and whether its work has failed.
+    pub(crate) fn handle_guard_dropped(&mut self, lease: LeaseState, failure: Option<Failure>, now: Instant) {
+        self.own.handle_guard_dropped(lease, failure, now);
     }
 
     /// Takes the result of one run of the host check or the job check.

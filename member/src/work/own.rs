@@ -26,7 +26,7 @@ use tracing::info;
 use super::candidacy::{Activity, Candidacy, LACKS_LOCKS, Tier, may_lead, shorten};
 use super::record::{FORGET_AFTER, Failure, Record, STEADY};
 use crate::check::{Check, CheckKind, CheckRun};
-use crate::guards::Guards;
+use crate::guards::{Guards, LeaseState};
 
 /// How long a leader without work keeps the lead, so that a program does not lose it between two guards.
 pub(super) const GRACE: Duration = Duration::from_secs(3);
@@ -159,8 +159,9 @@ impl Own {
         }
     }
 
-    /// Notes how a guard has ended. `is_current` is true if its lease still holds.
-    pub(super) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
+    /// Notes how a guard has ended.
+    pub(super) fn handle_guard_dropped(&mut self, lease: LeaseState, failure: Option<Failure>, now: Instant) {
+        let is_current = lease == LeaseState::Current;
         // The grace between two guards counts from the drop itself.
         if is_current {
             self.wanted_at = self.wanted_at.max(Some(now));

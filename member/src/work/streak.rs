@@ -59,8 +59,15 @@ struct Failures {
     first_at: Instant,
     /// How long the last two attempts counted as running, the older one first.
     lasted: [Duration; 2],
-    /// The host and the reason of the last failure, once the failures amount to a crash loop.
-    crash_loop: Option<(Name, String)>,
+    /// Present once the failures amount to a crash loop.
+    crash_loop: Option<CrashLoop>,
+}
+
+/// Where and why work that keeps failing has failed last.
+#[derive(Clone, Debug)]
+pub(crate) struct CrashLoop {
+    pub(crate) host: Name,
+    pub(crate) reason: String,
 }
 
 impl Streak {
@@ -98,7 +105,7 @@ impl Streak {
     }
 
     /// Returns the host and the reason of the last failure, if the work keeps failing.
-    pub(crate) fn crash_loop(&self) -> Option<&(Name, String)> {
+    pub(crate) fn crash_loop(&self) -> Option<&CrashLoop> {
         self.failures.as_ref()?.crash_loop.as_ref()
     }
 
@@ -132,7 +139,7 @@ impl Streak {
         // they count too.
         let is_slow_loop = LOOP_FAILURES <= on_record && failures.lasted.iter().all(|lasted| *lasted >= BRIEF);
         if has_seen_loop || is_slow_loop {
-            failures.crash_loop = Some((worker.name.clone(), worker.record.reason.clone()));
+            failures.crash_loop = Some(CrashLoop { host: worker.name.clone(), reason: worker.record.reason.clone() });
         }
     }
 }

@@ -47,6 +47,18 @@ pub(super) struct Candidate {
     pub(super) is_faster: bool,
 }
 
+/// How good an heir a candidate would be. The fields are compared in order, and the greater value is better.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Preference {
+    may_lead: bool,
+    tier: Tier,
+    /// A member that is no suspect is best, and then the one whose setback is the oldest. Otherwise two broken members
+    /// could take turns for ever, while a healthy one of lower rank waits.
+    suspect_since: Reverse<Option<Instant>>,
+    is_fast: bool,
+    rank: Rank<PeerId>,
+}
+
 /// What a leader should do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Move {
@@ -95,12 +107,15 @@ impl Candidate {
         self.has_begun_work && rank.priority <= self.rank.priority
     }
 
-    /// Returns a key that orders heirs, the best last. They are compared by whether they may lead, then by tier, by
-    /// their setbacks, by speed, and only then by rank.
-    fn preference(&self) -> impl Ord + use<> {
-        // Members that are no suspects come first, and then the one whose setback is the oldest. Otherwise two broken
-        // members could take turns for ever, while a healthy one of lower rank waits.
-        (self.may_lead, self.tier, Reverse(self.suspect_since), !self.is_slow, self.rank)
+    /// Returns a key that orders heirs, the best last.
+    fn preference(&self) -> Preference {
+        Preference {
+            may_lead: self.may_lead,
+            tier: self.tier,
+            suspect_since: Reverse(self.suspect_since),
+            is_fast: !self.is_slow,
+            rank: self.rank,
+        }
     }
 
     /// Returns true if this candidate would do the work as surely as `other`. Only then does its speed matter, because
