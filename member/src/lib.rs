@@ -24,8 +24,8 @@
 //!   stored.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
-//! - **Between members:** `envelope` has this crate's messages, and `rpc` pairs requests with their answers.
-//!   `catch_up` proves that a member has all that was confirmed.
+//! - **Between members:** `envelope` sends and reads the parts' tagged messages, and `rpc` pairs requests with their
+//!   answers. `catch_up` proves that a member has all that was confirmed.
 
 mod alerts;
 mod audits;
