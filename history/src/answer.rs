@@ -28,13 +28,14 @@ impl Answer {
         let mut room = MAX_ANSWER_BYTES;
         for batch in log {
             let Some(numbers) = wanted.get_mut(&batch.session()) else { continue };
-            let Some(found) = batch.numbered(numbers.clone()).filter(|_| batch.numbers().contains(&numbers.start))
-            else {
+            if !batch.numbers().contains(&numbers.start) {
                 continue;
-            };
+            }
+            let Some(found) = batch.numbered(numbers.clone()) else { continue };
             match room.checked_sub(found.weight()).or(lines.is_empty().then_some(0)) {
                 Some(left) => {
-                    (room, numbers.start) = (left, found.numbers().end);
+                    room = left;
+                    numbers.start = found.numbers().end;
                     lines.push(found);
                 }
                 None => {

@@ -84,9 +84,11 @@ impl TryFrom<Unchecked> for Batch {
     type Error = &'static str;
 
     fn try_from(Unchecked { stamp, len, bodies }: Unchecked) -> Result<Self, Self::Error> {
-        let (mut rest, mut found) = (&bodies[..], 0);
+        let mut rest = &bodies[..];
+        let mut found = 0;
         while let Some((_, after)) = split_body(rest) {
-            (rest, found) = (after, found + 1);
+            rest = after;
+            found += 1;
         }
         if !rest.is_empty() || found != len || !(1..=MAX_BATCH_LINES).contains(&len) {
             return Err("the lengths of the lines do not fit their bodies");
@@ -116,7 +118,8 @@ impl fmt::Debug for Batch {
 impl Batch {
     /// Gathers lines into as few batches as possible, in their order.
     pub fn gather(lines: impl IntoIterator<Item = Say>) -> Vec<Self> {
-        let (mut batches, mut growing) = (Vec::new(), None::<GrowingBatch>);
+        let mut batches = Vec::new();
+        let mut growing: Option<GrowingBatch> = None;
         for say in lines {
             if !growing.as_mut().is_some_and(|growing| growing.push(&say)) {
                 batches.extend(growing.replace(GrowingBatch::new(say)).map(GrowingBatch::finish));
@@ -200,7 +203,8 @@ impl Batch {
     /// Returns the lines, in the order said. Their bodies share one buffer.
     pub fn lines(&self) -> impl Iterator<Item = Say> {
         self.borrowed().map(|BorrowedLine { id, lamport, after, heads, body, author }| {
-            let (heads, body) = (heads.to_vec(), self.bodies.slice_ref(body));
+            let heads = heads.to_vec();
+            let body = self.bodies.slice_ref(body);
             Say { id, lamport, after, heads, body, author }
         })
     }
@@ -247,7 +251,8 @@ impl Batch {
         let mut lengths = self.bodies().map(|body| LENGTH_BYTES + body.len());
         let from: usize = lengths.by_ref().take(start as usize).sum();
         let bytes: usize = lengths.take((end - start) as usize).sum();
-        let (stamp, bodies) = (self.stamp.nth(start), self.bodies.slice(from..from + bytes));
+        let stamp = self.stamp.nth(start);
+        let bodies = self.bodies.slice(from..from + bytes);
         Some(Self { stamp, len: (end - start) as u32, bodies })
     }
 

@@ -19,7 +19,8 @@ impl Bodies {
     #[inline]
     pub fn read_next<T>(&mut self, read: impl FnOnce(&[u8]) -> T) -> Option<T> {
         let (body, _) = split_body(&self.0)?;
-        let (length, value) = (body.len(), read(body));
+        let length = body.len();
+        let value = read(body);
         self.0.advance(LENGTH_BYTES + length);
         Some(value)
     }

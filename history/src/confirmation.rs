@@ -70,7 +70,8 @@ impl<P: Peer> Confirmation<'_, P> {
 
     fn confirm(&mut self, index: Index, piece: Piece<P>, applies: bool, now: Instant) {
         self.flow.note_decided(piece.weight());
-        let (mut unseen, mut later) = (None, Vec::new());
+        let mut unseen = None;
+        let mut later = Vec::new();
         match &piece {
             _ if !applies => {}
             Piece::Lines(lines) => (unseen, later) = self.confirm_lines(lines, index, now),
@@ -87,7 +88,8 @@ impl<P: Peer> Confirmation<'_, P> {
     /// Confirms lines in the pool. Returns those of them that the pool has not shown before, and the events that come
     /// after them.
     fn confirm_lines(&mut self, lines: &Batch, index: Index, now: Instant) -> (Option<Batch>, Vec<Event>) {
-        let (session, numbers) = (lines.session(), lines.numbers());
+        let session = lines.session();
+        let numbers = lines.numbers();
         self.withholding.note_confirmed(lines);
         let alarm = LogEvent::Alarm(Alarm::Altered { index: index.number() });
         self.events.extend((!self.pool.agrees(lines)).then_some(HistoryEvent::Log(alarm)));
@@ -100,7 +102,8 @@ impl<P: Peer> Confirmation<'_, P> {
         self.pool.confirm(lines, last, now);
         let unseen = lines.numbered(before..self.pool.delivered(session));
         // The pool may show other lines only because of these, such as their author's next. They come after them.
-        let (mut later, mut is_shown) = (Vec::new(), false);
+        let mut later = Vec::new();
+        let mut is_shown = false;
         while let Some(event) = self.pool.poll_event() {
             match event {
                 Event::Delivered(shown) if shown.session() == session && shown.numbers().start < numbers.end => {

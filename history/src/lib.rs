@@ -15,6 +15,21 @@
 //! Both keep their data in memory, within bounds. A peer that was away for longer than its neighbours remember learns
 //! how many lines it missed.
 //!
+//! # Where to read
+//!
+//! - **From said to confirmed:** `history` has [`History`], which takes the inputs, and `event` has what it reports.
+//!   `queue` picks the lines that the leader proposes next, and `confirmation` applies the log's decisions to the pool.
+//! - **Spreading lines:** `pool`. `early` and `stranded` hold lines that follow a gap in their session. `pulls` and
+//!   `answer` find lines in the log for a peer that asks the pool for them too late.
+//! - **Agreeing on their order:** `log`, whose opening lists the invariants. Within it, `paxos` has the leader and the
+//!   follower, and `replica` one peer's copy. `reconfiguration` changes the voters, `catch_up` fetches missed entries,
+//!   and `merge` decides which history goes on when two meet.
+//! - **After two histories have met:** `salvage` offers again the lines of the one that lost. `withholding` and
+//!   `placeholder` keep a service's writes out of another history.
+//! - **Saving traffic:** `compact` names the lines that a follower has instead of sending them again, and `flow` pushes
+//!   less to a peer that has fallen behind.
+//! - **The data:** `say` is one line, `batch` and `bodies` are several in a row, and `id` and `author` identify them.
+//!
 //! # No side effects
 //!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. Each call brings the
@@ -41,7 +56,8 @@
 //! ann.handle_reachable("bob", now);
 //! bob.handle_reachable("ann", now);
 //! loop {
-//!     let (to_bob, to_ann) = (ann.poll_transmit(), bob.poll_transmit());
+//!     let to_bob = ann.poll_transmit();
+//!     let to_ann = bob.poll_transmit();
 //!     if to_bob.is_none() && to_ann.is_none() {
 //!         break;
 //!     }

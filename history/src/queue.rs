@@ -33,7 +33,8 @@ impl Queue {
     }
 
     pub(crate) fn limit_skips(&mut self, holes: Option<Holes>) {
-        (self.awaits_disks, self.holes) = (holes.is_none(), holes.unwrap_or_default());
+        self.awaits_disks = holes.is_none();
+        self.holes = holes.unwrap_or_default();
     }
 
     /// Proposes the part of an offer that the log needs next. Its sender repeats the rest.
@@ -47,8 +48,8 @@ impl Queue {
                 (lines.session(), needed.is_some_and(|lines| pool.is_plausible(&lines) && log.propose(lines)))
             }
             Offer::Withheld(session, numbers) => {
-                let (next, kept) =
-                    (log.next_proposed(session), pool.oldest(session).map(|lines| lines.numbers().start));
+                let next = log.next_proposed(session);
+                let kept = pool.oldest(session).map(|lines| lines.numbers().start);
                 let end = kept.filter(|kept| next < *kept).map_or(numbers.end, |kept| kept.min(numbers.end));
                 let is_needed = numbers.contains(&next) && pool.delivered_lines(session, next).is_none();
                 (session, is_needed && end - next <= MAX_MESSAGE_ENTRIES as u64 && log.skip(session, end))
@@ -68,7 +69,8 @@ impl Queue {
         if !leads {
             pool.forget_delivered();
             pool.close_gaps();
-            (self.ready, self.waits) = Default::default();
+            self.ready = BTreeSet::new();
+            self.waits = false;
             return false;
         }
         if begins {

@@ -90,15 +90,22 @@ enum Stage {
 impl<P: Peer> Salvage<P> {
     /// Creates a salvage that starts once the log has a history.
     pub fn new(now: Instant) -> Self {
-        let (read, holes) = Default::default();
-        Self { history: (None, 0), opens_at: now, read, stage: Stage::Finished, holes }
+        Self {
+            history: (None, 0),
+            opens_at: now,
+            read: DisplacedRead::default(),
+            stage: Stage::Finished,
+            holes: Holes::new(),
+        }
     }
 
     /// Follows the log. Call it after every input.
     pub fn review(&mut self, log: &Log<P>, now: Instant) {
-        let (history, applied) = ((log.regime(), log.leaps()), log.applied());
+        let history = (log.regime(), log.leaps());
+        let applied = log.applied();
         if self.history != history {
-            (self.history, self.opens_at) = (history, now + HEAD_START);
+            self.history = history;
+            self.opens_at = now + HEAD_START;
             return self.restart();
         }
         match &mut self.stage {
@@ -191,11 +198,13 @@ impl<P: Peer> Salvage<P> {
 
     /// Returns the history that has been offered all it can take, and what still waits. `None` during a pass.
     pub fn finished(&self) -> Option<(Regime<P>, &Holes)> {
-        self.history.0.filter(|_| matches!(self.stage, Stage::Finished)).map(|regime| (regime, &self.holes))
+        let regime = self.history.0?;
+        if matches!(self.stage, Stage::Finished) { Some((regime, &self.holes)) } else { None }
     }
 
     fn restart(&mut self) {
         self.read = DisplacedRead { after: None, pass: self.read.pass + 1 };
-        (self.stage, self.holes) = (Stage::ReadDue, Holes::new());
+        self.stage = Stage::ReadDue;
+        self.holes = Holes::new();
     }
 }

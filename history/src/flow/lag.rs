@@ -132,7 +132,11 @@ impl<P: Peer> Lag<P> {
         // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.
         let limit = log.heartbeat() * LAG_HEARTBEATS;
         let is_close = lag < limit / 2;
-        self.close_at = self.close_at.or(is_close.then_some(now)).filter(|_| self.position == Position::Behind);
+        if self.position != Position::Behind {
+            self.close_at = None;
+        } else if is_close && self.close_at.is_none() {
+            self.close_at = Some(now);
+        }
         let is_finishing = !lag.is_zero() && self.close_at.is_some_and(|at| now < at + FINAL_STRETCH);
         let position = match self.position {
             _ if log.is_switching() => Position::Merging,

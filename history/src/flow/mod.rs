@@ -128,7 +128,7 @@ impl<P: Peer> Flow<P> {
         if self.lag.has_relapsed() {
             self.intake.mute_again();
         }
-        let feeder = log.leader().filter(|_| self.is_behind());
+        let feeder = if self.is_behind() { log.leader() } else { None };
         self.intake.review(feeder, now, |peer, feed| {
             self.transmits.push_back((To::One(peer), FlowMessage::Request(feed)));
         });

@@ -59,8 +59,9 @@ impl<P: Peer> Outflow<P> {
         }
         self.unreported = 0;
         self.next_report = now + log.heartbeat();
-        let history = log.regime().filter(|_| log.established().is_some())?;
-        Some(FlowMessage::Progress { history, decided: log.decided() })
+        let history = log.regime()?;
+        let leads = log.established().is_some();
+        if leads { Some(FlowMessage::Progress { history, decided: log.decided() }) } else { None }
     }
 
     pub(super) fn feed_of(&self, peer: P) -> Feed {

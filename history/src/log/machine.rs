@@ -80,7 +80,8 @@ impl<P: Peer> Log<P> {
     /// [`MAX_VOTERS`](crate::MAX_VOTERS).
     pub fn resize(&mut self, count: usize) {
         let is_valid = self.peers.founders.is_some() && count % 2 == 1 && count <= super::MAX_VOTERS;
-        if let Some(leading) = self.lead.leading_mut().filter(|_| is_valid)
+        if is_valid
+            && let Some(leading) = self.lead.leading_mut()
             && let Some(next) = fixed::resized(count, leading, &self.replica, &self.peers)
         {
             self.proposer().append(Entry::Config(next).into());

@@ -19,14 +19,16 @@ impl<P: Peer> Log<P> {
 
     /// Returns the time at which [`handle_timeout`](Self::handle_timeout) next has work to do.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let review = self.voters.review_at().filter(|_| self.lead.leading().is_some());
+        if self.breach.is_some() {
+            return None;
+        }
+        let review = if self.lead.leading().is_some() { self.voters.review_at() } else { None };
         self.lead
             .deadline()
             .earliest(review)
             .earliest(self.leaves_at())
             .earliest(self.preference.review_at())
             .earliest(self.begins_at())
-            .filter(|_| self.breach.is_none())
             .map(|at| at.max(self.clock.now))
     }
 
@@ -190,7 +192,10 @@ impl<P: Peer> Log<P> {
     /// ballots, and a new leader gives them two seconds to report those.
     pub fn fence(&self, meets_strangers: bool) -> Option<Ballot<P>> {
         let now = self.clock.now;
-        let leading = self.lead.leading().filter(|_| self.peers.has_heard_everybody(now) && !self.is_provisional())?;
+        let leading = self.lead.leading()?;
+        if !self.peers.has_heard_everybody(now) || self.is_provisional() {
+            return None;
+        }
         (!meets_strangers || leading.since() + TAKEOVER_TIMEOUT <= now).then_some(leading.ballot())
     }
 

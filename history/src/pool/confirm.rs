@@ -24,7 +24,8 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns false if the author did not say the lines so. This peer knows that if it is the author, or if the pool
     /// keeps another line with one of these ids.
     pub(crate) fn agrees(&self, lines: &Batch) -> bool {
-        let (session, numbers) = (lines.session(), lines.numbers());
+        let session = lines.session();
+        let numbers = lines.numbers();
         let is_said = session != self.session || numbers.end <= self.streams.next(session);
         let shown = numbers.start..numbers.end.min(self.streams.delivered(session));
         let kept = self.kept(session, shown);
@@ -42,7 +43,8 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Confirms lines. Shows those that the pool has not, and drops them with all earlier lines of their session.
     /// `last` is the place of the last one.
     pub(crate) fn confirm(&mut self, lines: &Batch, last: Index, now: Instant) {
-        let (session, numbers) = (lines.session(), lines.numbers());
+        let session = lines.session();
+        let numbers = lines.numbers();
         self.after = Some(last);
         self.lamport = self.lamport.max(lines.lamports().1);
         if self.streams.get(session).is_none() && !self.admit(session, Stream::starting_at(numbers.start, 0), now) {

@@ -61,7 +61,9 @@ impl<P: Copy + Ord> Pool<P> {
     /// Answers a pull with lines up to a size limit, and then with the ranges of the unfinished sessions.
     pub(super) fn answer(&mut self, peer: P, wants: &[Want]) {
         let wants = self.within_table(wants);
-        let (mut room, mut found, mut ranges) = (MAX_PULL_ANSWER_BYTES, Vec::new(), Vec::new());
+        let mut room = MAX_PULL_ANSWER_BYTES;
+        let mut found = Vec::new();
+        let mut ranges = Vec::new();
         for Want { session, from } in wants.iter().copied() {
             let Some(stream) = self.streams.get(session) else {
                 continue;
@@ -143,7 +145,9 @@ impl<P: Copy + Ord> Pool<P> {
 
     /// Takes lines that are the next of their session.
     fn take(&mut self, lines: &Batch, now: Instant) {
-        let (session, numbers, (first, last)) = (lines.session(), lines.numbers(), lines.lamports());
+        let session = lines.session();
+        let numbers = lines.numbers();
+        let (first, last) = lines.lamports();
         let stream = self.streams.get(session);
         if stream.is_some_and(|stream| stream.has_begun() && first <= stream.lamport()) {
             self.counts.malformed += lines.count();

@@ -120,7 +120,8 @@ impl<P: Copy + Ord> Gaps<P> {
     /// Takes a line if it is the next missing one and there is room. Returns all lines of the gap once they reach `lo`,
     /// and an empty list before that.
     pub(super) fn take(&mut self, line: Kept, lo: u64, limits: &Limits) -> Option<Vec<Kept>> {
-        let (session, numbers) = (line.lines.session(), line.lines.numbers());
+        let session = line.lines.session();
+        let numbers = line.lines.numbers();
         let gap = self.gaps.get_mut(&session)?;
         let is_full = gap.lines.len() as u64 >= limits.session_lines || gap.weight >= limits.session_bytes;
         let is_later = gap.lines.last().is_none_or(|last| last.lines.lamports() < line.lines.lamports());

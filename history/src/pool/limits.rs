@@ -78,8 +78,7 @@ impl Default for Limits {
 impl Limits {
     /// Returns the limits of a pool for its own lines.
     pub(super) fn of_author(self) -> Self {
-        let (session_lines, session_bytes) = (self.session_lines.div_ceil(2), self.session_bytes.div_ceil(2));
-        Self { session_lines, session_bytes, ..self }
+        Self { session_lines: self.session_lines.div_ceil(2), session_bytes: self.session_bytes.div_ceil(2), ..self }
     }
 
     /// Returns these limits with the extra room for a time without a quorum. The total stays the same.

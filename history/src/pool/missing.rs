@@ -90,7 +90,8 @@ impl<P: Copy + Ord> Missing<P> {
                 .iter()
                 .min_by_key(|(_, range)| (range.lo == range.hi, range.lo))
                 .map(|(peer, range)| (*peer, *range))?;
-            (wait.asked, wait.since) = (Some(peer), now);
+            wait.asked = Some(peer);
+            wait.since = now;
             Some(Skip { to: range.lo, peer, range })
         })
         .collect()

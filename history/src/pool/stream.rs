@@ -52,7 +52,9 @@ impl Stream {
     /// Counts the lines below `next` as had without taking them.
     pub(super) fn pass_over(&mut self, next: u64, lamport: u64) {
         debug_assert!(self.batches.is_empty() && !self.begun);
-        (self.lo, self.next, self.delivered) = (next, next, next);
+        self.lo = next;
+        self.next = next;
+        self.delivered = next;
         self.lamport = self.lamport.max(lamport);
     }
 

@@ -156,11 +156,14 @@ impl<P: Peer> Learner<'_, P> {
                 ahead = self.other_source(silent, regime).unwrap_or(silent);
             }
         }
-        let speeds = self.catch_up.speeds.as_ref().filter(|_| self.replica.decided_history() == Some(regime));
-        let best = speeds.and_then(|speeds| {
+        let best = if let Some(speeds) = &self.catch_up.speeds
+            && self.replica.decided_history() == Some(regime)
+        {
             let agreeing = self.peers.statuses().members(regime).filter(|peer| !self.peers.divergence.has(*peer));
             speeds.choose(agreeing, self.peers.leader(), self.clock.now)
-        });
+        } else {
+            None
+        };
         self.fetch(best.unwrap_or(ahead), regime);
     }
 
@@ -189,7 +192,8 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Returns true if a leader other than `peer` sends this log each new entry, or is about to.
     fn is_fed_by_other(&self, peer: P) -> bool {
-        let awaited = self.peers.leader_ballot().filter(|_| Some(self.clock.now) < self.catch_up.awaits_sync_until);
+        let awaits_sync = Some(self.clock.now) < self.catch_up.awaits_sync_until;
+        let awaited = if awaits_sync { self.peers.leader_ballot() } else { None };
         self.catch_up.feeder(self.peers).or(awaited.map(|ballot| ballot.peer)).is_some_and(|leader| leader != peer)
     }
 
