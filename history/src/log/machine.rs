@@ -11,11 +11,11 @@ use super::merge::policy;
 use super::merge::preference::Preference;
 use super::merge::takeover::Attempt;
 use super::message::dropped;
-use super::paxos::lead::Lead;
+use super::paxos::lead::{Lead, Mandate};
 use super::peers::Peers;
 use super::reconfiguration::fixed;
 use super::reconfiguration::voters::Voters;
-use super::replica::Replica;
+use super::replica::{Phase, Replica};
 use super::{
     Chain, Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer,
     Piece, Read, Write,
@@ -41,7 +41,7 @@ impl<P: Peer> Log<P> {
     pub fn restore(me: P, config: LogConfig, durable: Durable<P>, now: Instant) -> Self {
         let mut effects = Effects::new();
         let mut replica = Replica::new(me, durable, &mut effects);
-        replica.review_snapshot(&config, false, &mut effects);
+        replica.review_snapshot(&config, Phase::NotPreparing, &mut effects);
         let mut peers = Peers::new(me, now);
         peers.is_state_durable = config.has_store;
         Self {
@@ -127,7 +127,8 @@ impl<P: Peer> Log<P> {
                 log.effects.review(Review::Preference);
                 log.peers.report_to_leader(&log.replica, &mut log.effects);
             }
-            log.lead.elect(log.peers.is_elected(), now);
+            let mandate = if log.peers.is_elected() { Mandate::Elected } else { Mandate::NotElected };
+            log.lead.elect(mandate, now);
         });
     }
 

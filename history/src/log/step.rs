@@ -10,11 +10,13 @@ use super::effects::{AfterSync, Effects, Review};
 use super::limits::TAKEOVER_TIMEOUT;
 use super::merge::policy;
 use super::message::dropped;
-use super::paxos::follower::{Follower, SyncOutcome};
+use super::paxos::follower::{BeatOutcome, Follower, SyncOutcome};
+use super::paxos::lead::Mandate;
 use super::paxos::leader::Reported;
 use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
 use super::reconfiguration::departure::Situation;
+use super::replica::Phase;
 use super::{Beat, DiskState, Entry, Lesson, Log, LogEvent, LogMessage, Peer, SyncPiece};
 use crate::{Ballot, Regime};
 
@@ -47,7 +49,7 @@ impl<P: Peer> Log<P> {
     fn halt(&mut self, breach: &'static str) {
         self.breach = Some(breach);
         self.effects = Effects::new();
-        self.lead.elect(false, self.clock.now);
+        self.lead.elect(Mandate::NotElected, self.clock.now);
         self.peers.note_disk(self.peers.me(), DiskState { has_failed: true, ..DiskState::default() });
         if self.leaves_at().is_some() {
             self.effects.emit(LogEvent::Left);
@@ -114,9 +116,9 @@ impl<P: Peer> Log<P> {
     }
 
     fn on_beat(&mut self, from: P, beat: &Beat<P>) {
-        let is_elected = self.peers.leader() == Some(from);
-        if self.follower(from).on_beat(beat, is_elected) {
-            if is_elected {
+        let mandate = if self.peers.leader() == Some(from) { Mandate::Elected } else { Mandate::NotElected };
+        if self.follower(from).on_beat(beat, mandate) == BeatOutcome::Heeded {
+            if mandate == Mandate::Elected {
                 let Beat { ballot, regime, sure, .. } = *beat;
                 self.peers.note_view(LeaderView { ballot, regime, sure }, &mut self.effects);
             }
@@ -210,10 +212,10 @@ impl<P: Peer> Log<P> {
         }
         if policy::must_adopt(&self.peers, &self.replica) {
             // Leading could put the own log to use, and then it would compete with the stored history.
-            self.lead.elect(false, now);
+            self.lead.elect(Mandate::NotElected, now);
             self.learner().pursue_switch();
         } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
-            self.lead.elect(true, now);
+            self.lead.elect(Mandate::Elected, now);
         }
         self.peers.review_divergence(&self.replica);
         self.proposer().outbid();
@@ -232,8 +234,8 @@ impl<P: Peer> Log<P> {
         self.voters.advance_departure(&situation, &mut self.effects);
         self.voters.confirm_to_leaving(&self.replica, &self.peers, &mut self.effects);
         self.voters.review_quorum(&self.replica, &self.peers, &mut self.effects);
-        let prepares = self.lead.preparing().is_some();
-        self.replica.review_snapshot(&self.config, prepares, &mut self.effects);
+        let phase = if self.lead.preparing().is_some() { Phase::Preparing } else { Phase::NotPreparing };
+        self.replica.review_snapshot(&self.config, phase, &mut self.effects);
     }
 
     /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member

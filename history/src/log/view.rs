@@ -126,7 +126,7 @@ impl<P: Peer> Log<P> {
     /// Returns true if this peer and the voters that `counts` accepts are a quorum.
     pub fn has_quorum_of(&self, counts: impl Fn(P) -> bool) -> bool {
         let agrees = |voter| voter == self.peers.me() || counts(voter);
-        self.replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::Strict, agrees))
+        self.replica.prefix().config().is_some_and(|config| config.is_quorum(QuorumRule::Strict, agrees))
     }
 
     /// Returns true if the voters that `agree` are a majority of every configuration that may be in force. No other
@@ -148,7 +148,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns the present voters whose death would cost the quorum for good, since the rest could not remove them.
     pub fn indispensable_voters(&self) -> Vec<P> {
-        let Some((_, config)) = self.replica.prefix().config() else { return Vec::new() };
+        let Some(config) = self.replica.prefix().config() else { return Vec::new() };
         let is_present = |voter| self.peers.can_vote(voter, &self.replica);
         let survives = |dead: P| config.is_quorum(QuorumRule::TieBroken, |voter| voter != dead && is_present(voter));
         config.voters.iter().copied().filter(|voter| is_present(*voter) && !survives(*voter)).collect()
@@ -331,7 +331,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns the configuration in force, and its index.
     pub fn config(&self) -> Option<(u64, &Config<P>)> {
-        self.replica.prefix().config()
+        self.replica.prefix().indexed_config().map(|in_force| (in_force.index, in_force.config))
     }
 
     /// Returns the number of configurations that are proposed and not decided.

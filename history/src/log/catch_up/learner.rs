@@ -15,7 +15,7 @@ use crate::log::merge::policy;
 use crate::log::merge::switch::{HistorySwitch, Progress, Request};
 use crate::log::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing, dropped};
 use crate::log::peers::{HistorySource, Peers};
-use crate::log::replica::Replica;
+use crate::log::replica::{AcceptedLog, Replica};
 use crate::{Applied, Regime};
 
 /// What became of a batch of decided entries.
@@ -25,7 +25,7 @@ pub(crate) enum LearnOutcome {
     NotAppended,
     /// The prefix took the entries that continue it, if there were any.
     Appended,
-    /// The same, and they displaced the accepted log: see [`Replica::learn`].
+    /// The same, and they displaced the accepted log: see [`AcceptedLog::Displaced`].
     Displaced,
 }
 
@@ -261,7 +261,7 @@ impl<P: Peer> Learner<'_, P> {
         }
         let mut entries = batch.entries;
         let leader_ballot = self.peers.leader_ballot();
-        let is_displaced = self.replica.learn(entries.split_off(before - after), leader_ballot, self.effects);
+        let accepted_log = self.replica.learn(entries.split_off(before - after), leader_ballot, self.effects);
         if continues && self.replica.decided() == before {
             // The entries did not fit, and the same request would only bring them again.
             self.catch_up.writing_since = None;
@@ -269,7 +269,10 @@ impl<P: Peer> Learner<'_, P> {
             // More may have been decided meanwhile. By the end of the write it is known whether this log is still behind.
             self.fetch_after_writes(from, regime, decided);
         }
-        if is_displaced { LearnOutcome::Displaced } else { LearnOutcome::Appended }
+        match accepted_log {
+            AcceptedLog::Kept => LearnOutcome::Appended,
+            AcceptedLog::Displaced => LearnOutcome::Displaced,
+        }
     }
 
     /// Returns true if the other history contains all that is decided here, as the hashes show.

@@ -105,7 +105,7 @@ fn rejoins<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) 
 /// Returns true if this peer may give up its history at all. It waits while that history has confirmed messages, and
 /// may have lost only because its quorum is briefly out of reach.
 fn may_leave<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now: Instant) -> bool {
-    let Some((_, config)) = replica.prefix().config() else {
+    let Some(config) = replica.prefix().config() else {
         return true;
     };
     let may_return = |voter: P| {
@@ -129,7 +129,7 @@ pub(crate) fn view_settles_at<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, c
 
 /// Returns true if several histories have met, and a voter of one may still come: networks meet link by link.
 fn awaits_voters<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> bool {
-    let own = replica.prefix().config().map(|(_, config)| config);
+    let own = replica.prefix().config();
     let mut voters = peers.statuses().configs().chain(own).flat_map(|config| &config.voters);
     peers.statuses().any_elsewhere(replica.history())
         && voters.any(|voter| *voter != peers.me() && peers.members().may_come(*voter))

@@ -74,7 +74,7 @@ pub(crate) fn begin<P: Peer>(
     let ranked = peers.members().in_rank(&related);
     let voters = match &peers.founders {
         Some(founders) => {
-            let in_force = replica.prefix().config().map_or(founders, |(_, config)| config);
+            let in_force = replica.prefix().config().unwrap_or(founders);
             fixed_voters(ranked, &in_force.voters, peers)
         }
         None => dynamic_voters(ranked, peers.me()),

@@ -28,6 +28,7 @@ use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::merge::promises::Kinship;
 use crate::log::message::{Beat, LogMessage, Prepare, SyncPiece, dropped};
+use crate::log::paxos::lead::Mandate;
 use crate::log::replica::{Disclosure, Replica};
 
 /// This peer as the follower of one leader, while it answers a message.
@@ -39,6 +40,15 @@ pub(crate) struct Follower<'a, P> {
     pub(crate) asks_at: &'a mut Option<Instant>,
     pub(crate) replica: &'a mut Replica<P>,
     pub(crate) effects: &'a mut Effects<P>,
+}
+
+/// What became of a leader's heartbeat.
+#[derive(PartialEq, Eq)]
+pub(crate) enum BeatOutcome {
+    /// Its ballot is outdated, and this peer has told the leader so.
+    Refused,
+    /// Its ballot is current, so what it says about the leader's log can be used.
+    Heeded,
 }
 
 /// What became of a piece of a leader's log. Only `Adopted` can change the accepted log.
@@ -250,16 +260,18 @@ impl<P: Peer> Follower<'_, P> {
         self.replica.decide_to(decided.min(self.replica.len()), self.effects);
     }
 
-    /// Handles a heartbeat, and returns false if its ballot is outdated. `is_elected` is true if the election names its
-    /// sender as the leader.
-    pub(crate) fn on_beat(&mut self, beat: &Beat<P>, is_elected: bool) -> bool {
+    /// Handles a heartbeat. `mandate` says whether the election names its sender as the leader.
+    pub(crate) fn on_beat(&mut self, beat: &Beat<P>, mandate: Mandate) -> BeatOutcome {
         // The elected leader's ballot serves as a fencing token, which must not be below any ballot that a member has
         // seen. So that leader is told even of a greater ballot that this peer has not promised, and outbids it.
         let acceptor = self.replica.acceptor();
-        let least_ballot = if is_elected { acceptor.promised().max(acceptor.seen()) } else { acceptor.promised() };
+        let least_ballot = match mandate {
+            Mandate::Elected => acceptor.promised().max(acceptor.seen()),
+            Mandate::NotElected => acceptor.promised(),
+        };
         if Some(beat.ballot) < least_ballot {
             self.refuse();
-            return false;
+            return BeatOutcome::Refused;
         }
         self.replica.see(Some(beat.ballot));
         // Invariant 1: the leader's decided length applies only to its own log. A log of another ballot may have other
@@ -270,7 +282,7 @@ impl<P: Peer> Follower<'_, P> {
             // The leader wants this peer to hold its whole log, and not only to learn the decided entries.
             self.ask_again(beat.ballot);
         }
-        true
+        BeatOutcome::Heeded
     }
 
     /// Handles a heartbeat of the leader whose log this peer has accepted.

@@ -27,6 +27,13 @@ use crate::log::peers::doubts::{Doubted, Inquiry};
 use crate::log::replica::Replica;
 use crate::{Applied, Ballot};
 
+/// Whether the election names a given peer as the leader.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mandate {
+    Elected,
+    NotElected,
+}
+
 /// The proposer's state. None of it is on disk, so a leader that restarts prepares a new ballot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Lead<P> {
@@ -80,11 +87,11 @@ impl<P: Peer> Lead<P> {
         }
     }
 
-    /// Handles the result of an election. `is_elected` is true if it names this peer.
-    pub(crate) fn elect(&mut self, is_elected: bool, now: Instant) {
+    /// Handles the result of an election, which is this peer's own `mandate`.
+    pub(crate) fn elect(&mut self, mandate: Mandate, now: Instant) {
         self.is_stopped = false;
         self.retry_at = None;
-        if is_elected {
+        if mandate == Mandate::Elected {
             // A leader that is elected again keeps its role, its ballot and the time of its first election.
             self.elected_at.get_or_insert(now);
         } else {

@@ -427,7 +427,7 @@ impl<P: Peer> Leading<P> {
 
     /// Returns true if a quorum has answered since the last peer became reachable or was lost.
     fn has_fresh_quorum(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
-        let Some((_, config)) = replica.prefix().config() else { return false };
+        let Some(config) = replica.prefix().config() else { return false };
         let changed_at = peers.members().changed_at();
         let acked_at = |voter: P| self.progress.get(&voter).and_then(|progress| progress.acked_at);
         let has_answered = |voter: P| peers.members().is_reachable(voter) && acked_at(voter) >= Some(changed_at);

@@ -27,6 +27,7 @@ use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::reconfiguration::fixed;
 use crate::log::replica::Replica;
+use crate::log::replica::prefix::IndexedConfig;
 
 /// The departure of this member.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -260,7 +261,7 @@ impl<P: Peer> Situation<'_, P> {
     /// Returns the spares that are staying. Only a group with fixed voters has any.
     fn spares(&self) -> impl Iterator<Item = P> {
         let config = if self.has_fixed_voters() { self.replica.prefix().config() } else { None };
-        let spares = config.into_iter().flat_map(|(_, config)| fixed::spares(config, self.peers));
+        let spares = config.into_iter().flat_map(|config| fixed::spares(config, self.peers));
         spares.filter(|spare| *spare != self.me())
     }
 
@@ -282,12 +283,12 @@ impl<P: Peer> Situation<'_, P> {
     }
 
     fn is_majority(&self, counts: impl Fn(P) -> bool) -> bool {
-        self.replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::Strict, counts))
+        self.replica.prefix().config().is_some_and(|config| config.is_quorum(QuorumRule::Strict, counts))
     }
 
     /// Returns true if more than half of the voters have said that they know their configuration to be decided.
     fn have_voters_confirmed(&self) -> bool {
-        let Some((index, config)) = self.replica.prefix().config() else { return true };
+        let Some(IndexedConfig { index, config }) = self.replica.prefix().indexed_config() else { return true };
         config.is_quorum(QuorumRule::Strict, |voter| {
             let has_stored = self.leading.is_none_or(|leading| leading.acked(voter) >= index);
             let has_decided = self.peers.statuses().get(voter).is_some_and(|status| status.decided >= index);

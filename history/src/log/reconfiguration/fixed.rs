@@ -82,7 +82,7 @@ pub(crate) fn resized<P: Peer>(
     replica: &Replica<P>,
     peers: &Peers<P>,
 ) -> Option<Config<P>> {
-    let (_, config) = replica.prefix().config()?;
+    let config = replica.prefix().config()?;
     // The leader sends its log to the recruits, so that they catch up before they get a seat.
     let grows = count > config.voters.len();
     leading.recruit(if grows { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });

@@ -91,7 +91,7 @@ impl<P: Peer> Voters<P> {
             return None;
         }
         self.review_at = None;
-        let (_, config) = replica.prefix().config()?;
+        let config = replica.prefix().config()?;
         let members = peers.members();
         // The waits before a removal and an addition depend on the number of voters. With fixed voters, the shorter
         // ones always apply, as in `fixed::replacement`.
@@ -213,7 +213,7 @@ impl<P: Peer> Voters<P> {
         }
         // Until the first configuration is decided, the proposed one says who votes.
         let proposed = || replica.acceptor().configs().first_key_value().map(|(_, config)| config);
-        let Some(config) = replica.prefix().config().map(|(_, config)| config).or_else(proposed) else {
+        let Some(config) = replica.prefix().config().or_else(proposed) else {
             return;
         };
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);

@@ -14,9 +14,9 @@
 use bytes::Bytes;
 use tracing::info;
 
-use super::Replica;
 use super::prefix::Prefix;
 use super::snapshots::Snapshots;
+use super::{Phase, Replica};
 use crate::log::effects::{Effects, Review};
 use crate::log::limits::MAX_CACHED_BYTES;
 use crate::log::{LogConfig, LogEvent, Peer, Snapshot};
@@ -58,9 +58,8 @@ impl<P: Peer> Replica<P> {
         self.snapshots.replace(Some(snapshot));
     }
 
-    /// Takes a snapshot if one is due, and drops the entries from memory that are no longer needed there. `prepares` is
-    /// true while this peer gathers promises in order to lead.
-    pub(crate) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
+    /// Takes a snapshot if one is due, and drops the entries from memory that are no longer needed there.
+    pub(crate) fn review_snapshot(&mut self, config: &LogConfig, phase: Phase, effects: &mut Effects<P>) {
         // This must come first. A snapshot covers nothing until it is on disk, and on a slow disk the next one is due
         // as soon as the last is written. In the other order, no entry would ever leave memory there.
         let droppable = self.droppable(config);
@@ -71,7 +70,7 @@ impl<P: Peer> Replica<P> {
         // itself and still needs it, and one whose log is of another history may yet have to cut the prefix and return
         // to it.
         let is_outdated = !self.acceptor.is_aligned()
-            && !prepares
+            && phase == Phase::NotPreparing
             && self.len() <= droppable
             && self.accepted_history() == self.decided_history();
         // Any other tail can be compared with the prefix only while memory reaches back to where it begins.

@@ -109,7 +109,7 @@ impl<P: Peer> Replica<P> {
     /// for another history without waiting for a quorum there.
     pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
         !self.is_used()
-            && self.prefix.config().is_some_and(|(_, config)| config.voters == [founder])
+            && self.prefix.config().is_some_and(|config| config.voters == [founder])
             && self.acceptor.abandoned().is_none()
             && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
     }

@@ -63,6 +63,22 @@ pub(crate) struct Replica<P> {
     installs: u64,
 }
 
+/// Whether this peer is gathering promises in order to lead.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Preparing,
+    NotPreparing,
+}
+
+/// What learning decided entries from another peer did to the accepted log.
+pub(crate) enum AcceptedLog {
+    /// It is as it was, except that some of its entries may have become decided.
+    Kept,
+    /// It was set aside or abandoned. If this peer leads, it must stop: another ballot has superseded its own, and no
+    /// log would keep the entries that it appends.
+    Displaced,
+}
+
 /// Whether a promise offers its log to the leader.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Disclosure {
@@ -185,7 +201,7 @@ impl<P: Peer> Replica<P> {
             lineage,
             decided: prefix.decided(),
             hash: prefix.hash(),
-            config: prefix.config().map(|(_, config)| config.clone()),
+            config: prefix.config().cloned(),
             accepted: self.accepted_here(),
             left: acceptor.abandoned(),
             proposed,
@@ -211,7 +227,7 @@ impl<P: Peer> Replica<P> {
         if let Some((&takeover_index, _)) = last_takeover {
             return undecided.range(takeover_index..).map(|(_, config)| *config).cloned().collect();
         }
-        let in_force = self.prefix.config().map(|(_, config)| config);
+        let in_force = self.prefix.config();
         in_force.into_iter().chain(undecided.values().copied()).cloned().collect()
     }
 
@@ -236,7 +252,7 @@ impl<P: Peer> Replica<P> {
         if !self.acceptor.configs().is_empty() {
             return None;
         }
-        self.prefix.config().map(|(_, config)| config)
+        self.prefix.config()
     }
 
     /// Notes a ballot that a peer has seen.
@@ -372,7 +388,7 @@ impl<P: Peer> Replica<P> {
             let has_quorum = takeover.quorum_index(QuorumRule::TieBroken, &acked) >= index;
             return if has_quorum { index } else { decided };
         }
-        let Some((_, in_force)) = self.prefix.config() else { return decided };
+        let Some(in_force) = self.prefix.config() else { return decided };
         let Some((&next_config_index, _)) = undecided.first_key_value() else {
             return in_force.quorum_index(QuorumRule::Strict, acked);
         };
@@ -413,16 +429,13 @@ impl<P: Peer> Replica<P> {
 
     /// Appends entries to the prefix that another peer knows to be decided. `leader_ballot` is the ballot of the
     /// elected leader, which is recorded if these entries take this peer into another history.
-    ///
-    /// Returns true if they displaced the accepted log. If this peer leads, it must then stop: another ballot has
-    /// superseded its own, and no log would keep the entries that it appends.
     pub(crate) fn learn(
         &mut self,
         entries: Entries<P>,
         leader_ballot: Option<Ballot<P>>,
         effects: &mut Effects<P>,
-    ) -> bool {
-        let mut is_displaced = false;
+    ) -> AcceptedLog {
+        let mut accepted_log = AcceptedLog::Kept;
         for piece in entries.into_pieces() {
             let decided = self.prefix.decided();
             // A takeover names the log that it continues. Appending it to any other would join two unrelated logs.
@@ -440,17 +453,17 @@ impl<P: Peer> Replica<P> {
             if self.accepted_history().is_some() && unknown.begins(after + 1) {
                 // Another history begins here, and the accepted entries belong to the one that ends.
                 self.acceptor.abandon_history(after, leader_ballot, effects);
-                is_displaced = true;
+                accepted_log = AcceptedLog::Displaced;
             } else if self.acceptor.is_aligned() {
                 // Other voters decided an entry that the accepted log lacks. That log keeps its ballot and length, or
                 // a stale one could outrank it at the next change of leader (invariant 2).
                 self.acceptor.set_aside(after, effects);
-                is_displaced = true;
+                accepted_log = AcceptedLog::Displaced;
             }
             effects.disk.write(Op::Append { after, entries: Entries::from_iter([unknown.clone()]) });
             self.settle(unknown, effects);
         }
         self.acceptor.handle_compaction(self.prefix.base(), effects);
-        is_displaced
+        accepted_log
     }
 }

@@ -54,6 +54,12 @@ pub(crate) struct Prefix<P> {
     applied: Applied,
 }
 
+/// A decided configuration, and the index of its entry.
+pub(crate) struct IndexedConfig<'a, P> {
+    pub(crate) index: u64,
+    pub(crate) config: &'a Config<P>,
+}
+
 impl<P: Peer> Prefix<P> {
     pub(crate) fn new() -> Self {
         Self {
@@ -143,8 +149,8 @@ impl<P: Peer> Prefix<P> {
         let passed = self.checkpoints.partition_point(|checkpoint| checkpoint.index <= base);
         self.checkpoints.drain(..passed);
         // The configuration in force at the base stays, because it names the voters until a later one does.
-        if let Some((in_force, _)) = self.config_at(self.base) {
-            self.configs = self.configs.split_off(&in_force);
+        if let Some(in_force) = self.config_at(self.base) {
+            self.configs = self.configs.split_off(&in_force.index);
         }
     }
 
@@ -234,15 +240,20 @@ impl<P: Peer> Prefix<P> {
         &self.applied
     }
 
+    /// Returns the configuration in force.
+    pub(crate) fn config(&self) -> Option<&Config<P>> {
+        self.configs.last_key_value().map(|(_, config)| config)
+    }
+
     /// Returns the configuration in force, along with its index.
-    pub(crate) fn config(&self) -> Option<(u64, &Config<P>)> {
-        self.configs.last_key_value().map(|(at, config)| (*at, config))
+    pub(crate) fn indexed_config(&self) -> Option<IndexedConfig<'_, P>> {
+        self.configs.last_key_value().map(|(&index, config)| IndexedConfig { index, config })
     }
 
     /// Returns a snapshot, from which another peer can continue this prefix without its entries. The caller adds the
     /// application's state. Returns `None` if nothing is decided.
     pub(crate) fn snapshot(&self) -> Option<Snapshot<P>> {
-        let (config_index, config) = self.config()?;
+        let IndexedConfig { index: config_index, config } = self.indexed_config()?;
         Some(Snapshot {
             index: self.decided(),
             hash: self.hash(),
@@ -255,8 +266,8 @@ impl<P: Peer> Prefix<P> {
     }
 
     /// Returns the configuration in force at an index, along with its own index.
-    pub(crate) fn config_at(&self, index: u64) -> Option<(u64, &Config<P>)> {
-        self.configs.range(..=index).next_back().map(|(at, config)| (*at, config))
+    pub(crate) fn config_at(&self, index: u64) -> Option<IndexedConfig<'_, P>> {
+        self.configs.range(..=index).next_back().map(|(&index, config)| IndexedConfig { index, config })
     }
 
     /// Returns the index of the last configuration, or 0 if there is none.

@@ -45,7 +45,7 @@ fn snapshot(prefix: &Prefix<u8>, index: u64) -> Snapshot<u8> {
         index,
         hash: prefix.hash_at(index).unwrap(),
         lineage,
-        config: prefix.config_at(index).unwrap().1.clone(),
+        config: prefix.config_at(index).unwrap().config.clone(),
         config_index: 1,
         applied: Applied::default(),
         state: Bytes::new(),
