@@ -14,6 +14,10 @@
 //! The hosts never compare their clocks. The argument needs only that these run at nearly the same rate. The ballot is
 //! also the lease's *fencing token*, by which a database can refuse a late write from an earlier holder.
 //!
+//! The *voters* are the members whose majority decides entries. A group has *fixed voters* if it was founded with a set
+//! number of them. A *history* is one replicated log. The group's *founder* begins the first, and each *takeover*, a
+//! person's decision to go on without lost voters, begins another.
+//!
 //! # Guards
 //!
 //! The application holds *guards* while it works. A job cannot stop in an instant, so guards may outlive their lease by

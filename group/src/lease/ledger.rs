@@ -18,14 +18,17 @@ pub(crate) trait Ledger {
     fn decided(&self) -> u64;
     /// Returns the number of accepted entries, decided or not.
     fn accepted_len(&self) -> u64;
-    /// Returns the id of the history that the decided entries belong to. A forced takeover begins another history.
+    /// Returns the id of the *history*, the one replicated log, that the decided entries belong to. A *takeover*, which
+    /// is a person's decision to go on without lost voters, begins another history.
     fn regime(&self) -> Option<Regime<PeerId>>;
     /// Returns true if those who `agree` are a majority of each set of voters that may be in force. No other leader can
     /// then be established without one of them.
     fn has_majorities(&self, agree: impl Fn(PeerId) -> bool) -> bool;
-    /// Returns the id of the accepted log's history, if that log was accepted under this ballot.
+    /// Returns the id of the accepted log's history, if that log was accepted under this ballot. A voter learns from it
+    /// which history a leader's renewal speaks of, since the renewal names only the ballot.
     fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<Regime<PeerId>>;
-    /// Returns true if the voters are still those that the log's first entry names.
+    /// Returns true if the voters are still those that the log's first entry names. The lease asks this to recognise a
+    /// founder that has never had a second voter, and so knows that no unseen entry can still be decided.
     fn has_first_voters(&self) -> bool;
 }
 

@@ -50,12 +50,14 @@ impl Rounds {
         // Without this, the queue would grow for as long as the leader is cut off.
         self.open.retain(|round| now < round.until);
         self.open.push_back(OpenRound { number: self.last, until: now + length });
+        // The voters can change while one ballot lasts, and the answers of former ones count for nothing.
         self.granted.retain(|peer, _| voters.contains(peer));
         self.answering.retain(|peer| voters.contains(peer));
         self.grant(log.me(), self.last, log);
     }
 
-    /// Counts a voter's grant, and extends the lease by the latest round that is carried.
+    /// Counts a voter's grant, and extends the lease by the latest round that is carried. The caller has checked that
+    /// the grant is for this ballot, and for a round that has begun.
     pub(super) fn grant(&mut self, voter: PeerId, round: u64, log: &impl Ledger) {
         // An answer that arrives late takes nothing back.
         let granted = self.granted.entry(voter).or_default();

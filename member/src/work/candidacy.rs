@@ -29,8 +29,8 @@ pub(super) const LACKS_LOCKS: &str = "it runs without --locks";
 /// A message about work. The time of a setback travels as an age, which means the same on every member's clock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
-    /// The sender's candidacy, and the age of its last setback. It goes to each new contact, and to all contacts at
-    /// each change and every few seconds.
+    /// The sender's candidacy, and the age of its last setback. It goes to each peer that comes into reach, and to all
+    /// in reach at each change and every few seconds.
     Candidacy(Candidacy, Duration),
     /// The answer to the first candidacy of a member that has restarted: the record that its earlier process had, and
     /// the age of that one's last setback. Without it, a member could shed its failures by restarting.
@@ -44,7 +44,8 @@ pub(super) enum Message {
 pub(super) enum Tier {
     /// It must not work, for example because its host check fails.
     Barred,
-    /// It is behind, its disk hangs or fails, its state machine is blocked, a voter has removed it, or it is leaving.
+    /// It is behind the log, its disk hangs or fails, its state machine is blocked, a voter refuses it as removed from
+    /// the group, or it is leaving.
     Unfit,
     /// Its work has failed, and it may not try again yet.
     Resting,
@@ -79,7 +80,8 @@ pub(super) struct Candidacy {
     /// Why it does not work although it should, as a clause such as "its host check fails".
     pub(super) reason: Option<String>,
     pub(super) activity: Activity,
-    /// True if it has work, or had some until that failed. The others then report a stall if no work runs.
+    /// True if it has work, or had some until that failed. The others then expect work, and if none runs for a while,
+    /// they report a *stall*.
     pub(super) expects_work: bool,
     /// The file name of its job. The arguments are left out, because they may hold secrets.
     pub(super) program: Option<String>,

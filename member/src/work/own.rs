@@ -12,6 +12,10 @@
 //! A *tenure* is one term as the leader. If the member ends it by its own doing, say because its host check fails or it
 //! leaves, that is a *lapse*. Failures and lapses are the *setbacks* from which the record's waits are counted.
 //!
+//! The record sets three waits. The *rest* lets other members go first. Its first part is the *pause*, which holds even
+//! if nobody else can work. The *hold* follows repeated lapses, and keeps this member from displacing a leader. A
+//! record is *exhausted* once the work has failed even after the longest rest.
+//!
 //! [`Own::review`] brings all this up to date after every input, and [`Own::candidacy`] states the result.
 
 use std::time::{Duration, Instant};
@@ -38,8 +42,9 @@ const SETTLE: Duration = Duration::from_secs(3);
 /// would change the candidacy, and cause an announcement, every time.
 const MAX_GAP: Duration = Duration::from_millis(500);
 
-/// After a late failure, work must last this many times as long as the failed attempt to clear the record. Otherwise a
-/// job that always fails after two minutes would clear its record in each attempt, and its member would never rest.
+/// A failure is *late* if the work had run well for `STEADY` before it. After such a failure, work must last this many
+/// times as long as the failed attempt to clear the record. Otherwise a job that always fails after two minutes would
+/// clear its record in each attempt, and its member would never rest.
 const OUTLAST: u32 = 4;
 
 /// How long work must last to clear a late failure of an earlier process, whose record does not say how long it took.
@@ -51,7 +56,8 @@ const OUTLAST_UNKNOWN: Duration = Duration::from_secs(24 * 3_600);
 pub struct WorkSetup {
     /// The file name of its job. A member with a job has work from its start, and not only while it asks for a guard.
     pub program: Option<String>,
-    /// True if the driver runs a host check, which says whether this machine is fit for the work.
+    /// True if the driver, the code that does this member's I/O, runs a host check, which says whether this machine is
+    /// fit for the work.
     pub has_host_check: bool,
     /// True if the driver runs a job check, which says whether the running work is well.
     pub has_job_check: bool,
@@ -92,7 +98,7 @@ pub(super) struct Own {
     wanted_at: Option<Instant>,
     tenure: Option<Tenure>,
     /// True if the last attempt has failed, and no work has run anywhere since. The work then still counts as expected,
-    /// even if its program is gone, so that the stall is reported.
+    /// even if its program is gone, so that the members report that it does not run.
     is_missed: bool,
     /// True from a failure until all guards are gone. The clean end of another guard must not erase that failure.
     has_failed_guard: bool,
@@ -205,7 +211,8 @@ impl Own {
     /// Adopts the record that a peer remembers of an earlier process with this name, unless this one has a newer
     /// record.
     pub(super) fn recall(&mut self, record: Record, setback_at: Instant) {
-        // Several peers may send a record, and the one with the latest setback wins.
+        // Several peers may send a record, and the one with the latest setback wins. An empty record always yields,
+        // because its `setback_at` may be just the start of this process.
         let is_newer = self.record == Record::default() || self.setback_at < setback_at;
         if is_newer && !self.has_own_record {
             self.steady_after = if record.may_have_failed_late() { OUTLAST_UNKNOWN } else { STEADY };
@@ -405,6 +412,7 @@ impl Own {
     fn has_work(&self, guards: &Guards, now: Instant) -> bool {
         // A program that has lost its lease asks for the next guard only once it has stopped, so it gets that time too.
         let grace = if guards.are_out() { GRACE + self.stopping } else { GRACE };
+        // Only a leader gets the grace, whose purpose is to keep the lead where it is until the next guard.
         let is_between_guards = self.tenure.is_some() && self.wanted_at.is_some_and(|at| now < at + grace);
         self.setup.program.is_some() || guards.is_requested() || guards.is_held() || is_between_guards
     }
@@ -417,6 +425,7 @@ impl Own {
             // A member that only votes is not expected to work, so the troubles below are not held against it.
             Assessment { tier: Tier::Idle, reason: self.why_missed() }
         } else if !may_lead(self.machine, group) {
+            // The leader runs the timers of the group's locks, which a member without `--locks` cannot do.
             Assessment { tier: Tier::Barred, reason: Some(LACKS_LOCKS.into()) }
         } else if let Some(reason) = self.why_unfit(group, now) {
             Assessment { tier: Tier::Unfit, reason: Some(reason) }
@@ -451,7 +460,10 @@ impl Own {
         }
     }
 
-    /// Returns why a member that is ready for the work is held back from the lead, or leads without proven work.
+    /// Returns why a member that is ready for the work is held back from the lead, or leads without proven work. A
+    /// follower may be held back by its record, or by the group's *probation*, the time for which a member that was
+    /// slow or broken displaces no leader. A leader gives its job check's objection, or else its last failure until the
+    /// new attempt has proved itself.
     fn why_not_running(&self, group: &Group, now: Instant) -> Option<String> {
         if self.tenure.is_none()
             && let Some(delay) = Delay::longest([self.penalty(now), group.probation(now)])

@@ -42,7 +42,7 @@ pub(super) struct Peers {
     contacts: BTreeSet<PeerId>,
     /// The latest candidacy of each contact that has sent one.
     heard: BTreeMap<PeerId, Heard>,
-    /// The absent members, by the keys of their names.
+    /// The absent members, by the *keys* of their names, the form in which names are compared.
     absent: BTreeMap<String, Absent>,
     /// The contacts of version 0.1.1 that have given up the lead, probably because their job failed. That version sends
     /// no candidacy, so there is no better sign.
@@ -70,6 +70,7 @@ impl Peers {
     /// Takes a peer's candidacy. If the peer has restarted, returns the message that tells it its earlier record.
     pub(super) fn handle_candidacy(&mut self, from: PeerId, heard: Heard, now: Instant) -> Option<Message> {
         let absent = self.absent.remove(&heard.candidacy.name.key());
+        // `run` is a random number that tells the processes of one member apart.
         let process = heard.candidacy.run;
         self.contacts.insert(from);
         self.heard.insert(from, heard);
@@ -79,7 +80,8 @@ impl Peers {
         Some(Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
     }
 
-    /// Notes that a member of version 0.1.1 has given up the lead by itself.
+    /// Notes that a member of version 0.1.1 has given up the lead by itself. The caller has checked the version. Until
+    /// it leads again or goes out of reach, such a member counts as having no work.
     pub(super) fn mark_stepped_down(&mut self, peer: PeerId) {
         // One that is out of reach has lost the lead for that reason, and gets a fresh chance when it is back.
         if self.contacts.contains(&peer) {
@@ -91,7 +93,8 @@ impl Peers {
         self.stepped_down.remove(&peer);
     }
 
-    /// Forgets those who have been gone for long, unless they are voters and so expected back.
+    /// Forgets those who have been gone for long, unless they are voters and so expected back. The *voters* are the
+    /// members whose majority confirms the log's entries.
     pub(super) fn expire(&mut self, voters: &[PeerId], now: Instant) {
         self.absent.retain(|_, absent| now < absent.lost_at + FORGET_AFTER || voters.contains(&absent.id));
     }
