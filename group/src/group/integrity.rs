@@ -7,11 +7,12 @@
 //! - *in doubt*: the disk looks whole but may have lost votes, for example because it was reverted to an old copy;
 //! - *diverged*: two members have confirmed different entries at the same index, which Paxos rules out on sound disks.
 //!
-//! A *stranded* message is on a member's disk but no longer in the history, as can happen after two histories have
-//! merged. No new host can fetch it, so the operator should know of it before retiring that member.
+//! A *stranded* message is on a member's disk but no longer in the history, the log that the group agrees on. That can
+//! happen when two parts of a group have each kept a log of their own, and one of those gives way to the other. No new
+//! host can fetch such a message, so the operator should know of it before retiring that member.
 //!
 //! An *observer* is a member that never votes, such as a laptop. The others report neither its damage nor its stranded
-//! messages, because the group does not depend on its disk.
+//! messages, because the group does not depend on its disk. A *voter* is a member that counts towards a quorum.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,8 @@ pub struct Defects {
 
 impl Group {
     /// Notes damage on a disk that still takes writes. [`Duty::Quarantine`](crate::service::Duty::Quarantine) follows
-    /// once the quorum no longer needs this member.
+    /// once the quorum no longer needs this member. That tells the caller to set the data aside, and to start over as a
+    /// new member.
     pub fn handle_damage(&mut self, what: String, now: Now) {
         self.step(now, |engine| engine.layers.checkup.integrity.damage = Some(what));
     }
@@ -53,8 +55,8 @@ impl Group {
         all.map(|(peer, vitals)| (peer, vitals.stranded)).filter(|(_, count)| *count > 0)
     }
 
-    /// Makes a leader take a fencing token above one that restored state has recorded. Whatever has seen that token
-    /// would refuse work under a lower one.
+    /// Makes a leader take a fencing token, which is its Paxos ballot, above one that restored state has recorded.
+    /// Whatever has seen that token would refuse work under a lower one.
     pub fn outbid(&mut self, token: Ballot<PeerId>, now: Now) {
         self.step_history(now, |history| history.log_mut().outbid(token, now.instant));
     }
@@ -80,6 +82,7 @@ impl Group {
         if self.damage().is_some() {
             defects.damaged.push(me);
         }
+        // Only a voter's doubt is a defect, because no quorum counts on the others.
         defects.in_doubt.extend(log.doubted().filter(|peer| log.voters().contains(peer)));
         defects.diverged.extend(log.diverged().map(|other| pair(me, other)));
         for (peer, theirs) in self.engine.layers.checkup.reports.iter() {

@@ -6,12 +6,14 @@
 //!
 //! 1. b sends the leader a numbered request. One request serves all the reads that began before it was sent.
 //! 2. The leader notes its confirmed index. It cannot answer yet, because it may have been replaced without knowing it.
-//! 3. The leader begins a *round*, one of the numbered heartbeats that renew its lease. A voter grants the round only
-//!    if it has promised no later leader. A majority of grants thus proves that no successor had confirmed anything
-//!    when the request arrived.
+//! 3. The leader begins a *round*, one of the numbered heartbeats that renew its lease, its permission to work. A
+//!    *voter*, which is a Paxos acceptor, grants the round only if it has promised no later leader. A majority of
+//!    grants thus proves that no successor had confirmed anything when the request arrived.
 //! 4. The leader answers with the index, and the read goes ahead once b's state has reached it.
 //!
-//! Every member has a [`Barriers`], which plays the reader's part and, while the member leads, the leader's part too.
+//! Every member has a [`Barriers`], which plays the reader's part and, while the member leads, the leader's part too. A
+//! leader is *established* under a *ballot*, its Paxos proposal number, once a quorum has promised that. *Decided*
+//! means the same as confirmed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -143,7 +145,8 @@ impl Barriers {
 
     /// Records the answer to one of this member's requests.
     fn pass(&mut self, number: u64, index: u64) {
-        // Any other number is from before a restart, and its index may be older than the reads that wait here.
+        // Any other number is from before a restart, and its index may be older than the reads that wait here. The
+        // numbers from then began at another random point, so they are almost surely not just below the last one.
         let is_from_this_run = number <= self.last_number && self.last_number - number < u64::from(u32::MAX);
         if !is_from_this_run {
             return;
@@ -177,7 +180,8 @@ impl Barriers {
 
     /// Answers the requests whose round a majority has granted.
     fn send_answers(&mut self, leasing: &Leasing, members: &Members, cx: &mut Context) {
-        // Dropping a request is safe, because its sender asks again.
+        // Only a leader can answer, and only to a peer in reach. Dropping a request is safe, because its sender asks
+        // again.
         self.received.retain(|peer, _| members.election().is_leader() && members.is_reached(*peer));
         let log = cx.timeline.history().log();
         let Some(rounds) = leasing.rounds(log) else { return };
@@ -201,11 +205,14 @@ impl Barriers {
     }
 }
 
-/// Returns true if the leader of a group with fixed voters may have another history, as after a forced takeover.
+/// Returns true if the leader of a group with fixed voters may have another *history*: a log that does not continue
+/// this member's, as after an operator has forced the group to go on without a quorum. Voters are *fixed* if the group
+/// was founded with `--voters`.
 ///
 /// Its indexes then stand for other entries. This member's log may have reached such an index long ago, and the read
-/// would see state that the group has abandoned. A leader that has not reported its history yet counts too, because
-/// its answer is urgent and can overtake that report.
+/// would see state that the group has abandoned. A leader that has not reported its history yet counts too, because its
+/// answer is urgent and can overtake that report. The `regime` is the id of this member's history. Without one it has
+/// confirmed nothing, and so has no abandoned state.
 fn may_be_in_other_history(leader: PeerId, log: &Log<PeerId>) -> bool {
     log.fixed_voters().is_some() && log.regime().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
 }

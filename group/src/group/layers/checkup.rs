@@ -17,6 +17,10 @@
 //! This module gives the verdict. The evidence comes from [`disk`], [`links`], [`Lag`] and [`Integrity`], and
 //! [`Reports`] tells the others. The checkup needs no timer, because heartbeats wake every member often enough.
 //! `docs/decisions/031-fitness.md` has the alternatives that were rejected.
+//!
+//! A *voter* is a member that counts towards a quorum. The *state machine* is the application's, and applies the
+//! confirmed entries. The *driver* is the code that does the member's I/O. A member is *congested* if slow links are
+//! its own fault. A *trial* is a burst of data by which it proves its bandwidth.
 
 mod disk;
 mod links;
@@ -62,6 +66,7 @@ pub(crate) struct Checkup {
     pub(crate) links: Links,
     /// True if slow links kept this member from a quorum at the last review.
     was_held_up: bool,
+    /// Tells whether messages are confirmed late, which is a reason to measure the links.
     backlog: Backlog,
     /// The reason why the application's state machine has stopped.
     pub(crate) fault: Option<String>,
@@ -132,7 +137,8 @@ impl Checkup {
         self.review_trial(versions, members, cx);
 
         let log = cx.timeline.history().log();
-        // Nobody is to blame for trailing a leader whose links are too congested to feed it.
+        // A leader has nobody to trail. And nobody is to blame for trailing a leader whose links are too congested to
+        // feed it.
         let is_excused = is_leader || self.reports.of_slow_leader(members).is_some_and(|leader| leader.is_congested);
         let keeps_up = is_excused || !lag.is_trailing(log, now);
         self.own.lag = if is_excused { None } else { lag.far_behind_by(log, now) };
@@ -154,7 +160,9 @@ impl Checkup {
         self.own.fitness == Fitness::Slow && self.fitness_since + self.timeout * timeouts <= now
     }
 
-    /// Returns true if another member has shown that it lacks what makes this one slow.
+    /// Returns true if another member has shown that it lacks what makes this one slow. It must also be fit: one that
+    /// is unproven may merely look better because it is idle. `has_bandwidth` says that it has passed a trial with a
+    /// quorum.
     pub(crate) fn is_outdone_by(&self, theirs: &Vitals) -> bool {
         let has_better_disk = self.has_stalling_disk() && theirs.sync_time <= self.own.sync_time / BETTER_DISK;
         let has_better_links = self.own.is_congested && theirs.has_bandwidth;
@@ -166,7 +174,8 @@ impl Checkup {
         self.probation.delay(self.timeout, now)
     }
 
-    /// Returns false if this member could not even lead the log. One whose state machine has stopped still can, and
+    /// Returns false if this member could not even lead the log, because it cannot store entries, or is *outvoted*: too
+    /// many voters have confirmed other entries than it has. A member whose state machine has stopped still can, and
     /// does so if all are broken, because one bad entry should not stop the chat.
     fn can_lead(&self) -> bool {
         self.disk_trouble.is_none() && !self.integrity.is_outvoted

@@ -1,7 +1,8 @@
 //! Keeps a member in a crash loop from taking the lead at each start.
 //!
-//! Suppose that host a has the highest rank, but crashes a few seconds after each start, and is restarted each time. It
-//! would ask the leader to yield, take the lead and crash again, and each turn would interrupt the leader's work.
+//! Suppose that host a has the highest *rank*, so that the election prefers it to any other leader, but crashes a few
+//! seconds after each start, and is restarted each time. It would ask the leader to yield, take the lead and crash
+//! again, and each turn would interrupt the leader's work.
 //!
 //! A process cannot count its own crashes, and may come back under another id. So every member counts the crashes of
 //! all others, by name. A *run* is one lifetime of a process, and it has *crashed* if another run appears under its

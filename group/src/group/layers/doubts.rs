@@ -11,6 +11,10 @@
 //! The [log](history::Log::handle_doubt) takes all these decisions. This module only keeps each peer informed, with a
 //! [`DoubtReport`] of three parts: the sender's doubt, the receiver's doubt as the sender knows it, and any inquiry.
 //! Reports can be lost, so members repeat them while they know of any doubt. A healthy group sends nothing.
+//!
+//! A *voter* is a Paxos acceptor, and voters are *fixed* if the group was founded with `--voters`. The fresh number
+//! shows that the ballot was chosen after the doubt began. That ballot is meant to outbid any promise that b has
+//! forgotten. Merely announcing the doubt would not do, because the announcement can be lost.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -70,10 +74,13 @@ impl Doubts {
     /// Sends each reachable peer its report, if that has changed or is due to be repeated.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         let log = cx.timeline.history_mut().log_mut();
+        // An entry in `sent` outlasts the last doubt until its peer has been told that the doubt has ended.
         if self.sent.is_empty() && log.doubted().next().is_none() {
             return;
         }
-        // A leader of an older version never makes an inquiry, so a voter that waited for one could never recover.
+        // A leader of an older version never makes an inquiry, so a voter that waited for one could never recover. The
+        // log therefore lets it vote for such a leader. A leader whose version is still unknown does not count as
+        // older.
         let is_in_doubt = log.doubt_of(log.me()).is_some();
         let is_too_old = |leader: &PeerId| versions.is_known_to_lack(*leader, DOUBTS);
         let older = if is_in_doubt { members.election().leader().filter(is_too_old) } else { None };

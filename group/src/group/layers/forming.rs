@@ -28,10 +28,12 @@ impl Forming {
         // A newcomer makes its first link before it knows any members. This way, that link counts as new once it does.
         let links = links.min(members);
         let was_forming = self.until.is_some_and(|until| now < until);
-        // A full mesh has `members - 1` links here. Up to `FANOUT` missing ones are no load worth waiting for.
+        // A full mesh has `members - 1` links here. Up to `FANOUT` missing ones, the number of peers in the largest
+        // group that counts as small, are no load worth waiting for.
         let many_were_missing = self.links + FANOUT + 1 < members;
         // Missing links alone are not enough. A partition also takes many away, and must not slow down the election.
         let has_new_link = self.links < links;
+        // Once the group is forming, even its last few links prolong that, because the load lasts until they are made.
         if has_new_link && (was_forming || many_were_missing) {
             self.until = Some(now + overlay::stretch(AFTERMATH, members));
         }

@@ -12,6 +12,7 @@
 //! members hold the lease, because an heir that finds no release waits for the whole lease.
 //!
 //! Since Ana has named b, a also *appoints* it. Otherwise any member of higher rank would take the lead from b at once.
+//! *Rank* is the order in which the election prefers members: by priority, and then by who joined first.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -110,7 +111,7 @@ struct Pending {
 struct Appointment {
     /// The appointment lasts while this member leads: first the one that sent it, and then the appointed one.
     leader: PeerId,
-    /// The members that were present at the time. They may not take the lead by their rank.
+    /// The members that were in reach at the time. They may not take the lead by their rank.
     passed_over: BTreeSet<PeerId>,
 }
 
@@ -125,7 +126,8 @@ impl Handover {
         self.has_running_requests = are_running;
     }
 
-    /// Begins a handover, or changes the cause of the pending one.
+    /// Begins a handover, or changes the cause of the pending one. `confirm_by` ends the wait for the confirmation of
+    /// the release.
     pub(super) fn begin(&mut self, cause: Cause, confirm_by: Instant, now: Instant) {
         if self.pending.is_none() {
             self.requests_until = Some(now + self.stopping.max(REQUEST_GRACE));
@@ -138,7 +140,8 @@ impl Handover {
         }
     }
 
-    /// Takes the news that a person has chosen this member to lead next.
+    /// Takes the news that a person has chosen this member to lead next. Only the present leader has the lead to give
+    /// away, so the word of any other member is ignored.
     pub(super) fn handle_appointment(&mut self, from: PeerId, members: &Members) {
         if members.election().leader() == Some(from) {
             self.appointment = Some(Appointment { leader: from, passed_over: members.partners().clone() });
@@ -167,7 +170,8 @@ impl Handover {
         }
     }
 
-    /// Returns the cause once the handover may go ahead. `patience` is how long the release may take to be confirmed.
+    /// Returns the cause once the handover may go ahead. The caller asks after every input. `patience` is how long the
+    /// release may take to be confirmed.
     pub(super) fn poll(&mut self, release: Release, patience: Duration, now: Instant) -> Option<Cause> {
         let is_grace_over = self.requests_until.is_some_and(|until| until <= now);
         if is_grace_over || !self.has_running_requests || self.pending.is_none() {

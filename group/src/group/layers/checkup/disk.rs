@@ -6,7 +6,11 @@
 //!
 //! An idle disk says nothing about its speed. Suppose that a backup slows the storage that hosts a and b share, and the
 //! leader a looks for a successor. If b went by a fast sync from an hour ago, it would take the lead and be just as
-//! slow. So b asks its driver for a *probe*, a sync that is made only to be timed, and is *proven* once that was fast.
+//! slow. So b asks its *driver*, the code that does its I/O, for a *probe*, a sync that is made only to be timed, and
+//! is *proven* once that was fast.
+//!
+//! A sync *stalls* if it takes at least half of the group's timeout, and is slow in absolute terms too. A disk is
+//! unproven while its latest sync is a stall, but counts as slow only if it keeps stalling.
 
 use std::time::{Duration, Instant};
 
@@ -51,6 +55,7 @@ impl Checkup {
             cx.timeline.history_mut().handle_disk_failure(trouble.is_some(), now);
         }
         self.own.sync_time = disk.sync_time(now);
+        // This flag is for telling the operator, which takes less than giving up the lead does.
         self.own.has_slow_disk = disk.is_notable(now) || disk.is_overwhelmed() || trouble.is_some();
         self.disk_trouble = trouble;
 
@@ -59,8 +64,8 @@ impl Checkup {
         let may_inherit_lead = self.reports.of_slow_leader(members).is_some();
         let max_age = if may_inherit_lead { self.timeout * 2 } else { Duration::MAX };
         let is_measured = disk.has_synced_within(max_age, now);
-        // Without a measurement, a member could never displace a leader of lower rank. And one on probation, the wait
-        // after it was unfit, has to show all along that its disk keeps up.
+        // Without a measurement, a member could never displace a leader of lower rank, whereas a vacant lead needs no
+        // proof. And one on probation, the wait after it was unfit, has to show all along that its disk keeps up.
         let lacks_proof = !is_measured && members.election().leader().is_some();
         let needs_measurement = may_inherit_lead || lacks_proof || self.probation.is_running(self.timeout, now);
         self.wants_disk_probe |= disk.poll_probe(needs_measurement, now);

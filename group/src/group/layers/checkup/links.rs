@@ -11,7 +11,9 @@
 //!    link looks just like a fast one while it is idle.
 //!
 //! [`Links`](crate::fitness::Links) does the measuring. The results go into this member's *vitals*, its report to the
-//! others, which is `self.own` below. `self.reports` has the vitals of the other members.
+//! others, which is `self.own` below. `self.reports` has the vitals of the other members. A *voter* is a member that
+//! counts towards a quorum, and the *partners* are the other members in reach. A member *complains* of another by
+//! listing the link to it as slow. `FITNESS` marks the versions that understand pings and trials.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -53,7 +55,9 @@ impl Checkup {
         }
 
         let mut suspects = BTreeSet::new();
-        // One slow link does not show which end is at fault, so the others are measured too.
+        // One slow link does not show which end is at fault, so the others are measured too. The signs of a slow link
+        // are late confirmations, the lack of a prompt quorum at the last review, and a link that is already listed as
+        // slow.
         if self.backlog.is_late || self.was_held_up || !self.own.slow_links.is_empty() {
             let voters = history.log().voters();
             suspects.extend(members.election().leader());
@@ -69,7 +73,8 @@ impl Checkup {
                 suspects.insert(peer);
             }
         }
-        // An older version drops pings, and its link would look slow for ever.
+        // An older version drops pings, and its link would look slow for ever. So would the link to a member that is
+        // out of reach.
         suspects.retain(|peer| versions.supports(*peer, FITNESS) && members.partners().contains(peer));
         let (due, ping) = self.links.review(&suspects, now);
         cx.outbox.multicast(due, Message::Envelope(Envelope::Probe(ping)));
@@ -140,7 +145,8 @@ impl Checkup {
         let Some(burst) = self.links.begin_trial(now) else { return };
         let mut receivers = log.voters();
         receivers.extend(leader.filter(|leader| !receivers.contains(leader) && is_quorum_absent()));
-        // A burst to a congested member would add to its queues, and say nothing about this member's bandwidth.
+        // A burst to a congested member would add to its queues, and say nothing about this member's bandwidth. An
+        // older version would not echo it.
         receivers.retain(|peer| versions.supports(*peer, FITNESS) && !is_congested(*peer));
         cx.outbox.multicast(receivers, Message::Envelope(Envelope::Probe(burst)));
     }
