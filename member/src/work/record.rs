@@ -12,8 +12,9 @@
 //! If nobody else can work, for example because the job's database is down, a long rest would only prolong the outage.
 //! A resting member then sits out only the first part of its rest, the *pause*, and takes another turn.
 //!
-//! A *lapse* is the other kind of setback: the member gives up the lead by its own doing, say because its host check
-//! flaps. That is no failure of the job and causes no rest, so lapses have a back-off of their own, the *hold*.
+//! A *lapse* is the other kind of setback: the member gives up the lead by its own doing, say because its *host check*,
+//! the operator's test of the machine, flaps. That is no failure of the job and causes no rest, so lapses have a
+//! back-off of their own, the *hold*.
 //!
 //! A record is sent to the other members, so the order of its fields is part of the protocol.
 
@@ -46,7 +47,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 pub(super) const STEADY: Duration = Duration::from_secs(60);
 
 /// The time without a setback after which a record is forgotten. It is longer than the longest rest, so a record
-/// outlives its waits. An exhausted record lasts until its member restarts.
+/// outlives its waits. Time alone does not clear an exhausted record while its process runs and has work.
 pub(super) const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// How work has ended badly. The text completes "it rests, because ...".
@@ -57,8 +58,8 @@ pub enum Failure {
     Transient(String),
     /// It is not worth another attempt here, so the member rests at once.
     Fatal(String),
-    /// The program that held a guard of the lease is gone. That may be how it releases the guard, so the rest delays
-    /// nothing unless another member can work.
+    /// The program that held a *guard*, its handle on the leader's permission to work, is gone. That may be how it
+    /// releases the guard, so the rest delays nothing unless another member can work.
     Vanished,
 }
 
@@ -117,7 +118,8 @@ impl Record {
         self.failures > 0 && !self.pauses
     }
 
-    /// Makes the next rest the longest.
+    /// Makes the next rest the longest. It is for a job that has never passed its check, because each such attempt
+    /// leaves the group without work for all the time that a job gets to start.
     pub(super) fn skip_to_longest_rest(&mut self) {
         self.rests = self.rests.max(MAX_RETRIES - 1);
     }
@@ -134,7 +136,8 @@ impl Record {
         self.lapses = if tenure < STEADY { self.lapses.saturating_add(1) } else { 1 };
     }
 
-    /// Clears everything but the total of failures.
+    /// Clears everything but the total of failures. The caller does that once the work has run well for long enough, or
+    /// after `FORGET_AFTER`.
     pub(super) fn forget(&mut self) {
         *self = Self { restarts: self.restarts, ..Self::default() };
     }

@@ -16,7 +16,8 @@ use serde::{Serialize, Serializer};
 
 use super::candidacy::{Activity, Candidacy, Tier};
 
-/// The time without running work after which every member reports a stall. An ordinary failover is shorter.
+/// The time without running work after which every member reports that work as *stalled*. An ordinary failover is
+/// shorter.
 pub const STALL_AFTER: Duration = Duration::from_secs(15);
 
 /// Who does the group's work, or why nobody does.
@@ -73,7 +74,8 @@ pub enum WorkState {
     Idle,
     /// It has work or a host check, and nothing speaks against it.
     Eligible,
-    /// Its host check fails, or it is unfit or behind.
+    /// It may not work at present, for example because its host check fails, its disk hangs, it is behind the log, or
+    /// it is leaving.
     Barred,
     /// Its work has failed, so others go first.
     Resting,
@@ -102,8 +104,9 @@ impl From<&Candidacy> for MemberWork {
             Tier::Barred | Tier::Unfit => WorkState::Barred,
             Tier::Resting | Tier::Due => WorkState::Resting,
         };
-        // A member that has failed even after its longest rest is ready, but takes the work from nobody. Unless it is
-        // reported, such a broken standby would count as healthy for good.
+        // A member that has failed even after its longest rest has an *exhausted* record. It is ready, but takes the
+        // work from nobody. Unless it is reported, such a broken standby would count as healthy for good. While it
+        // makes another attempt it is not reported, because that may show a repair.
         let has_given_up = *tier == Tier::Ready && *activity == Activity::None && record.is_exhausted();
         let is_faulty = has_given_up || matches!(tier, Tier::Barred | Tier::Resting | Tier::Due);
         let restarts = record.restarts;

@@ -9,8 +9,13 @@
 //! to b, and keeps a from asking for the lead again, although it ranks higher. If Ana asks why a does not lead,
 //! [`Work::delay_of`] answers "it rests, because its job ended with 1".
 //!
-//! That holds in a group with fixed voters, which is one that has a *charter*. Other groups steer by speed alone. An
-//! *observer*, such as a laptop that only keeps the history, avoids the lead altogether.
+//! That holds in a group with *fixed voters*, where a set number of members vote on the log. Such a group has a
+//! *charter*, the list of its first voters. Other groups steer by speed alone. An *observer*, such as a laptop that
+//! only keeps a copy of the log, avoids the lead altogether.
+//!
+//! *Rank* goes by priority, and then by the order of joining. The tiers are, from the least fit: `Barred` (must not
+//! work), `Unfit` (in trouble, such as being behind the log), `Resting`, `Idle` (has no work), `Checked` (has no work,
+//! but passes the operator's test of its host), `Due` (rests, but may take a turn if nobody is ready) and `Ready`.
 
 use std::time::Instant;
 
@@ -33,7 +38,8 @@ impl Work {
     /// Steers the lead in a group with fixed voters. Returns true if this has given the group something to do, or has
     /// changed this member's candidacy.
     pub(super) fn steer(&mut self, candidacy: &Candidacy, guards: &Guards, group: &mut Group, now: Now) -> bool {
-        // If others run a program's state machine and this member runs none, it must not take a voter's seat.
+        // If others run a program's state machine and this member runs none, it must not become a voter, because a
+        // majority of the voters must be able to rebuild the state.
         let is_stateless = candidacy.machine.is_none() && self.machines().any(|machine| machine == Machine::Program);
         let is_news = is_stateless && group.expect_state(now);
         if is_news {
@@ -45,13 +51,14 @@ impl Work {
         self.follow_older_leader(group);
         let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
         let others = self.others(group, now.instant);
-        // With a standby, a job that has failed before gets less time to start. A person who has named this member has
-        // probably repaired it, so then it gets the full time.
+        // With a *standby*, another member that is ready, a job that has failed before gets less time to start. A
+        // person who has named this member has probably repaired it, so then it gets the full time.
         self.own.has_standby = !group.is_appointed() && others.iter().any(|other| other.tier == Tier::Ready);
 
         if self.may_move(group, now.instant) {
             let has_no_work = matches!(me.tier, Tier::Idle | Tier::Checked);
-            // A new leader without work waits a moment, in case its program is about to ask for some.
+            // A new leader without work waits a moment, in case its program is about to ask for some. One that is not
+            // even fit to lead hands over at once.
             let awaits_work = has_no_work && me.may_lead && self.own.is_new_leader(now.instant);
             match succession::lead(&me, &others) {
                 Move::TakeTurn => {
@@ -60,8 +67,8 @@ impl Work {
                 }
                 Move::HandOver(heir) if !awaits_work => {
                     info!(heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
-                    // A program that comes and goes causes no rests. Counting its lapses keeps it from moving the lead
-                    // each time.
+                    // A program that comes and goes causes no rests. Counting this member's *lapses*, the times that it
+                    // gives up the lead, keeps the program from moving the lead each time.
                     if has_no_work {
                         self.own.lapse(now.instant);
                     }
@@ -82,7 +89,7 @@ impl Work {
         // The chat and the log need a leader even if nobody can work. Such a leader just goes without the lease.
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
-            // Work that runs already goes on until the handover.
+            // Work that runs already, and so holds a *guard* of the lease, goes on until the handover.
             Tier::Unfit => guards.is_held(),
             Tier::Idle | Tier::Checked | Tier::Ready => true,
         };
@@ -113,7 +120,8 @@ impl Work {
 
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
     ///
-    /// An observer announces no candidacy, or version 0.1.2 would report it as a spare voter that lacks `--locks`.
+    /// An observer announces no candidacy, or version 0.1.2 would report it as a *spare*, a member that could replace a
+    /// voter, and complain that it lacks `--locks`.
     pub(super) fn steer_as_observer(&mut self, group: &mut Group, now: Now) -> bool {
         // Other members do this whenever they announce their candidacy.
         self.peers.expire(&group.history().log().voters(), now.instant);
@@ -137,6 +145,7 @@ impl Work {
             _ => return group.delay_of(peer, now),
         };
         let by_tier = self.delay_by_tier(own, group, now);
+        // A *takeover* is a person's decision to go on without lost voters. It begins a new *history*, or log.
         let is_superseded = group.history().log().is_superseded();
         let superseded = Delay::as_long_as(is_superseded, "a takeover has given up its history");
         // Without a quorum, a member cannot know whether its keys are current.
@@ -151,7 +160,8 @@ impl Work {
         members.map(|member| self.as_candidate(member, group, now)).collect()
     }
 
-    /// Returns true if this member leads, and may begin a handover or cut its rest short.
+    /// Returns true if this member leads, and may begin a handover or cut its rest short. It may not while a handover
+    /// already waits for the work to stop, or soon after it has begun one that came to nothing.
     fn may_move(&self, group: &Group, now: Instant) -> bool {
         group.believes_to_lead() && !group.is_releasing() && self.retry_at.is_none_or(|at| at <= now)
     }
@@ -193,6 +203,7 @@ impl Work {
 
     /// Returns why this member should displace no leader, even if it could work.
     fn penalty(&self, group: &Group, now: Instant) -> Option<Delay> {
+        // The work is *pinned* to its host while it is suspected of causing the slowness that has moved it there.
         let is_pinned = group.leader().is_some_and(|leader| self.watch.strain.pins(leader.id, now));
         let pinned = Delay::as_long_as(is_pinned, "the work may slow down any host, so it stays where it is");
         Delay::longest([self.own.penalty(now), pinned])
@@ -212,6 +223,7 @@ impl Work {
         let Some(former) = former.filter(|former| group.is_older(*former)) else { return };
 
         // A successor that can work and ranks higher may have demanded the lead, which says nothing against the former.
+        // One that has announced nothing is taken to be able to work.
         let rank_of = |peer| group.roster().map(|member| member.rank).find(|rank| rank.peer == peer);
         let can_leader_work = self.candidacy_of(leader, group).is_none_or(|leader| leader.tier == Tier::Ready);
         if !can_leader_work || rank_of(leader) < rank_of(former) {
@@ -233,7 +245,8 @@ impl Work {
         };
         // If it is the work that slows this member down, the other one is only faster until it gets that work.
         other.is_faster &= !self.watch.strain.excuses(group.me().id);
-        // A member that crashes cannot report that as a setback, so the group's count of its crashes stands in.
+        // A *suspect* is a member with recent failures, which is chosen after those without. A member that crashes
+        // cannot report that as a failure, so the group's count of its crashes stands in.
         if other.suspect_since.is_none() && group.is_crash_looping(rank.peer, now) {
             other.suspect_since = Some(now);
         }
@@ -249,7 +262,7 @@ impl Work {
         if !group.peer_view().is_admitted(peer) {
             return false;
         }
-        // A member of another history would hand the lead straight back, so the merge has to finish first.
+        // A member of another history, or log, would hand the lead straight back, so the merge has to finish first.
         !group.history().log().is_elsewhere(peer)
     }
 }

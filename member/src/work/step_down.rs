@@ -2,12 +2,15 @@
 //!
 //! *Work* is what only the leader may do, such as running a job. Suppose that host a leads, and Ana wants to reboot it.
 //! She runs `step-down b` at any member, which names b as the *heir*, or plain `step-down` at a, which lets a choose
-//! one. If b has no job, or is *barred* from work because its host check fails, then a handover would stop the job only
-//! for b to hand the lead back. So the heir's *candidacy*, its announcement of whether it can work, is consulted first,
-//! and Ana gets the reason for a refusal.
+//! one. If b has no job, or is *barred* from work because the operator's check of its host fails, then a handover would
+//! stop the job only for b to hand the lead back. So the heir's *candidacy*, its announcement of whether it can work,
+//! is consulted first, and Ana gets the reason for a refusal.
 //!
 //! A member *rests* (backs off) after its work has failed. It is never chosen as the heir then, but Ana may name it,
-//! which ends the rest. An *observer* keeps the history but does no work, so it is never an heir.
+//! which ends the rest. An *observer* keeps a copy of the log but does no work, so it is never an heir.
+//!
+//! Work is either a *job*, a command that the member runs itself, or a program that asks its member for the lease. A
+//! candidacy gives the member's `Tier` of fitness, in which `Idle` and `Checked` both mean that it has no work.
 
 use group::service::StepDownError;
 use group::{Group, Name, Now};
@@ -32,13 +35,15 @@ impl Work {
     ) -> Result<(), StepDownError> {
         let leader = match group.leader() {
             Some(leader) if group.charter().is_some() && !group.is_older(leader.id) => leader.id,
-            // Without fixed voters (a charter) the lead ignores the work, and a leader of version 0.1.1 knows no
-            // message about work. That leaves the group's plain command, which succeeds only at the leader.
+            // A *charter* marks a group with a fixed number of voters. In other groups the lead ignores the work, and a
+            // leader of version 0.1.1 knows no message about work. That leaves the group's plain command, which
+            // succeeds only at the leader.
             _ => return group.step_down(heir, now),
         };
         let Some(name) = heir else { return self.step_aside(group, now) };
 
         let me = group.me().id;
+        // The *roster*, the leader's list of members, may name some that are out of reach and so cannot take the lead.
         let is_present = |peer| peer == me || self.peers.contacts().contains(&peer);
         let heir = group.roster().find(|it| it.name.key() == Name::key_of(name) && is_present(it.rank.peer));
         let Some(heir) = heir else { return Err(StepDownError::Unknown(name.into())) };
@@ -86,6 +91,7 @@ impl Work {
         }
         let candidacy = self.candidacy_of(heir, group)?;
         if !may_lead(candidacy.machine, group) {
+            // The leader runs the timers of the group's locks, which a member without `--locks` cannot do.
             return Some(LACKS_LOCKS.into());
         }
         let leader_has_job = self.candidacy_of(leader, group).is_some_and(|leader| leader.program.is_some());
@@ -121,7 +127,8 @@ impl Work {
             if candidacy.tier == Tier::Barred || candidacy.tier.is_resting() {
                 return refuse(candidacy.reason.as_deref().unwrap_or_default());
             }
-            // A member that is merely unfit, say because it is catching up, may be able to run the job shortly.
+            // If even the best heir has no work, this leader's job would only stop and come back. But a member that is
+            // merely unfit, say because it is catching up, may be able to run the job shortly.
             let has_job = self.own_candidacy().is_some_and(|own| own.program.is_some());
             let is_heir_without_work = matches!(candidacy.tier, Tier::Idle | Tier::Checked);
             if has_job && is_heir_without_work && others.iter().all(|other| other.tier != Tier::Unfit) {

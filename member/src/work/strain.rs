@@ -6,7 +6,8 @@
 //!
 //! A working host cannot be compared with idle ones, so the first move is an experiment. If a recovers and b slows down
 //! in the same way, the work is to blame, and it stays at b: [`Strain::excuses`] keeps b from handing over, and
-//! [`Strain::pins`] keeps a from taking the lead back by its rank. See `docs/decisions/031-fitness.md`.
+//! [`Strain::pins`] keeps a from taking the lead back by its *rank*, its place in the election's order of preference.
+//! See `docs/decisions/031-fitness.md`.
 //!
 //! A *stay* is the time that the work spends on one host, and the *onset* is how far into a stay the host first turns
 //! slow. Every member sees all this in the others' reports of their speed, so no message carries the verdict.
@@ -18,8 +19,9 @@ use group::fitness::{BottleneckKind, Fitness};
 use overlay::PeerId;
 use tracing::info;
 
-/// How soon after a move the former host must recover for the work to be the cause, in the group's timeouts. That
-/// host tries its disk only every five timeouts, so it needs this long to show that it is well.
+/// How soon after a move the former host must recover for the work to be the cause, in the group's timeouts. That host
+/// tries its disk only every five timeouts, so it needs this long to show that it is well. A timeout here is
+/// `Group::patience`, the time that an answer may take.
 const RECOVERY_TIMEOUTS: u32 = 10;
 
 /// The same work does not take exactly as long on each host. So its onset may be a quarter later than on the former
@@ -85,7 +87,8 @@ struct Move {
 }
 
 impl Strain {
-    /// Notes that the work is starting or running at `host`.
+    /// Notes that the work is starting or running at `host`. The caller passes the leader, and does not call this while
+    /// no work runs, so a stay outlasts a restart of the work on the same host.
     pub(super) fn review(&mut self, host: PeerId, group: &Group, now: Instant) {
         if self.stay_at(host).is_none() {
             let departure = self.stay.as_ref().and_then(|last| last.departure(group));
@@ -146,7 +149,8 @@ impl Stay {
         self.is_work_to_blame = is_work_to_blame;
     }
 
-    /// Returns the move that ends this stay, if the host was slow at its end.
+    /// Returns the move that ends this stay, if the host was slow at its end. It counts as slow then if it was seen to
+    /// be so within one timeout of the work's last moment there.
     fn departure(&self, group: &Group) -> Option<Move> {
         let cause = self.slowness.filter(|slowness| self.seen_at <= slowness.seen_at + group.patience())?;
         // If the slowness came when the work was expected to cause it, the move to this host has not helped.
@@ -163,7 +167,9 @@ impl Move {
         self.has_recovered || self.repeats > 0
     }
 
-    /// Returns true if the next host's slowness resembles the one that caused this move.
+    /// Returns true if the next host's slowness resembles the one that caused this move. It must have begun when the
+    /// work was expected to cause it, must not have returned after a long calm, and must not come from a far worse
+    /// disk. Otherwise the host probably has a fault of its own, and may hand the work on.
     fn explains(&self, slowness: Slowness) -> bool {
         self.is_on_time(slowness)
             && slowness.longest_calm < CALM.saturating_mul(4_u32.saturating_pow(self.repeats))

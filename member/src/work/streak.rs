@@ -9,6 +9,9 @@
 //! reports on its work. The *streak* of failures ends only when the work has clearly outlasted its last attempts. The
 //! chat uses [`Streak::crash_loop`] to say that the job keeps failing, and [`Streak::is_over`] to say that it runs
 //! again.
+//!
+//! A candidacy includes the member's *record*, which has two counts: `failures` are those in a row, and `restarts` is
+//! the total, which success does not reset. If a member restarts, the others give its new process that record back.
 
 use std::time::{Duration, Instant};
 
@@ -125,6 +128,7 @@ impl Streak {
         // until now is looked at even if it leads no more.
         let was_running = self.running_since.is_some();
         let worker = if was_running { members.find(|member| member.run == seen.process) } else { leader };
+        // Totals are compared only within one process, because another one's total may consist of old failures.
         worker.filter(|worker| worker.run == seen.process && seen.restarts < worker.record.restarts)
     }
 
@@ -149,7 +153,7 @@ impl Failures {
     fn recovery_time(&self) -> Duration {
         let longest = self.lasted[0].max(self.lasted[1]);
         // Attempts vary in length, and each false recovery from a crash loop would be announced. So that takes more
-        // proof.
+        // proof. If the last two attempts never counted as running, a short run already outlasts them clearly.
         let least = if self.crash_loop.is_some() && !longest.is_zero() { STEADY / 2 } else { MIN_RECOVERY };
         (longest * OUTLAST).clamp(least, FORGET_AFTER)
     }

@@ -7,6 +7,10 @@
 //! - [`lead`] tells a leader whether to hand over to a better member, its *heir*.
 //! - [`willingness`] tells a member's own election how much that member wants the lead.
 //!
+//! The tiers are, from the least fit: `Barred` (must not work), `Unfit` (in trouble, such as being behind the log),
+//! `Resting` (backs off after failures), `Idle` (has no work), `Checked` (has no work, but passes the operator's test
+//! of its host), `Due` (rests, but has paused long enough to try again if nobody is ready) and `Ready`.
+//!
 //! Suppose that hosts a, b and c rank in this order. The job keeps failing at a, which therefore *rests* (backs off),
 //! and b has no job. Then a hands over to c, and neither a nor b asks for the lead, although both outrank c. After its
 //! rest, a is still a *suspect*: a member whose work has not succeeded since it rested, or that keeps giving up the
@@ -34,7 +38,7 @@ pub(super) struct Candidate {
     /// False if its disk or state machine is broken, a voter has removed it, or it lacks the group's keys and locks.
     /// Any other member leads better, even one that cannot work.
     pub(super) may_lead: bool,
-    /// The time of its last setback, if it is a suspect.
+    /// The time of its last *setback*, a failure of its work or its giving up the lead, if it is a suspect.
     pub(super) suspect_since: Option<Instant>,
     /// True if its work is known to run well. It is also true if it announces nothing, since nobody can wait for its
     /// proof.
@@ -72,6 +76,8 @@ impl Candidate {
     /// Returns a member as far as the group knows it, without regard to its work.
     pub(super) fn idle(rank: Rank<PeerId>, group: &Group, now: Instant) -> Self {
         let fitness = group.fitness_of(rank.peer);
+        // A member is *suspended* while a voter refuses it as removed from the group. That is known here only of this
+        // member.
         let is_suspended = rank.peer == group.me().id && group.voter_view().refused_by().is_some();
         Self {
             rank,
@@ -80,8 +86,8 @@ impl Candidate {
             suspect_since: None,
             is_running: true,
             has_begun_work: false,
-            // While members of different histories merge, the history that stays decides who leads. So a member must
-            // take the lead that it is given then, however slow it is.
+            // When members with different *histories*, or logs, meet, these merge, and the one that stays decides who
+            // leads. So a member must take the lead that it is given then, however slow it is.
             is_slow: fitness <= Fitness::Slow && !group.history().log().meets_others(),
             is_faster: group.should_yield_to(rank.peer, now),
         }
@@ -126,6 +132,7 @@ impl Candidate {
 
     /// Returns true if this candidate is so much fitter than `leader` that it is worth a handover.
     fn is_fitter_than(&self, leader: &Self) -> bool {
+        // A leader that is not fit to lead hands over to anybody who is, whatever their work.
         if !self.may_lead || !leader.may_lead {
             return self.may_lead;
         }
@@ -137,7 +144,8 @@ impl Candidate {
         self.tier > leader.tier && self.tier > Tier::Idle
     }
 
-    /// Returns true if `other` should let this candidate have the lead, whatever their ranks.
+    /// Returns true if `other` should let this candidate have the lead, whatever their ranks. That is so if this one is
+    /// fitter, or if only `other` is slow and this one would do the work as surely.
     fn goes_before(&self, other: &Self) -> bool {
         let is_fitter = (self.may_lead, self.tier) > (other.may_lead, other.tier);
         is_fitter || (other.is_slow && !self.is_slow && self.can_replace(other))
@@ -192,6 +200,7 @@ pub(super) fn willingness(
 
 /// Returns true if a member that can work may take the lead from `leader`, provided that it outranks it.
 fn may_displace(me: &Candidate, leader: &Candidate) -> bool {
+    // A member of a lower tier is less fit for the work, and its rank does not make up for that.
     if me.tier < leader.tier || leader.keeps_work_from(me.rank) {
         return false;
     }

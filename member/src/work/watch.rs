@@ -3,7 +3,8 @@
 //! *Work* is what only the leader may do, such as running a job. If the job fails on hosts a and b, the group still has
 //! a leader and looks healthy, although nothing runs. So every member, even host c without a job, watches the leader's
 //! *candidacy*, which is what a member announces about its work. After [`STALL_AFTER`], Ana's `status` at c says that
-//! the work has stalled, with a reason such as "a is resting: its job ended with 1; b had work and is absent".
+//! the work has stalled, with a reason such as "a is resting: its job ended with 1; b had work and is absent". To
+//! *rest* is to back off after failures.
 //!
 //! A member reports only what it knows, so there are two degrees of trouble:
 //!
@@ -57,7 +58,10 @@ impl Watch {
             self.strain.review(host, group, now);
         }
 
+        // A process that the group has not admitted, or that has left it, does not judge the group's work.
         let is_doubted = is_expected && group.is_member() && !leader.is_some_and(Candidacy::is_running);
+        // A first attempt counts as working at once. After a failure it must prove itself, or a crash loop would hide
+        // the stall.
         let is_starting = leader.is_some_and(|leader| leader.working_since().is_some());
         let is_down = is_doubted && !is_starting && !self.may_older_leader_work(group, now);
         self.doubted_since = if is_doubted { self.doubted_since.or(Some(now)) } else { None };
@@ -92,7 +96,8 @@ impl Watch {
     }
 
     /// Returns true if the leader runs version 0.1.1, and shows the only signs of work that this version gives: it
-    /// stays in the lead, and its lease includes time for a job to stop.
+    /// stays in the lead, and its *lease*, or permission to work, includes time for a job to stop. Without a quorum
+    /// that lease is not renewed, so the work cannot go on.
     fn may_older_leader_work(&self, group: &Group, now: Instant) -> bool {
         let Some(leader) = self.leader else { return false };
         let has_stayed = group.is_older(leader.id) && leader.since + OLDER_PROBATION <= now;
