@@ -8,6 +8,9 @@
 //! **Divergence.** If a disk loses writes unnoticed, two members may confirm different entries at the same index. Their
 //! logs have then *diverged*, and neither adopts the other's. A member that has diverged from too many voters is
 //! *outvoted*. It could confirm nothing as the leader, so it leaves the lead to the other side.
+//!
+//! A *voter* is a member that counts towards a quorum. This module only decides. The *driver*, the code that does the
+//! member's I/O, carries out a quarantine.
 
 use std::time::{Duration, Instant};
 
@@ -47,7 +50,8 @@ impl Integrity {
         let opposes = |voter| members.is_reached(voter) && reports.has_diverged_from(voter, log);
         self.is_outvoted = has_divergence && !log.has_quorum_of(|voter| !opposes(voter));
 
-        // While the voters change, those that stay must be a majority of the old ones and of the new ones.
+        // While the voters change, those that stay must be a majority of the old ones and of the new ones. A log
+        // without a `config` has confirmed no set of voters yet, so it cannot show that anybody would carry on.
         let is_dispensable =
             self.damage.is_some() && log.config().is_some() && log.has_majorities(|voter| stays(voter, reports, log));
         if !is_dispensable {
@@ -64,7 +68,9 @@ impl Integrity {
     }
 }
 
-/// Returns true if another voter can be relied on while this member starts over.
+/// Returns true if another voter can be relied on while this member starts over. It must be *dependable*, which means
+/// present and with a working disk that is not suspected of having lost votes. It must also not be about to start over
+/// itself, be far behind (`lag`), call itself broken, or have a log that contradicts this member's.
 fn stays(voter: PeerId, reports: &Reports, log: &Log<PeerId>) -> bool {
     let is_in_trouble = reports.get(voter).is_some_and(|theirs| {
         // A damaged voter with a greater id does stay: by this same rule, it does not rely on this member.

@@ -7,11 +7,17 @@
 //! Suppose that the leader shows a confirmed length of 100 at second 0, and one of 200 at second 1. Host b keeps each
 //! as a *mark*, until its own log has reached it. If b has 150 entries at second 4, its lag is 3 seconds.
 //!
-//! The lengths come mainly from the leader's urgent messages, such as the renewals of its lease. The log's own
-//! heartbeats queue behind the very entries that b is waiting for, and so would hide the lag.
+//! The lengths come mainly from the leader's urgent messages, such as the heartbeats that renew its lease, its
+//! permission to work. The log's own heartbeats queue behind the very entries that b is waiting for, and so would hide
+//! the lag.
 //!
 //! A member without marks may be up to date, or may just have heard nothing. So after a start, a pause or a loss of the
 //! quorum, it is *out of touch* until it reaches a mark.
+//!
+//! *Decided* means the same as confirmed. A *voter* is a Paxos acceptor, so it *accepts* entries before they are
+//! decided. A *ballot* identifies one leader's term, and a leader is *established* once a quorum has promised it. A
+//! member with another *history* has a log that does not continue this member's, so their lengths cannot be compared.
+//! The log calls such a member *elsewhere*.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -105,7 +111,8 @@ impl Lag {
             self.handle_length(ballot, log.decided(), now);
         }
         // A voter may have accepted an entry, while the news that it is decided still waits in the leader's queue. That
-        // is not this member's lag, so entries that it has accepted from this leader count too.
+        // is not this member's lag, so entries that it has accepted from this leader count too. Those from an earlier
+        // leader may yet be replaced. And a member that is out of touch gets back in touch only by decided entries.
         let accepted = if self.is_in_touch && self.follows(log) { log.accepted_len() } else { 0 };
         let held = log.decided().max(accepted);
         while self.marks.front().is_some_and(|mark| mark.length <= held) {

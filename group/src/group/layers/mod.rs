@@ -20,7 +20,10 @@
 //! | [`checkup`] | judges whether this member is fit to lead, with [`lag`], [`integrity`] and [`reports`] |
 //!
 //! [`Layers`] passes each input to the layers that it concerns, and carries out what the lease asks of the log. A group
-//! has *fixed voters* if it was founded with `--voters`, and some rules apply only then.
+//! has *fixed voters* if it was founded with `--voters`, and some rules apply only then. A *voter* is a member that
+//! counts towards a quorum. A leader is *established* once a quorum has promised its ballot. It announces its lease in
+//! a log entry, the *note*, and a *release* is a note that spares its successor the wait for that lease. The
+//! application holds *guards* while it works under the lease.
 
 mod barriers;
 mod checkup;
@@ -86,9 +89,11 @@ pub(super) struct Layers {
     forming: Forming,
     doubts: Doubts,
     /// True once this member has been up to date while no fixed voter was missing. It cannot have been started to
-    /// replace a missing voter then, so it is ready without becoming one.
+    /// replace a missing voter then. So it may report itself ready, which lets a rollout go on to the next host,
+    /// without becoming a voter.
     pub(super) has_seen_all_voters: bool,
-    /// How far the application wants this member to lead.
+    /// How far the application wants this member to lead: it passes its turn on, fills only a vacancy, or also preempts
+    /// a leader of lower rank.
     pub(super) willingness: Willingness,
     /// The willingness that the election was last told.
     told_willingness: Willingness,
@@ -249,7 +254,8 @@ impl Layers {
     /// Lets the layers see a message that is on its way to the log.
     pub(super) fn observe(&mut self, from: PeerId, message: &LogMessage<PeerId>, members: &Members, cx: &Context) {
         match message {
-            // A voter of version 0.1.0 answers no renewal, so its acknowledgements of the log have to stand in.
+            // A voter of version 0.1.0 answers no renewal, so its acknowledgements of the log have to stand in. The
+            // feature `NETWORKS` says that a peer understands renewals.
             LogMessage::Accepted { ballot, .. } if !self.versions.supports(from, NETWORKS) => {
                 self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
             }
@@ -274,7 +280,8 @@ impl Layers {
         }
     }
 
-    /// Tells the election how much silence to tolerate, given the number of this member's links.
+    /// Tells the election how much silence to tolerate, given the number of this member's links. The *roster* is the
+    /// leader's list of members, and a group above `FANOUT` counts as large.
     pub(super) fn update_election_timeout(&mut self, links: usize, members: &mut Members, now: Instant) {
         let size = members.roster().map_or(0, |roster| roster.members().count());
         let is_forming = self.forming.review(links, size, now);
@@ -389,6 +396,8 @@ impl Layers {
         }
         self.pre_vote.follow_election(members, now);
         let has_pre_votes = self.pre_vote.allows_ballot(self.patience / 2, members, log, now);
+        // A member that has just started also waits for the other voters' answers, because one of them may refuse it as
+        // removed.
         log.hold_back(awaits_answers || !has_pre_votes, now);
     }
 
@@ -400,6 +409,8 @@ impl Layers {
         let log = cx.timeline.history().log();
         // The lease takes a note for confirmed once the confirmed log has this length.
         let len_with_note = log.accepted_len() + 1;
+        // This asks whether the log lets this leader use its ballot as a fencing token. A *stranger*, a reachable peer
+        // that the roster does not list, may have seen a greater ballot, and gets time to say so.
         let is_fenced = || cx.timeline.fence(members.meets_strangers()).is_some();
         match self.leasing.review(record, wish, is_fenced, log, now) {
             Some(Action::Note(note)) => {
@@ -418,6 +429,8 @@ impl Layers {
     /// Returns what a pending handover still has to wait for.
     fn release(&self, cx: &Context) -> Release {
         let log = cx.timeline.history().log();
+        // Only an established leader can note a release. Any other member's guards are covered by its successor's wait
+        // for the lease.
         if log.established().is_some() && self.leasing.is_guarded() {
             return Release::Guarded;
         }

@@ -6,7 +6,8 @@
 //! ballot is also the fencing token, so a's work would be interrupted for nothing.
 //!
 //! Unlike in Raft, no message is added for this. Every follower writes to a new leader anyway, so any message that
-//! arrives after the election counts as its sender's pre-vote.
+//! arrives after the election counts as its sender's pre-vote. Only *voters*, the members that act as Paxos acceptors,
+//! count towards the quorum.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -53,7 +54,8 @@ impl PreVote {
         }
     }
 
-    /// Returns true if this member needs a ballot, and has heard from enough voters to raise one.
+    /// Returns true if this member needs a ballot, and has heard from enough voters to raise one. It needs none while
+    /// it is *established*, which means that a quorum has promised the ballot that it has.
     pub(super) fn allows_ballot(&self, pause: Duration, members: &Members, log: &Log<PeerId>, now: Instant) -> bool {
         let Some(term) = &self.term else { return false };
         // When a partition heals, this member hears the others before it learns that they have a leader. So a peer that

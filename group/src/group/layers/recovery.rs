@@ -1,10 +1,12 @@
 //! Brings back chat messages and votes from the members' disks, after outages, merges and upgrades.
 //!
 //! Each member with a disk sends all peers a [`DiskReport`], which says what that disk holds. The reports serve three
-//! purposes.
+//! purposes. A *history* is one line of descent of the log, and its id is a `Regime`. A *voter* is a member that counts
+//! towards a quorum. A *session* is one author during one run of its program. The *driver* is the code that does this
+//! member's I/O.
 //!
-//! **Founding.** The log hears of each disk, so that a blank member founds no new history while a stored one is in
-//! reach.
+//! **Founding.** The log hears of each disk, so that a *blank* member, one without a log, founds no new history while a
+//! stored one is in reach.
 //!
 //! **Salvage.** Suppose that Ana and Ben were apart, and each side confirmed messages in a history of its own. When
 //! they meet, the histories *merge*, and Ben's loses. The messages that it had confirmed are *displaced*: they are cut
@@ -40,7 +42,8 @@ use crate::service::{Lineage, WitnessRecord};
 /// next attempt does not interrupt the last.
 const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
 
-/// The time after which the hello and the report are sent again, because a relay may lose or reorder them.
+/// The time after which the report and the *hello*, which tells this member's version, are sent again. A member that
+/// relays them may lose or reorder them.
 const REFRESH: Duration = Duration::from_secs(10);
 
 /// How long nothing is skipped after a disk has vanished in the middle of a merge. It is enough for a reboot, and no
@@ -59,14 +62,16 @@ pub struct Recovered {
     pub displaced: BTreeMap<Session, Range<u64>>,
     /// The id that this member had before members had keys.
     pub former_id: Option<PeerId>,
-    /// The last [stored](crate::service::Duty::StoreWitness) record, or the default. `None` if the driver keeps none.
+    /// The last [stored](crate::service::Duty::StoreWitness) record of whether this disk and the voters' disks may have
+    /// lost writes, or the default. `None` if the driver keeps none.
     pub witness: Option<WitnessRecord>,
     /// The number of commits that the disk has synced in all its life.
     pub commits: u64,
     /// The earlier runs on this disk. `None` if the driver does not record them.
     #[doc(hidden)]
     pub lineage: Option<Lineage>,
-    /// True if the disk has set a damaged store aside. The member may then join fixed voters, but founds none.
+    /// True if the disk has set a damaged store aside. The member may then join a group with a fixed number of voters,
+    /// but founds none.
     pub has_damaged_store: bool,
 }
 
@@ -122,6 +127,7 @@ impl Recovery {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, cx: &mut Context) {
         let Some(report) = self.reports.remove(&peer) else { return };
         let has_finished = report.holes_in(cx.timeline.history().log().regime()).is_some();
+        // A log is *used* once it has had a user's entry or a second voter. An unused one has no messages to lose.
         if report.state.is_used && !has_finished {
             self.awaited.insert(peer, cx.now.instant + DISK_GRACE);
         }
@@ -186,7 +192,8 @@ impl Recovery {
             return salvage.postpone(now);
         }
         // Only chat is offered in full. A program's old write would overwrite newer ones, so it is offered as a number
-        // to skip. Offers that cannot be sent below are not lost: the salvage repeats them until the log has them.
+        // to skip. Offers that cannot be sent below, or that no quorum could confirm, are not lost: the salvage repeats
+        // them until the log has them.
         let offers = salvage.poll_offers(history.pool(), extension::is_chat, now);
         if offers.is_empty() || !cx.timeline.has_quorum() {
             return;
@@ -217,7 +224,8 @@ impl Recovery {
     fn holes(&self, history: Option<Regime<PeerId>>, members: &Members) -> Option<Holes> {
         let mut all = Holes::new();
         for (peer, report) in &self.reports {
-            // An observer, or a member that is rebuilding its state, reports no history, but may have displaced chat.
+            // An *observer*, which never votes, or a member that is rebuilding its state, reports no history, but may
+            // have displaced chat. So every member in reach counts, unless its disk has failed.
             let is_member = || members.partners().contains(peer) || *peer == members.me().id;
             let may_offer = report.state.has_history || (is_member() && !report.state.has_failed);
             if may_offer {
@@ -237,6 +245,7 @@ impl Recovery {
         let is_in_this_history = |peer: PeerId| peer == log.me() || !log.may_be_elsewhere(peer);
         let with_logs = self.reports.iter().filter(|(peer, it)| !it.state.has_failed && is_in_this_history(**peer));
         let former_ids = with_logs.filter_map(|(_, report)| report.former_id);
+        // With a quorum, the log can change its voters in the ordinary way, and needs no takeover.
         let back = if cx.timeline.has_quorum() { Vec::new() } else { former_ids.collect() };
         let is_due = !back.is_empty() && members.leads() && self.next_succession.is_none_or(|at| at <= now);
         // This takes the former ids off the timeline's list of missing voters, which people see. The log's list stays.

@@ -3,10 +3,13 @@
 //! Each member judges itself, and sums that up in its [`Vitals`]: how fit it is to lead, which of its links are slow,
 //! whether its disk is damaged, and so on. A healthy group sends nothing. Vitals travel in two cases:
 //!
-//! - A member with a trouble tells everybody. If host a's disk is slow, `doctor` can thus name a on any host.
+//! - A member with a trouble tells everybody. If host a's disk is slow, the diagnostic command `folkmoot doctor` can
+//!   thus name a on any host.
 //! - While the leader is slow, the healthy members report to it too, so that it can choose a successor.
 //!
-//! A report is repeated regularly, and lapses otherwise, so a lost one misleads nobody for long.
+//! A report is repeated regularly, and lapses otherwise, so a lost one misleads nobody for long. It goes only to
+//! *partners*, the other members in reach, and only to those whose version has the feature `FITNESS`, and so
+//! understands it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -64,7 +67,8 @@ impl Reports {
         let interval = INTERVAL * u32::try_from(1 + members.partners().len() / 10).unwrap_or(u32::MAX);
         self.heard.retain(|_, report| now < report.at + interval * LIFETIME);
 
-        // Those who have heard of a trouble also hear of its end, rather than wait for the report to lapse.
+        // Vitals are *notable* if they show any trouble. Those who have heard of a trouble also hear of its end, rather
+        // than wait for the report to lapse.
         let is_for_all = own.is_notable() || self.sent.as_ref().is_some_and(|last| last.vitals.is_notable());
         let slow_leader = if self.of_slow_leader(members).is_some() { members.election().leader() } else { None };
         if !is_for_all && slow_leader.is_none() {
@@ -103,8 +107,9 @@ impl Reports {
     }
 }
 
-/// Returns true if the vitals have changed in a way that cannot wait for the next regular report. The measured delays
-/// are left out, since they change all the time.
+/// Returns true if the vitals have changed in a way that cannot wait for the next regular report. Fitness and proven
+/// bandwidth decide who leads, damage decides which member may give up its disk first, and `diverged` lists the peers
+/// whose logs contradict this one's. The measured delays are left out, since they change all the time.
 fn is_news(own: &Vitals, last: &Vitals) -> bool {
     own.fitness != last.fitness
         || own.has_bandwidth != last.has_bandwidth

@@ -24,8 +24,8 @@ use crate::service::Tags;
 /// The time after which an unchanged condition is sent again, because a relay may lose it.
 const REFRESH: Duration = Duration::from_secs(20);
 
-/// The least time between two reports of changed symptoms in a large group. Under load they change all the time, and
-/// reporting each change would add to that load.
+/// The least time between two reports of changed symptoms in a large group, one with more than `FANOUT` peers. Under
+/// load they change all the time, and reporting each change would add to that load.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The conditions and tags that this member knows.
@@ -72,8 +72,8 @@ impl Survey {
         }
     }
 
-    /// Takes the condition of a peer, or of this member. The driver supplies the latter every second or two, so the
-    /// repetitions need no timer.
+    /// Takes the condition of a peer, or of this member. The *driver*, the code that does this member's I/O, supplies
+    /// the latter every second or two, so the repetitions need no timer.
     pub(super) fn handle(&mut self, from: PeerId, condition: Condition, members: &mut Members, cx: &mut Context) {
         let condition = condition.bounded();
         let is_own = from == members.me().id;
@@ -115,7 +115,8 @@ impl Survey {
         sent.at + pause <= now
     }
 
-    /// As the leader, writes each member's best address into the roster, if that has another.
+    /// As the leader, writes each member's first address, which is its best, into the roster if that has another. A
+    /// `Home` is a member's entry there.
     fn update_roster(&self, members: &mut Members, cx: &mut Context) {
         let Some(roster) = members.roster() else { return };
         let mut edits = Vec::new();

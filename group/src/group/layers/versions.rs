@@ -32,14 +32,16 @@ pub(crate) struct Versions {
     peers: BTreeMap<PeerId, Hello>,
     /// True if this member says that it is [`HEADLESS`]: no person sits at it.
     pub(crate) is_headless: bool,
-    /// True if this member says that it is an [`OBSERVER`]: it does not want to become one of a group's fixed voters.
+    /// True if this member says that it is an [`OBSERVER`]: it does not want to count towards the quorum of a group
+    /// with a fixed number of voters.
     pub(crate) is_observer: bool,
 }
 
 impl Versions {
     /// Sends a peer this member's hello.
     pub(super) fn greet(&self, peer: PeerId, outbox: &mut Outbox) {
-        // The crates above this one provide these features. If the driver does not run them, nobody here would answer.
+        // The crates above this one provide these features. If the *driver*, the code that does this member's I/O, does
+        // not run them, nobody here would answer.
         let provided = EXTENSIONS | TAKEOVER_REQUESTS | FIXED_TAKEOVERS | LASTING_RECORDS | INQUIRIES | CLOCK_INQUIRIES;
         let extensions = if outbox.has_extensions() { provided } else { 0 };
         // The peer's hello may have been lost, and this bit asks for another.
