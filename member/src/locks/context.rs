@@ -9,7 +9,9 @@
 //!   and begins a new *history* (a `Regime`). A lock's token is a `Ballot` whose `regime` names the history of the
 //!   grant, and whose `round` is the log index of the grant.
 //!
-//! The context also collects when the member must poll again, so the parts keep no timers of their own.
+//! The context also collects when the member must poll again, so the parts keep no timers of their own. A *poll* is one
+//! turn in which the member acts on its inputs. It does no I/O, and leaves its outputs in the *outbox*. A *hold* is one
+//! caller's request for a named lock.
 
 use std::time::{Duration, Instant};
 
@@ -61,7 +63,9 @@ impl<'a> Context<'a> {
         now: Now,
     ) -> Self {
         let position = image.progress.position();
+        // The *origin* is the log index at which the group's keyspace begins.
         let has_begun = group.keyspace_origin().is_some_and(|origin| origin <= position.index());
+        // The copy must have followed this member's log, and that log must agree with the leader's.
         let is_valid = !position.has_diverged(group.history().log()) && !group.has_diverged();
         let applied = if has_begun && is_valid { Some(position.index()) } else { None };
         Self { keyspace: &image.keyspace, applied, group, outbox, now, work, wake_at: None, has_worked: false }
@@ -77,7 +81,8 @@ impl<'a> Context<'a> {
 
     /// Appends a command to the log, and returns the id of its entry. After `None`, try again in a later poll.
     pub(super) fn submit(&mut self, command: impl FnOnce() -> Command) -> Option<MessageId> {
-        // An entry cannot be taken back. Without a quorum, it could take effect long after its caller has given up.
+        // An entry cannot be taken back. Without a quorum, it could take effect long after its caller has given up. The
+        // backlog of unconfirmed entries must have room too, and its last slots are kept for callers that cannot wait.
         if self.applied.is_none() || !self.group.has_quorum() || !self.group.has_room() {
             return None;
         }
@@ -146,7 +151,8 @@ impl<'a> Context<'a> {
 
 /// Returns true if a token is of an earlier history than this one.
 fn predates(token: Ballot<PeerId>, history: Regime<PeerId>) -> bool {
-    // A history's number counts takeovers, and may also have a *stamp* with the time in its high bits. After a restore,
-    // an old token's stamp can be later than that of the history, so the counts are compared on their own too.
+    // A history's number counts takeovers, and may also have a *stamp* with the time in its high bits. After a restore
+    // from a backup, an old token's stamp can be later than that of the history, so the counts are compared on their
+    // own too.
     token.regime < history || token.regime.unstamped() < history.unstamped()
 }

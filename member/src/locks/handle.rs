@@ -1,10 +1,10 @@
-//! Makes the id of a lock's session, which is also the secret *handle* with which its holder resumes the lock after a
-//! restart of its member.
+//! Makes the id of a *session*, which is one caller's place in the queue of a lock. The id is also the secret *handle*
+//! with which the holder resumes the lock after a restart of its member.
 //!
-//! A *takeover* is a person's decision to go on without lost voters. It begins a new history, while the old one may go
-//! on elsewhere for a time. Suppose that Ana waits for a lock when that happens. Her session is then in the queue of
-//! both histories, and each can grant it the lock, with different fencing tokens. If she got the old history's token,
-//! she must not resume the lock in the new history as if nothing had happened.
+//! A *takeover* is a person's decision to go on without lost voters. It begins a new *history*, or replicated log,
+//! while the old one may go on elsewhere for a time. Suppose that Ana waits for a lock when that happens. Her session
+//! is then in the queue of both histories, and each can grant it the lock, with different fencing tokens. If she got
+//! the old history's token, she must not resume the lock in the new history as if nothing had happened.
 //!
 //! She shows only her handle, so the handle has to say in which history it was made. Its 16 bytes are therefore 12
 //! random ones, and a checksum of those and of the number of takeovers so far.
@@ -32,7 +32,8 @@ pub(super) fn predates(id: SessionId, token: Fence) -> bool {
     (0..takeovers(token)).any(|earlier| with_checksum(secret, earlier) == id)
 }
 
-/// Returns the number of takeovers before a ballot's history, without the time stamp that shares that field.
+/// Returns the number of takeovers before a ballot's history. A `Fence` is a ballot or a fencing token, and its
+/// `regime` names its history by that number, with a time stamp in the high bits, which is left out here.
 fn takeovers(fence: Fence) -> u64 {
     fence.regime.unstamped().number
 }

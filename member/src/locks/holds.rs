@@ -10,8 +10,12 @@
 //! 3. Once the script's work has stopped, it releases the lock, and an `Unlock` command ends the session. If the work
 //!    may still be running, the hold is *abandoned* instead, and the session is left to expire.
 //!
-//! If a's member restarts meanwhile, it forgets its holds, but the session lives on in the keyspace. The script can
-//! then *resume* the hold by showing its *handle*, which is the session's id. See decision 33 in `docs/decisions`.
+//! If a's member restarts meanwhile, it forgets its holds, but the session lives on in the *keyspace*, the replicated
+//! state of keys, sessions and locks, of which each member has a copy. The script can then *resume* the hold by showing
+//! its *handle*, which is the session's id. See decision 33 in `docs/decisions`.
+//!
+//! A *run* is one process of a member. A *takeover* is a person's decision to go on without lost voters. It begins a
+//! new *history*, or replicated log, and a fencing token names the history in which it was granted.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -41,7 +45,8 @@ pub(crate) struct Holds {
     /// The holds by the number of their request.
     holds: BTreeMap<u64, Hold>,
     resuming: BTreeMap<SessionId, Resumption>,
-    /// The sessions whose `Unlock` has yet to be appended, which needs a quorum and room in the backlog.
+    /// The sessions whose `Unlock` has yet to be appended, which needs a quorum and room in the backlog of unconfirmed
+    /// entries.
     to_unlock: Vec<SessionId>,
     releases: BTreeMap<SessionId, Release>,
     /// The random number of this run of the member from which the ids of its sessions are derived.
@@ -88,8 +93,8 @@ impl Holds {
         if self.is_leaving {
             return Err(Ended.into());
         }
-        // The limit has a reserve, so that a crowd which waits for one lock cannot shut out the callers of other locks.
-        // All holds are users of the same kind, `()`.
+        // The limit has a *reserve*, extra room for names with few holds, so that a crowd which waits for one lock
+        // cannot shut out the callers of other locks. All holds are users of the same kind, `()`.
         let names = self.holds.values().map(|hold| ((), &hold.terms.name));
         if !Crowd::count(names, &(), &&terms.name).has_room(MAX_SESSIONS) {
             return Err(Refusal::SessionsFull.into());
@@ -242,6 +247,7 @@ impl Holds {
                 hold.enqueue(self.id_seed, self.id_counter, cx);
                 return true;
             };
+            // A waiter whose session has ended, or dates from before a takeover, queues again with a new one.
             if ticket.is_void(cx) {
                 hold.discard_ticket(&mut self.to_unlock, cx);
                 return true;
@@ -274,7 +280,9 @@ impl Holds {
             if until <= cx.now.instant {
                 return;
             }
-            // The caller goes on with the token that it was given. After a takeover, the session may have another one.
+            // The caller goes on with the token that it was given. After a takeover, the session may have another one:
+            // either the grant has moved to a later index, or the session was waiting then, and each history has
+            // granted it the lock with a token of its own.
             if !cx.is_renumbered(token) && !handle::predates(id, token) {
                 let terms = session.terms;
                 info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
@@ -290,12 +298,14 @@ impl Holds {
     /// Dequeues the waiters that an earlier run of this member left behind. They have no caller, so each would block
     /// its lock for a TTL when its turn came. Returns true once all those commands are appended.
     fn dequeue_orphans(&self, cx: &mut Context) -> bool {
-        // This is done only once, so the keyspace must be up to date. `Dequeue` does not exist below level 3.
+        // This is done only once, so the keyspace must have all confirmed entries, and the member must be in step with
+        // its group. `Dequeue` does not exist below *level* 3, the third version of the group's rules.
         let is_current = cx.applied >= Some(cx.group.confirmed()) && cx.group.level() >= Level::THREE;
         if !is_current || cx.group.readiness(cx.now.instant).is_err() {
             return false;
         }
         let me = cx.group.name().clone();
+        // The sessions of clients belong to the Consul API, and are in no lock's queue.
         let waiters = cx.keyspace.sessions().filter(|session| !session.is_client() && session.token().is_none());
         let mut orphans = waiters.filter(|waiter| waiter.terms.member == me.as_str() && !self.is_in_use(waiter.id));
         // Unlike `Unlock`, `Dequeue` spares a session that has become the holder, whose work might be running.
@@ -353,6 +363,7 @@ impl Hold {
         if self.is_granted() {
             return None;
         }
+        // If the lock is held, the refusal comes as the outcome of `Lock`. This limit is for when no outcome comes.
         if self.if_held == IfHeld::Fail && cx.is_due_or_wake(self.asked_at + QUEUE_TIMEOUT) {
             return Some(cx.obstacle());
         }

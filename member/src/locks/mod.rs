@@ -8,6 +8,9 @@
 //! the script's place in that lock's queue. The first session in the queue holds the lock. It ends unless it is renewed
 //! within its *time to live* (TTL), so b keeps sending renewals to a, which runs a timer for each session.
 //!
+//! A *client* is a user of the Consul API, whose sessions hold keys. A *run* is one process of a member. The member
+//! does no I/O itself, and leaves that to its *driver*.
+//!
 //! | module | job |
 //! | --- | --- |
 //! | `holds`, `ticket`, `handle`, `options` | the named locks of this member's callers |
@@ -20,8 +23,9 @@
 //! A holder counts its TTL from the *sending* of its last acknowledged renewal. The leader counts from its *answer*,
 //! which is later, and adds a margin for the drift of clocks. So the holder stops before that leader ends its session.
 //!
-//! A new leader logs `Watch` before it starts any timers. The old one answers a renewal only after a read barrier has
-//! shown that no successor had done so when the renewal arrived. So a successor's timers begin later too.
+//! A new leader logs `Watch`, its claim to the timers, before it starts any. The old one answers a renewal only after a
+//! *read barrier*, a wait for all that is confirmed anywhere, has shown that no successor had done so when the renewal
+//! arrived. So a successor's timers begin later too.
 //!
 //! None of this depends on the holder's member, so a holder can resume its session after that has restarted. A
 //! revocation only makes the leader refuse further renewals, and moves no timer.
@@ -198,6 +202,8 @@ impl Locks {
         let Outcome::Start(Some(start)) = outcome else { return };
         let position = start.position();
         let skippable = self.image.progress.position().index() + 1..group.keyspace_origin().unwrap_or(0);
+        // The snapshot must lie ahead of this copy and before the origin, so that no command is skipped, and it must
+        // belong to this member's log.
         if skippable.contains(&position.index()) && !position.has_diverged(group.history().log()) {
             self.image.progress.clone_from(start);
         } else {
@@ -284,17 +290,20 @@ impl Locks {
         let Self { image: Image { progress, keyspace }, writes, reads, holds, timers, is_replaying, .. } = self;
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
         progress.advance_keyspace(excerpt, |index, id, bytes| {
-            // A takeover may have lost the entry that began the keyspace, and kept a command that followed it. A member
-            // that skips ahead as in `handle_outcome` may never see that command, so nobody applies it.
+            // A *takeover*, a person's decision to go on without lost voters, may have lost the entry that began the
+            // keyspace, and kept a command that followed it. A member that skips ahead as in `handle_outcome` may never
+            // see that command, so nobody applies it.
             if index <= origin {
                 return;
             }
             let Some(command) = Command::decode(bytes) else { return };
-            // The rules change at an index of the log, so that all members apply each command under the same ones.
+            // A *level* is a version of the group's rules. They change at an index of the log, so that all members
+            // apply each command under the same ones.
             if group.level_3_origin().is_some_and(|raised| raised < index) {
                 keyspace.enter_level_3();
             }
-            // An entry that this run of the member has written cannot be old.
+            // An entry that this run of the member has written cannot be old. The `session` of an entry's id names the
+            // run that wrote it, and has nothing to do with the sessions of locks.
             *is_replaying = *is_replaying && id.session != group.history().pool().session();
             let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
             let outcome = keyspace.apply(index, id.session, &command);

@@ -33,13 +33,14 @@ impl Default for LockOptions {
 }
 
 impl LockOptions {
-    /// Returns the defaults for a group: the TTL grows to three of its timeouts.
+    /// Returns the defaults for a group: the TTL grows to three of its timeouts, which are longer over slow links.
     pub fn for_group(group: &Group) -> Self {
         let usual = Self::default();
         Self { ttl: (group.patience() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
     }
 
-    /// Returns the terms of the session with which a member holds a lock.
+    /// Returns the terms of the *session*, the place in the lock's queue, with which the member called `member` holds
+    /// the lock called `name`.
     ///
     /// # Errors
     ///

@@ -57,8 +57,9 @@ impl Read {
 
     /// Returns true if the caller may lack the current result.
     fn is_outdated(&self, cx: &Context) -> bool {
-        // Once the barrier has passed, an index beyond the log can only come from before a restore or a takeover. New
-        // writes get lower indexes than that, so the caller would miss them all.
+        // Once the barrier has passed, an index beyond the log can only come from before the log was cut back, by a
+        // restore from a backup or by a *takeover*, a person's decision to go on without lost voters. New writes get
+        // lower indexes than that, so the caller would miss them all.
         cx.keyspace.may_have_changed(&self.query, self.known) || cx.applied < Some(self.known)
     }
 }
@@ -72,7 +73,8 @@ impl Reads {
         self.0.push(Read { request, query, known, barrier, blocks_until, deadline, may_have_changed: true });
     }
 
-    /// Marks the reads whose results a command may have changed.
+    /// Marks the reads whose results a command may have changed. The caller reports every command that it applies, or
+    /// else calls `handle_snapshot`.
     pub(super) fn handle_applied(&mut self, command: &Command) {
         self.0.iter_mut().for_each(|read| read.may_have_changed |= read.query.may_change_with(command));
     }

@@ -41,7 +41,8 @@ pub(super) enum Message {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Renewal {
     pub(super) id: SessionId,
-    /// False for the session of a named lock, which no client may renew.
+    /// False for the session of a named lock, which no client may renew. The leader answers that a session has ended if
+    /// it is not of the kind that this says.
     pub(super) is_of_client: bool,
     /// Its number among the sender's renewals.
     number: u64,
@@ -62,14 +63,15 @@ pub(super) enum SessionKind {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt {
     sent_at: Instant,
-    /// The ballot of the leader that ran the timers then.
+    /// The ballot of the *watcher*, the leader that ran the timers then.
     watcher: Option<Fence>,
 }
 
 /// This member's end of the exchange.
 #[derive(Clone, Debug)]
 pub(super) struct Renewals {
-    /// The start of this run of the member. An `Instant` cannot be sent, so renewals carry the time since this one.
+    /// The start of this *run*, or process, of the member. An `Instant` cannot be sent, so renewals carry the time
+    /// since this one.
     started: Instant,
     /// The numbers used so far. They begin at random, so that an answer to an earlier run, whose times have another
     /// origin, is not mistaken for one to this run.
@@ -113,7 +115,8 @@ impl Renewals {
     }
 
     /// Takes the leader's answer to a renewal. If the session is a client's, this answers the requests that wait for
-    /// it. If it is a lock's, this returns when the renewal was sent, and the caller passes that on to the hold.
+    /// it. If it is a lock's, this returns when the renewal was sent, and the caller passes that on to the *hold*, its
+    /// record of the request for that lock.
     pub(super) fn handle_answer(
         &mut self,
         renewal: Renewal,

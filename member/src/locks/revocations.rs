@@ -34,7 +34,8 @@ struct Revocation {
     request: u64,
     name: String,
     /// The holder that this member knew of when it was asked. During a failover the barrier can take seconds, in which
-    /// the lock may pass to somebody whom the caller never meant to stop.
+    /// the lock may pass to somebody whom the caller never meant to stop. If it is `None`, whoever the barrier shows is
+    /// revoked.
     meant: Option<SessionId>,
     barrier: Barrier,
     /// The lock as it was when the barrier had passed. It is looked up only once, so the request sticks to that holder.
@@ -97,8 +98,9 @@ impl Revocation {
             }
             return Ok(None);
         }
-        // The holder may have renewed just before, so it has up to its time to live, and then its delay to stop its
-        // work. If it had expired already, only the delay is left.
+        // The holder may have renewed just before, so it has up to its *time to live*, for which a renewal lasts, and
+        // then its *delay*, the time that it gets to stop its work. If it had expired already, only the delay is left.
+        // The leader's timers run a little longer than both, to allow for the drift of clocks.
         let wait = with_drift(if *has_expired { terms.delay } else { terms.ttl + terms.delay });
         Ok(Some(Response::Revoked { holder: terms.member.clone(), wait }))
     }

@@ -1,7 +1,8 @@
 //! Follows one caller's place in the queue of a named lock, and decides when the caller holds the lock.
 //!
-//! That place is a *session* in the replicated keyspace, which ends unless it is renewed within its time to live (TTL).
-//! The first session in the queue has the lock's *fencing token*. Suppose that Ben asks for a lock that Ana holds:
+//! That place is a *session*, which ends unless it is renewed within its time to live (TTL). It is part of the
+//! *keyspace*, the replicated state of keys and locks, of which each member has a copy that may lag. The first session
+//! in the queue has the lock's *fencing token*. Suppose that Ben asks for a lock that Ana holds:
 //!
 //! ```text
 //! Sent --the log has it--> Queued --Ana releases--> First --a recent renewal--> Held --runs out--> Lost
@@ -95,6 +96,7 @@ impl Ticket {
         if self.phase != before {
             cx.note_work();
         }
+        // A session that is not in the log yet cannot be renewed, and that of a lost hold is left to expire.
         let is_live = !matches!(self.phase, Phase::Sent | Phase::Lost);
         if is_live && cx.is_due_or_wake(self.renewed_at + ttl / RENEWALS) {
             renewals.renew(self.id, SessionKind::Lock, &mut self.attempt, cx);
@@ -122,10 +124,12 @@ impl Ticket {
             return false;
         }
         let Some(session) = cx.keyspace.session(self.id) else {
+            // A session that was seen before has ended. One whose `Lock` is only sent gets some time to appear.
             return self.phase != Phase::Sent || cx.is_due_or_wake(self.renewed_at + QUEUE_TIMEOUT);
         };
-        // A takeover begins a new history without the lost voters. A token of the old history would be below those of
-        // the new one, and a session of the old history may have got the lock there too, with another token.
+        // A *takeover* is a person's decision to go on without lost voters, and begins a new *history*, or log. A token
+        // of the old history would be below those of the new one, and a session of the old history may have got the
+        // lock there too, with another token.
         session.token().is_some_and(|token| cx.predates_takeover(token) || handle::predates(self.id, token))
     }
 
@@ -141,7 +145,8 @@ impl Ticket {
             Phase::First(since) => {
                 let token = token?;
                 // After a pause the last renewal may be old, and the caller would lose the lock as soon as it had begun
-                // its work. It then waits for another. Regular renewals, four in a TTL, are recent enough.
+                // its work. It then waits for another. Regular renewals, four in a TTL, are recent enough. The caller
+                // also waits if the TTL of the last renewal has already run out.
                 let is_recent = since <= self.renewed_at + ttl / 3;
                 if is_recent && !cx.is_due_or_wake(until) {
                     self.undated = Some(cx.now);

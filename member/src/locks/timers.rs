@@ -1,8 +1,8 @@
 //! Runs the timers that end sessions, while this member leads.
 //!
 //! A *session* is what holds a lock or a key. It ends unless it is renewed within its time to live (TTL). The
-//! replicated keyspace reads no clock, so only the leader measures that time, and it logs only the timers that run out.
-//! Suppose that host a leads, and that b holds a lock:
+//! *keyspace*, the replicated state of keys and sessions, reads no clock, so only the leader measures that time, and it
+//! logs only the timers that run out. Suppose that host a leads, and that b holds a lock:
 //!
 //! 1. a logs `Watch` with its *fence*, the ballot under which it leads. That makes it the *watcher*: from this entry
 //!    on, the keyspace ignores the timeouts of earlier leaders.
@@ -32,7 +32,8 @@ const DRIFT: u32 = 50;
 const MAX_RENEWALS: usize = 4_096;
 
 /// The most timers in a `Handover`, so that at 40 bytes each they fit one entry. Those of live sessions sort first and
-/// all fit. Any that are left out are the delays of ended sessions, which the successor runs in full.
+/// all fit. Any that are left out are the delays of ended sessions, which the successor runs in full. A *delay* is the
+/// time for which an ended session still blocks its lock or keys, so that its holder's work can stop.
 const MAX_HANDED_OVER: usize = 1_600;
 
 /// A leader wakes every second, so one that has not looked at its timers for this long was suspended or out of office.
@@ -142,7 +143,8 @@ impl Timers {
         }
         self.renewals.retain(|_, pending| cx.now.instant < pending.expires_at);
 
-        // The group holds a change of leader back for a moment, so that the `Handover` gets into the log first.
+        // The group holds a change of leader back for a moment, so that the `Handover` gets into the log first. There
+        // is nothing to wait for if no timer runs, or once that entry is applied.
         let has_timers = cx.keyspace.timers().next().is_some();
         let must_hand_over = has_timers && self.term.is_some_and(|term| term.phase != Phase::Stopped);
         let has_changed = cx.group.delay_handover(must_hand_over, cx.now);
@@ -259,12 +261,14 @@ pub(super) fn with_drift(length: Duration) -> Duration {
 
 /// Returns the fence under which this member may run the timers. If its ballot is too low, it asks for a higher one.
 fn own_fence(cx: &mut Context) -> Option<Fence> {
-    // A provisional ballot only serves to decide a takeover, and fencing tokens must not be derived from it.
+    // The timers need a copy of the keyspace that has begun and agrees with the log, which `applied` tells. A
+    // *provisional* ballot only serves to decide a *takeover*, a person's decision to go on without lost voters, and
+    // fencing tokens must not be derived from it.
     if !cx.group.believes_to_lead() || cx.applied.is_none() || cx.group.history().log().is_provisional() {
         return None;
     }
-    // Ballots carry the time. After a restore on a host whose clock is behind, the watcher in the backup can outrank
-    // this leader, and the keyspace would ignore its `Watch`.
+    // Ballots carry the time. After a backup is restored on a host whose clock is behind, the watcher in that backup
+    // can outrank this leader, and the keyspace would ignore its `Watch`.
     if let Some(watcher) = cx.keyspace.watcher()
         && cx.group.history().log().established().is_some_and(|own| own < watcher)
     {
