@@ -28,7 +28,7 @@ pub(super) fn election(settings: &Settings, now: Instant) -> Bully<PeerId> {
 /// The clause is written once and shown for the whole term. It is in the past tense, so that it stays true while
 /// members come and go.
 pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
-    // The list includes the users of gateways, who cannot be elected.
+    // The list includes people who only chat through a member as its clients, and who cannot be elected.
     members.retain(|member| member.via == Via::Peer);
     let Some(chosen) = members.iter().find(|member| member.id == leader) else {
         return "it claimed the lead".into();
@@ -37,6 +37,7 @@ pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
         return "it was alone at the time".into();
     }
     let equals: Vec<_> = members.iter().filter(|member| member.priority == chosen.priority).collect();
+    // `equals` is in the order of joining, and is never empty, because it has the leader itself.
     if equals[0].id != leader || members.iter().any(|member| member.priority > chosen.priority) {
         // A member can lead without the highest rank, for example after a handover. Its rank is then not the reason.
         "no member of higher rank took the lead".into()

@@ -11,7 +11,10 @@
 //!
 //! Everybody in the chat is a *user*, whose *home* is the member through which they take part. A *run* is one start of
 //! a member's process. An *epoch* is one leader's term. A *register* holds the decisions to *bar* removed peers or to
-//! let them back in.
+//! let them back in. A member's *gateway* is its port for users who run no member. The *history* is the replicated log
+//! with the messages that wait for it, and a *voter* counts towards its quorum. *Rank* is the order of preference for
+//! the lead: by priority, and then by who joined first. A peer without a direct link can be reached through another,
+//! its *relay*.
 
 mod barring;
 mod event;
@@ -156,8 +159,9 @@ impl Members {
         self.refusals.recent(now)
     }
 
-    /// Returns true if the refusals show that the group has removed this peer. Call it only right after a refusal,
-    /// because it is always true for a member without partners.
+    /// Returns true if the refusals show that the group has removed this peer: at least as many members have kept
+    /// refusing it as it has partners. Call it only right after a refusal, because it is always true for a member
+    /// without partners.
     pub(super) fn is_shut_out(&self) -> bool {
         self.refusals.outweigh(self.partners.len())
     }
@@ -350,8 +354,8 @@ impl Members {
         self.roster = Some(roster);
     }
 
-    /// Takes over the roster as the leader of a new epoch, and returns the change that tells the others. A founder has
-    /// no roster, so it creates one and returns `None`.
+    /// Takes over the roster as the leader of a new epoch, and returns the change that tells the others. A *founder*,
+    /// which starts a group instead of joining one, has no roster, so it creates one and returns `None`.
     pub(super) fn begin_epoch(&mut self, epoch: Epoch<PeerId>, cx: &Context) -> Option<Change> {
         if let Some(roster) = &mut self.roster {
             return Some(roster.begin_epoch(epoch, cx.now.wall));
@@ -388,6 +392,7 @@ impl Members {
         // The election may name a leader before its roster arrives, and the leader may be renamed later. The roster
         // has its true name and starting time.
         if let Some(leader) = self.leader.as_mut().filter(|leader| leader.id == roster.leader()) {
+            // A roster from an earlier term of the same leader has that term's starting time.
             if leader.epoch == roster.version.epoch.counter {
                 leader.since = roster.led_since;
             }
@@ -405,9 +410,11 @@ impl Members {
         let id = peer.id;
         let now = cx.now.instant;
         self.peers.handle_reachable(peer, now);
+        // A peer that is reachable has stopped refusing this one as removed.
         self.refusals.forget(id);
         self.observe(cx, |presence, view| presence.handle_reachable(id, view));
         self.election.handle_reachable(id, now);
+        // The election doubts a silent leader sooner if it has no direct link to it.
         if path == Path::Relayed {
             self.election.handle_link_lost(id, now);
         }

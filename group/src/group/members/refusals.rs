@@ -6,7 +6,8 @@
 //! they still answer each other.
 //!
 //! So a member believes in its removal once at least as many members have refused it for a while as still answer it.
-//! With fixed voters it suspends its work sooner, for as long as one voter's refusal is recent. See
+//! That takes long enough to run a job twice. So in a group with a fixed number of *voters*, the members that count
+//! towards a quorum, it suspends its work sooner, for as long as one voter's refusal is recent. See
 //! `docs/decisions/018-removals-that-members-missed.md`.
 
 use std::collections::BTreeMap;

@@ -5,7 +5,8 @@
 //! handshakes with each other, which on a shared machine leaves the leader no time for the rest.
 //!
 //! So the leader holds the requests to join until no more arrive, and then answers them all with one change. The price
-//! is a slightly slower single join. See `docs/decisions/016-a-hundred-at-once.md`.
+//! is a slightly slower single join, so the caller answers at once in a small group. See
+//! `docs/decisions/016-a-hundred-at-once.md`.
 
 use std::time::{Duration, Instant};
 

@@ -12,10 +12,16 @@
 //! ```
 //!
 //! The same messages let two groups find each other after a partition. They also get peers *cleared*: a peer is sent no
-//! content until it has shown a roster with all *bans*, the decisions to remove a member (see `clearance`).
+//! content until it has shown a roster with all *bans*, the decisions to remove a member (see `clearance`). A
+//! *register* holds such decisions. Each roster has one, and each peer also keeps a *known* register with all that it
+//! has heard of.
 //!
 //! A group is *large* if this peer reaches more than [`FANOUT`] others. Whatever each member sends to all others costs
 //! the square of the group's size, so several rules here are more sparing then.
+//!
+//! A *newcomer* is a peer that is not admitted yet. The *partners* are the peers that are both in the roster and in
+//! reach. A *run* is one start of a member's process, and the *history* is the replicated log with the messages that
+//! wait for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -144,7 +150,8 @@ impl Exchange {
         }
     }
 
-    /// Handles a change of the roster from its leader. Asks for the whole roster if the change cannot be applied.
+    /// Handles a change of the roster from its leader. The caller has checked that the sender leads the change's epoch.
+    /// Asks for the whole roster if the change cannot be applied.
     pub(super) fn handle_change(&mut self, from: PeerId, change: &Change, members: &mut Members, cx: &mut Context) {
         if members.election().is_leader() {
             return;
@@ -160,7 +167,8 @@ impl Exchange {
         }
     }
 
-    /// Takes over the roster as the leader of a new epoch, and tells everybody. A founder creates the roster.
+    /// Takes over the roster as the leader of a new epoch, and tells everybody. A peer that founds a group creates the
+    /// roster.
     pub(super) fn begin_epoch(&mut self, epoch: Epoch<PeerId>, members: &mut Members, cx: &mut Context) {
         // Edits from an earlier term of this peer are published under that term's epoch.
         self.publish(members, cx);
@@ -185,7 +193,8 @@ impl Exchange {
             }
             return;
         }
-        // The newcomer may be replacing a member whose silent death this leader has not noticed yet.
+        // The newcomer may be replacing a member whose silent death this leader has not noticed yet. So a recent one
+        // with that member's name and address is left to wait instead of being refused.
         let time_to_notice = self.timeout + self.heartbeat * 2;
         let is_recent = members.peers().since(from).is_some_and(|since| cx.now.instant < since + time_to_notice);
         let arrival = if is_recent { Arrival::Recent } else { Arrival::Earlier };
@@ -299,7 +308,7 @@ impl Exchange {
     /// Asks a peer for its roster, which has the newer version `theirs`.
     pub(super) fn pull_newer(&mut self, from: PeerId, theirs: RosterVersion, members: &Members, cx: &mut Context) {
         // While a large group grows, nearly every follower is a change ahead at times. Only one of them is asked in
-        // each interval, since the leader's own change usually arrives first anyway.
+        // each interval, since the leader's own change usually arrives first anyway. The leader itself is always asked.
         if members.peers().reachable().len() > FANOUT && from != theirs.epoch.leader {
             if cx.now.instant < self.next_pull_at {
                 return;
@@ -385,8 +394,9 @@ impl Exchange {
 
 /// Gets this newcomer cleared ahead of its welcome, by showing the leader the roster that it has heard of.
 ///
-/// Otherwise the leader would hold back its gossiped records, such as retractions, until a round trip after the
-/// welcome. The messages from before joining cannot be shown without them, and might be omitted.
+/// Otherwise the leader would hold back its gossiped records, such as which messages their authors have taken back,
+/// until a round trip after the welcome. The messages from before joining cannot be shown without them, and might be
+/// omitted.
 pub(super) fn show_bans(heard: &Roster, leader: PeerId, members: &mut Members, cx: &mut Context) {
     if !heard.register().is_blank() {
         members.learn_decisions(&heard.register().news_for(members.known_register()));

@@ -3,16 +3,20 @@
 //! A *newcomer* starts with *seeds*, the addresses to join through. Suppose that host c has the seeds a and b:
 //!
 //! - If it reaches a member, it gets the *roster*, the leader's list of the group, which names the leader. It asks that
-//!   leader for admission every heartbeat, until it is welcomed or refused.
+//!   leader for admission every heartbeat, until it is refused or gets the *welcome*, which admits it and brings the
+//!   latest messages.
 //! - If a and b are newcomers too, as when all three start together, they wait [`GO_ALONE_AFTER`] for a group to show
 //!   itself. Then the one of the highest rank founds it, and the others join.
 //! - If it reaches nobody, it gives up after the join timeout. It does not found a group, because a mistyped address
 //!   would then silently make a second one.
-//! - But if c is *returning*, with a history on its disk, it goes on alone. Otherwise the first host to come back after
-//!   a power cut could not start.
+//! - But if c is *returning*, with a *history*, the log of an earlier membership, on its disk, it goes on alone.
+//!   Otherwise the first host to come back after a power cut could not start.
 //!
 //! The join timeout is meant to catch a group that does not answer. So it starts again whenever there is a sign that
 //! the group is merely slow. This module sends nothing itself: the caller carries out each [`Step`].
+//!
+//! Names are unique in a group. Members share them with *users*, or *guests*, who run no member and chat through one,
+//! in a browser or by its *gateway* port.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -63,7 +67,8 @@ pub(super) struct Joining {
     deadline: Instant,
     /// The greatest sum so far of the members in the roster and the members reached. Its growth is a sign of progress.
     progress: usize,
-    /// True while this peer may not join yet, and so does not time out either.
+    /// True while this peer may not join yet, and so does not time out either. That is so, for example, while the
+    /// members of a group with a fixed number of voters have yet to agree on who founds it.
     is_waiting: bool,
     /// True if this peer has a history, and so goes on alone rather than not at all.
     is_returning: bool,
@@ -323,7 +328,8 @@ impl Joining {
         self.ask_at += pause;
 
         // When a hundred members start at once, the leader needs longer than the timeout to admit them all. Waiting
-        // while the group grows cannot go on for ever, because its size is limited.
+        // while the group grows cannot go on for ever, because its size is limited. A peer that only joins has no real
+        // deadline, and one that seems to be receiving its welcome should not give up in the middle of it.
         let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
         let needs_longer = self.is_overdue(now) && (self.joins_only || self.may_be_receiving(now));
         if progress > self.progress || needs_longer {
@@ -333,7 +339,8 @@ impl Joining {
     }
 
     /// Returns true if a long message, such as the welcome, seems to be on its way over a slow link. A member answers
-    /// every heartbeat, so if one is silent although its link is alive, its answers are queued behind something.
+    /// every heartbeat, so if one is silent although its link is alive, its answers are queued behind something. The
+    /// caller reports dead links by `handle_lost`, so all `members` are alive.
     fn may_be_receiving(&self, now: Instant) -> bool {
         let telling_silence = self.heartbeat * 2..MAX_WELCOME_TIME;
         self.members.values().any(|answered_at| telling_silence.contains(&(now - *answered_at)))
@@ -357,6 +364,7 @@ impl Joining {
         if !self.is_returning || self.reaches_a_member() || self.is_turned_away() {
             return false;
         }
+        // It need not wait for the whole timeout if every seed has failed and no newcomer is in reach.
         let is_nobody_there = self.newcomers.is_empty() && self.has_every_seed_failed();
         self.is_overdue(now) || (is_nobody_there && self.began + GO_ALONE_AFTER <= now)
     }
@@ -364,6 +372,7 @@ impl Joining {
     /// Returns true if the time is up, or if nobody is in reach and further dials are useless.
     fn has_failed(&self, now: Instant) -> bool {
         let reaches_nobody = self.newcomers.is_empty() && self.members.is_empty();
+        // A refusal ends even a returning member, but only once no seed is left that might still let it in.
         let is_unwelcome = self.has_every_seed_failed() && self.is_turned_away();
         // Errors such as a wrong secret end a new peer at once. A returning member goes on alone instead.
         let is_final = |error: &Option<DialError>| error.as_ref().is_some_and(DialError::is_final);
