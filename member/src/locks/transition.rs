@@ -1,9 +1,14 @@
 //! Writes the diagnostics that tell who has held a lock or a key, at every member that applies the commands.
 //!
-//! A *session* holds or waits for a named lock, or holds keys for a client of the Consul API. A command alone does not
-//! say enough about it. When host a releases the lock `mail` and b is next, the entry is only `Unlock` with an id, and
-//! afterwards a's session is gone. So a [`Transition`] looks at the session before the command is applied, and logs
-//! afterwards: "a lock is released" for a, and "a lock is granted" for b.
+//! The *keyspace* is the replicated state of locks and keys, and a *command* is a log entry that changes it. A
+//! *session* holds or waits for a named lock, or holds keys for a *client* of the Consul API. A command alone does not
+//! say enough about a session. When host a releases the lock `mail` and b is next, the entry is only `Unlock` with an
+//! id, and afterwards a's session is gone. So a [`Transition`] looks at the session before the command is applied, and
+//! logs afterwards: "a lock is released" for a, and "a lock is granted" for b.
+//!
+//! A session that is not renewed *expires*, but its work may still be stopping. So nobody else gets what it held until
+//! a further timer, `Lift`, has run out. That wait is called the *stopping time* of a lock, and the *lock delay* of a
+//! client.
 //!
 //! Whoever knows a session's id can act as its holder, so no id is logged. A client's session is identified by the log
 //! index of its creation instead, and a holder by its fencing token.
@@ -44,7 +49,8 @@ impl Transition {
         Some(Self { id, before: keyspace.any_session(id) })
     }
 
-    /// Logs a command that has taken effect.
+    /// Logs a command that has taken effect, which the caller has checked. It is one that `of` has picked out, so the
+    /// catch-all arms below stand only for the rest of those.
     pub(super) fn log(self, command: &Command, keyspace: &Keyspace) {
         let after = keyspace.any_session(self.id);
         let Some(session) = self.before.as_ref().or(after.as_ref()) else { return };

@@ -1,8 +1,9 @@
 //! Appends clients' writes to the log, and answers them once the replicated keyspace has applied them.
 //!
-//! An entry can be confirmed long after its caller has got an error, and must not then overwrite a newer value. So each
-//! write carries the log index that its member had applied. If another member has changed the key since, the write is
-//! *stale* and has no effect. It is then submitted again, but only while its caller still waits.
+//! The *keyspace* is the key-value store that each member builds from the log. An entry can be confirmed long after its
+//! caller has got an error, and must not then overwrite a newer value. So each write carries the log index that its
+//! member had applied. If another member has changed the key since, the write is *stale* and has no effect. It is then
+//! submitted again, but only while its caller still waits.
 //!
 //! That alone would be unfair. Suppose that hosts a and b both keep writing one key, and that a leads. a sees each
 //! change first, so b's writes could be stale every time, and *starve*. Each entry therefore also says how long its
@@ -31,7 +32,7 @@ const MAX_YIELD: Duration = Duration::from_millis(250);
 pub(super) struct Writes {
     /// The unanswered writes, the oldest first.
     open: Vec<Write>,
-    /// The starved writes by their author, which is one run of a member.
+    /// The starved writes by their author, which is one run of a member, from the start of its process to the end.
     starved: BTreeMap<history::Session, Starved>,
     /// It lets concurrent writes gather for a moment, so that they share one commit at each voter.
     batch: GroupCommit,
@@ -63,7 +64,7 @@ impl Writes {
         Ok(())
     }
 
-    /// Takes the outcome of any member's write.
+    /// Takes the outcome of any member's write, when this member applies its entry.
     pub(super) fn handle_applied(
         &mut self,
         id: MessageId,
@@ -104,6 +105,8 @@ impl Writes {
                 cx.answer(*request, Err(error));
                 return false;
             }
+            // Nothing is sent while this member has no valid copy of the keyspace (`applied` is `None`). `submit`
+            // declines too without a quorum or room for the entry, and the write then waits for a later poll.
             let should_send = may_send && sent.is_none();
             if should_send && let Some(seen) = cx.applied {
                 let waited_ms = (cx.now.instant - *began).as_millis().try_into().unwrap_or(u16::MAX);
@@ -122,7 +125,8 @@ impl Writes {
 
     /// Notes whether an author is starved, given the outcome of a write for which no caller waits here.
     fn track_starvation(&mut self, author: history::Session, waited: Duration, outcome: &Outcome, now: Instant) {
-        // A younger write of the same author says nothing about the one that is starved.
+        // A younger write of the same author says nothing about the one that is starved. One that is at least as old
+        // renews the record if it is stale, and ends it otherwise.
         let threshold = self.starved.get(&author).map_or(MIN_STARVED, |starved| starved.waited);
         if threshold <= waited && *outcome == Outcome::Stale {
             self.starved.insert(author, Starved { waited, at: now });

@@ -37,7 +37,8 @@ const MAX_FOLLOWERS: usize = 100;
 /// The limits on clients that stay connected for long, which all connections share. Each such client takes a
 /// [`Permit`].
 pub(super) struct Places {
-    /// The limit on clients that hold or await the leader's lease, a lock or a once-key.
+    /// The limit on clients that hold or await the leader's lease (its permission to work), a lock or a once-key (the
+    /// name of a job that must run at most once).
     pub(super) holders: ClientLimit,
     followers: ClientLimit,
 }
@@ -105,7 +106,8 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Serves the client until it ends its input, or the member leaves.
+    /// Serves the client until it ends its input, or the member leaves. Nothing is ever sent on `closed`: its other end
+    /// is closed when the member has left its group.
     ///
     /// # Errors
     ///
@@ -123,6 +125,8 @@ impl<'a> Client<'a> {
         loop {
             match self.next(closed).await? {
                 Happening::Written(written) => {
+                    // The client may have read that it has won a once-key, after which a hang-up must not free that
+                    // key.
                     self.unread.drain(..written);
                     self.holdings.handle_written();
                 }
@@ -221,7 +225,8 @@ impl<'a> Client<'a> {
         })
     }
 
-    /// Begins a command. Except for `events`, its answer comes later, through [`next`](Self::next).
+    /// Begins a command. Except for `events`, its answer comes later, through [`next`](Self::next). No other command is
+    /// under way, because `next` reads no line before the last one is answered.
     async fn begin(&mut self, request: Request) {
         self.is_cancellable = false;
         self.transfer = None;

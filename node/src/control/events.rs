@@ -1,5 +1,6 @@
 //! Turns a member's events into lines for a client of the control socket that has asked to follow them.
 //!
+//! The *control socket* is the Unix socket through which local programs talk to a running member of the group chat.
 //! Suppose that Ben writes to the group while two clients follow Ana's member. Her Python bot gets the message as JSON
 //! with all its fields. A client that shows the chat to a person has asked for `shown`, and gets a line with the
 //! finished text instead. That form leaves out private messages.
@@ -26,7 +27,8 @@ enum Form {
 }
 
 impl Subscription {
-    /// Subscribes to the events from this moment on. Returns `None` if the member has left.
+    /// Subscribes to the events from this moment on, in the form that the options of the command (`wishes`) ask for.
+    /// Returns `None` if the member has left.
     pub(super) async fn begin(node: &Node, wishes: &Wishes) -> Option<Self> {
         let updates = node.subscribe().await.ok()?.updates();
         let Status { id, epoch, name, .. } = node.status().await.ok()?;
@@ -42,7 +44,8 @@ impl Subscription {
     pub(super) fn take_lines(&mut self, first: Option<Update>, node: &Node) -> Vec<String> {
         let mut lines = Vec::new();
         for update in first.into_iter().chain(self.updates.all_ready()) {
-            // Only the JSON form passes a private message on, so only there may it count as seen.
+            // Only the JSON form passes a private message on, so only there may it count as seen. The member's inbox
+            // forgets a seen message, unless it keeps it for a person.
             if let (Update::Event(Event::Private(private)), Form::Fields(_)) = (&update, &self.form) {
                 node.inbox().mark_seen(private.id);
             }

@@ -2,7 +2,7 @@
 //!
 //! The *lease* is the leader's permission to work, a *lock* is a name that only one program in the group can hold, and
 //! a *once-key* names a run that must happen at most once. A Rust program holds these as values, called *guards* and
-//! *turns*. Another process cannot, so its connection keeps them in its [`Holdings`].
+//! *turns*. Another process cannot, so its connection to the member's Unix socket keeps them in its [`Holdings`].
 //!
 //! Suppose that Ana's script sends `lock`. The answer grants the lock with a fencing token and a deadline, and *news*
 //! of later deadlines follow for as long as the member renews it. The script stops working at its last deadline even if
@@ -58,7 +58,7 @@ pub(super) struct Holdings(Rc<RefCell<Inner>>);
 #[derive(Default)]
 struct Inner {
     /// The guard of the lease. It is kept even after the lease is lost, because the client may still be stopping its
-    /// work, and a handover waits for that only while the guard exists.
+    /// work, and a handover of the lead waits for that only while the guard exists.
     guard: Option<Leading>,
     /// The guard of a named lock. A connection never has both kinds of guard.
     lock: Option<Lock>,
@@ -68,6 +68,7 @@ struct Inner {
     grant: Option<Grant>,
     /// Set if the client promised heartbeats when it last got a lock.
     heartbeat: Option<Heartbeat>,
+    /// The turn of the once-key that the client has won, if any.
     run: RunSlot,
     permit: Option<Permit>,
 }
@@ -83,7 +84,7 @@ struct Grant {
 #[derive(Clone, Copy)]
 struct Heartbeat {
     last_at: Instant,
-    /// The silence after which the lock is left to expire.
+    /// The silence after which the lock is left to expire: its time to live, plus the time that its work has to stop.
     max_silence: Duration,
 }
 
@@ -93,7 +94,8 @@ pub(super) fn client_limit() -> ClientLimit {
 }
 
 impl Holdings {
-    /// Carries out a command, and returns the line with its answer.
+    /// Carries out a command, and returns the line with its answer. The connection runs one command at a time, so no
+    /// other command changes the holdings while this one waits.
     pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &ClientLimit) -> String {
         let answered = self.carry_out(command, &wishes, node, holders).await;
         // A client that has released everything, or has got nothing, needs no permit.
@@ -105,7 +107,8 @@ impl Holdings {
     }
 
     /// Waits for news of the guard, and returns the line that gives its present deadline or reports its end. Without a
-    /// guard, this waits for ever.
+    /// guard, this waits for ever. The connection calls it again and again, so each call is also the check for missing
+    /// heartbeats.
     pub(super) async fn news(&self) -> String {
         let Some(grant) = self.0.borrow().grant.clone() else { return pending().await };
         let is_silent = self.0.borrow().heartbeat.is_some_and(|beat| beat.last_at.elapsed() > beat.max_silence);
@@ -124,8 +127,8 @@ impl Holdings {
     }
 
     /// Drops everything at the end of the connection. If the client's process has ended under a valid guard of the
-    /// lease, its work has failed. Without that verdict, a program in a crash loop would keep the work from healthy
-    /// members.
+    /// lease, its work has failed. After repeated failures, the group lets another member lead. Without that verdict, a
+    /// program in a crash loop would keep the work from healthy members.
     pub(super) async fn close(self, stream: &UnixStream) {
         // The lock, the run and the permit are dropped here already, and only the guard waits for the verdict.
         let Some(guard) = self.0.take().guard.filter(Leading::is_valid) else { return };

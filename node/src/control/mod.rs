@@ -5,12 +5,12 @@
 //! `docs/reference/control.md` describes the protocol.
 //!
 //! The socket's *place* is a path that `--control` gives, or else the *usual* one, which follows from the names of the
-//! group and the member. The member serves it on a thread of its own, and uses [`Node`] there as any other program
-//! could.
+//! group and the member. The member serves it on a thread of its own, and uses [`Node`], the library's handle to a
+//! running member, there as any other program could.
 //!
 //! `server` accepts the connections, and `client` serves each one. Most commands just get an answer. The others follow
-//! the events (`events`), carry a file (`streams`), or hold something for as long as the connection lasts (`held`,
-//! `run`).
+//! the events (`events`), carry a file (`streams`), or hold something such as a lock for as long as the connection
+//! lasts (`held`, `run`).
 
 mod client;
 mod events;

@@ -29,7 +29,8 @@ struct Run {
 }
 
 impl RunSlot {
-    /// Claims a key, and keeps the turn if the claim wins. Otherwise the answer says who has won.
+    /// Claims a key, and keeps the turn if the claim wins. Otherwise the answer says who has won. The caller has
+    /// checked that the slot is empty, as it has for `resume`.
     pub(super) async fn claim(&self, request: OnceRequest, node: &Node) -> Result<Claimed, CommandError> {
         let OnceRequest { name, wait, handshake } = request;
         match node.jobs().claim_waiting(name.clone(), wait).await? {
@@ -52,10 +53,12 @@ impl RunSlot {
         Ok(())
     }
 
-    /// Notes that the client may have got its answer. From then on the end of the connection must not free the key, or
-    /// the command could run twice.
+    /// Notes that the client may have got its answer, because the connection has written some output. From then on the
+    /// end of the connection must not free the key, or the command could run twice.
     pub(super) fn handle_written(&self) {
         match &mut *self.0.borrow_mut() {
+            // This client reports the beginning itself. Until then the key is kept, but the run is not recorded as
+            // begun.
             Some(Run { turn, handshake: true, .. }) => turn.mark_told(),
             Some(Run { turn, .. }) => turn.begin(),
             None => {}
@@ -81,9 +84,11 @@ impl RunSlot {
         let Withdrawal { name, claim, reason } = withdrawal;
         // The client means this connection's run, unless it names another key.
         let own = self.0.borrow_mut().take_if(|run| name.as_ref().is_none_or(|name| *name == run.name));
-        // Any other run belongs to an earlier connection, or was never claimed.
+        // Any other run belongs to an earlier connection, and `claim` is then the id of its winning claim, or it was
+        // never claimed.
         let Some(run) = own else { return Ok(node.jobs().miss_run(name.ok_or_else(no_run)?, claim, reason).await?) };
-        // Withdrawing the turn records a missed run too. This comes first, so that the client's reason stands.
+        // A *missed run* is the group's record that a run could not start, and why. Withdrawing the turn records one
+        // too. This comes first, so that the client's reason stands.
         let _ = node.jobs().miss_run(run.name, None, reason).await;
         Ok(run.turn.withdraw().await)
     }

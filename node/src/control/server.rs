@@ -4,8 +4,9 @@
 //! once. Most end within moments, so those beyond the limit are left waiting in the operating system's queue instead of
 //! being refused. Only if no place becomes free for a while do they get the error `busy`, so that they do not hang.
 //!
-//! *Holders* are clients that hold or await the leader's lease, a lock or a once-key. They may stay for days, so they
-//! have a limit of their own, and do not count against this one.
+//! *Holders* are clients that hold or await the leader's lease (its permission to work), a lock or a once-key (the name
+//! of a job that must run at most once). They may stay for days, so they have a limit of their own, and do not count
+//! against this one.
 //!
 //! The socket's file can be deleted under a running member, as happens to a user's runtime directory at logout. Nobody
 //! could connect after that, so the server looks for the file regularly, and creates it again.
@@ -114,7 +115,8 @@ async fn attend(stream: UnixStream, node: &Node, places: &Places, closed: &Recei
     debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
 }
 
-/// The socket's file, which the server keeps in existence.
+/// The socket's file, which the server keeps in existence. The reference is weak, so that the file goes as soon as the
+/// member drops the socket, even if this thread is still writing.
 struct SocketFile {
     socket: Weak<Mutex<Socket>>,
     check_at: Instant,

@@ -1,9 +1,10 @@
 //! Carries out the commands of the control socket that move a file: `upload`, `download` and `backup`.
 //!
-//! The bytes travel on the connection, so that the member needs no access to the client's files. Suppose that Ana
-//! shares `a.log` through a member that runs as a sandboxed service. Her client sends `upload` with the size, gets the
-//! line `continue`, writes exactly that many bytes, and gets the answer. In the other direction, the bytes follow
-//! `chunk` lines.
+//! Local programs talk to a running member through that Unix socket, in lines of JSON. The bytes of a file travel on
+//! the same connection, so that the member needs no access to the client's files. Suppose that Ana shares `a.log`
+//! through a member that runs as a sandboxed service. Her client sends `upload` with the size, gets the line
+//! `continue`, writes exactly that many bytes, and gets the answer. In the other direction, the bytes follow `chunk`
+//! lines.
 //!
 //! [`begin`] returns two halves. The future does the work and yields the answer, while the connection's loop uses the
 //! [`Transfer`] to move the bytes. The channels between them hold one item each, so the faster side waits for the
@@ -100,7 +101,8 @@ async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>)
     Ok(Transferred { size })
 }
 
-/// Makes a backup of the data directory in a temporary file, and sends that. The answer says how far it can be trusted.
+/// Makes a backup of the data directory, where the member keeps its history (the replicated log), in a temporary file,
+/// and sends that. The answer says how far it can be trusted.
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
     // A member that is cut off cannot know what it lacks. So the backup counts as current only if it reaches an index
@@ -126,6 +128,8 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, Command
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }
         let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, current, .. } = made.contents;
+        // The backup may lack the latest changes if the member was not ready, or if the disk has not reached the index
+        // that the member knew to be confirmed. Unlike `current`, this rests on what the member itself knows.
         let behind = is_unready || confirmed < wanted;
         let transferred = Transferred { size };
         Ok(BackedUp { behind, current, lacks_facts, omitted: Some(omitted), confirmed, transferred })
