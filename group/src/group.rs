@@ -7,8 +7,10 @@
 //!
 //! The methods in this file only hand their input to the right parts of the [`Engine`], which is the place to read
 //! next. The *roster* is the leader's list of members, and a *user* chats through a member's *gateway* without being a
-//! member. With *fixed voters*, a group has a set number of voters and stops without a majority. `docs/glossary.md` has
-//! the other terms.
+//! member. The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries.
+//! With *fixed voters*, a group has a set number of voters and stops without a majority. Such a group is identified by
+//! its *charter*, the ids of its founders, and its leader works only under a *lease*. A *run* is one lifetime of a
+//! member's process. `docs/glossary.md` has the other terms.
 //!
 //! # The parts of a member
 //!
@@ -206,8 +208,8 @@ impl Group {
     /// reachable.
     pub fn handle_barred(&mut self, by: Option<PeerId>, now: Now) {
         let Engine { gate, members, membership, cx, .. } = self.at(now);
-        // A group that was restored from this group's backup, for example as a drill, knows this member's id. But its
-        // removals count only there.
+        // A group that was restored from this group's backup, for example as a drill, knows this member's id. But it
+        // has another charter, and its removals count only there.
         if by.is_some_and(|by| gate.foreigners.charter_of(by).is_some()) {
             return;
         }
@@ -215,7 +217,8 @@ impl Group {
         // the roster here. It still counts if it is a voter, or if it has begun to refuse before.
         let voters = cx.timeline.history().log().voters();
         let refuser = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
-        // A non-member may not know that the group has readmitted this peer.
+        // A non-member may not know that the group has readmitted this peer. The *register* is the record of removals
+        // and readmissions.
         let is_outdated = refuser.is_none() && members.known_register().has_allowed(members.me().id);
         if let Some(refuser) = refuser {
             members.note_refusal(refuser, now.instant);
@@ -260,13 +263,14 @@ impl Group {
         cx.timeline.history_mut().log_mut().set_slack(slowest.saturating_sub(layers.timeout));
     }
 
-    /// Takes this member's condition, and tells the others if it has changed. Call it every second or two.
+    /// Takes this member's condition, which is its report on its own state, and tells the others if it has changed.
+    /// Call it every second or two.
     pub fn handle_condition(&mut self, condition: Condition, now: Now) {
         let Engine { layers, members, cx, .. } = self.at(now);
         layers.handle_envelope(members.me().id, Envelope::Condition(condition), members, cx);
     }
 
-    /// Notes that all writes up to this ticket would survive a crash.
+    /// Notes that all writes up to this ticket, the number that came with an `Output::Write`, would survive a crash.
     pub fn handle_written(&mut self, ticket: u64, now: Now) {
         self.step_history(now, |history| history.handle_written(ticket, now.instant));
     }
@@ -302,6 +306,8 @@ impl Group {
         if recovered.has_damaged_store {
             self.engine.gate.bootstrap.forbid_founding();
         }
+        // Members remember how many commits each other's disks have synced, and so notice one that was replaced by an
+        // old copy.
         if let Some(record) = recovered.witness {
             self.engine.gate.witness.start(record, recovered.commits, recovered.lineage, &mut self.engine.cx);
         }
@@ -493,7 +499,8 @@ impl Group {
     }
 
     /// Like [`remove`](Self::remove), but for a certain peer that had `name`, whoever has that name now. Returns false,
-    /// and asks nobody, if the name means somebody else and the leader is too old to take an id.
+    /// and asks nobody, if the name means somebody else and the leader is too old to take an id (version 0.1.1 or
+    /// before).
     pub fn remove_peer(&mut self, id: u64, peer: PeerId, name: Name, now: Now) -> bool {
         let roster = self.engine.members.roster();
         let is_unambiguous = roster.is_some_and(|roster| roster.member_called(&name) == Ok(peer));
@@ -569,7 +576,8 @@ impl Group {
         self.step(now, |engine| engine.users.remove(user, why, &mut engine.members, &mut engine.cx));
     }
 
-    /// Forces a takeover without the named voters, which must be exactly the missing ones and are declared dead.
+    /// Forces a takeover without the named voters, which must be exactly the missing ones and are declared dead. The
+    /// group then goes on in a new history, and whatever only they had is lost.
     ///
     /// # Errors
     ///
@@ -581,7 +589,8 @@ impl Group {
         Ok(())
     }
 
-    /// Lets a spare take this member's seat among fixed voters, because the member is about to [leave](Self::leave).
+    /// Lets a spare, a member that could vote but does not, take this member's seat among fixed voters, because the
+    /// member is about to [leave](Self::leave).
     #[doc(hidden)]
     pub fn give_up_seat(&mut self, now: Now) {
         self.step(now, Engine::give_up_seat);

@@ -6,9 +6,9 @@
 //! power and come back. [`judge`] tells these cases apart, and waits while it cannot.
 //!
 //! Everybody in the chat is a *user*, and takes part through a member, its *home*. A member is the home of its own user
-//! and of the clients of its gateway. Each start of a member's process is a *run*. A member with a data directory has
-//! a *lasting identity*: its next run has the same id. The roster's *register* remembers which such member was the
-//! *last holder* of each name, and which peers are removed.
+//! and of the clients of its *gateway*, a port through which people chat without being members. Each start of a
+//! member's process is a *run*. A member with a data directory has a *lasting identity*: its next run has the same id.
+//! The roster's *register* remembers which such member was the *last holder* of each name, and which peers are removed.
 //!
 //! This file admits and drops members. `users` deals with the users of gateways and with renaming, and `removal` with
 //! removing a member for good. All three edit the roster through [`Members`], and the edits are published later.
@@ -73,15 +73,19 @@ pub(super) fn judge(members: &Members, newcomer: &PeerInfo, join: &Join, arrival
         return admit_as_asked(Some(drop_holder(members, holder)));
     }
 
-    // Otherwise a guest who took Ana's name while her host was down would keep that host out of the group.
+    // A returning member with a lasting identity takes its name back from a gateway's user, who is renamed, but never
+    // from another member. Otherwise a user who took Ana's name while her host was down would keep that host out of the
+    // group.
     let returns = join.member || roster.register().last_holder(join.name.as_str()) == Some(newcomer.id);
+    // An incarnation numbers a run. A peer whose id ends with its process has just one, which derives from that id.
     let has_lasting_identity = newcomer.incarnation != Incarnation::only(newcomer.id);
     let takes_name_back = returns && has_lasting_identity && !holder.is_member();
     if takes_name_back && let Some(user) = roster.user(holder) {
         return admit_as_asked(Some(Edit::User(holder, with_numbered_name(user, roster))));
     }
 
-    // A holder that is out of reach either comes back or is dropped, and that decides whether its name is free.
+    // A holder that is out of reach either comes back or is dropped, and that decides whether its name is free. Only a
+    // new peer waits for that, since a former member can go on under another name.
     let is_absent = members.presence().absence(holder.home).is_some();
     // A newcomer at the holder's address is probably its replacement, but anybody can claim an address. If the holder
     // really is dead, its link times out soon.

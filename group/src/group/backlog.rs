@@ -1,7 +1,8 @@
 //! The messages and entries that a member has, but that the group has not confirmed yet.
 //!
-//! A message is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two
-//! laptops that chat while the other three are away collect a backlog, which this view lists and measures.
+//! A *message* is a line of chat, and an *entry* is any item for the *history*, the group's replicated log. A message
+//! is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two laptops
+//! that chat while the other three are away collect a backlog, which this view lists and measures.
 
 use history::MessageId;
 
@@ -23,10 +24,11 @@ impl Group {
 }
 
 impl Backlog<'_> {
-    /// Returns true if an entry no longer waits. Either it is confirmed, or it was withheld when two histories met, so
-    /// that an old write cannot land on top of newer ones.
+    /// Returns true if an entry no longer waits. Either it is confirmed, or it was withheld when two histories met and
+    /// one replaced the other, so that an old write cannot land on top of newer ones.
     pub fn has_settled(self, id: MessageId) -> bool {
-        // A session is one author during one run. Its entries take effect in the order of their numbers.
+        // A session is one author during one run of a member's process. Its entries take effect in the order of their
+        // numbers.
         id.number < self.group.history().log().applied().next(id.session)
     }
 

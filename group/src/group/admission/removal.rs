@@ -72,6 +72,9 @@ pub(crate) fn allow(members: &mut Members, peer: PeerId, cx: &mut Context) -> Op
 ///
 /// Such a removal must be refused. A host that is cut off cannot tell the others from dead ones, and if it removed
 /// them, they would all exit when the link returns. The name may also be an encoded id (see `Name::for_id`).
+///
+/// *Voters* are the members whose majority confirms log entries. With *fixed voters*, they have a set number of
+/// *seats*.
 pub(crate) fn would_bar_majority(members: &Members, name: &Name, cx: &Context) -> bool {
     let log = cx.timeline.history().log();
     let Some(seats) = log.fixed_voters() else { return false };
@@ -82,6 +85,7 @@ pub(crate) fn would_bar_majority(members: &Members, name: &Name, cx: &Context) -
     let peer = name.as_id().or_else(|| members.roster()?.member_called(name).ok());
     let Some(peer) = peer else { return false };
     let is_allowed = |voter| !members.known_register().is_barred(voter);
+    // Removing a non-voter or a barred peer costs no vote, so it is allowed even if the majority is lost already.
     let is_allowed_voter = log.voters().contains(&peer) && is_allowed(peer);
     is_allowed_voter && !log.has_majorities(|voter| voter != peer && is_allowed(voter))
 }
@@ -136,6 +140,7 @@ pub(crate) fn recall_decisions(members: &mut Members, cx: &mut Context) {
 }
 
 /// Returns true if this member has no leader, or has heard of a later epoch than that of the leader that it follows.
+/// The epoch grows with each election. A member that leads follows nobody, so it always has a current leader.
 fn has_no_current_leader(members: &Members) -> bool {
     let election = members.election();
     let followed = election.epoch().map(|epoch| epoch.counter);
@@ -159,6 +164,8 @@ fn name_to_record(id: PeerId, roster: &Roster, members: &Members) -> Name {
 fn give_way(members: &mut Members) -> Option<Result<PeerId, RemoveRefusal>> {
     let me = members.me().id;
     let home = members.roster()?.home(me)?.clone();
+    // An incarnation numbers one start of a process. A peer without a data directory has just one, which derives from
+    // its id.
     let can_come_back = home.incarnation != Incarnation::only(me);
     // Entering this member again makes it the last holder of its name, by which the next leader will look it up.
     members.edit(Edit::Member(me, home));

@@ -1,8 +1,10 @@
 //! Admits, drops and renames users at the leader, so that no two of them have the same name.
 //!
-//! Suppose that Ben chats through the gateway of host b, which is then his *home*. Only the leader edits the *roster*,
-//! the list of everybody in the group, so b sends it a *claim*: "Ben is here", and later "Ben is gone". A home repeats
-//! each claim until the roster agrees or the leader refuses it, so a claim that is ignored here is not lost.
+//! A *gateway* is a member's port for people who chat without being members. Suppose that Ben chats through the gateway
+//! of host b, which is then his *home*. Each member is also the home of its *own* user, who stands for the member
+//! itself. Only the leader edits the *roster*, the list of everybody in the group, so b sends it a *claim*: "Ben is
+//! here", and later "Ben is gone". A home repeats each claim until the roster agrees or the leader refuses it, so a
+//! claim that is ignored here is not lost.
 //!
 //! A new user is refused if somebody else, the name's *holder*, has the name. A user who was in the chat before, as
 //! when two groups meet, is in the middle of a conversation, and gets a numbered name such as `ben-2` instead.
@@ -42,7 +44,8 @@ pub(crate) fn follow_claims(
     cx: &mut Context,
 ) -> Vec<RefusedUser> {
     let mut refused = Vec::new();
-    // Users belong to one run of their home's process, so a home that has restarted must be admitted again first.
+    // Users belong to one run of their home's process, from its start to its end. So a home that has restarted must be
+    // admitted again first.
     if !members.leads() || !members.lists_run_of(home) {
         return refused;
     }
@@ -54,11 +57,13 @@ pub(crate) fn follow_claims(
         match claim {
             // Dropping a member's own user would drop the whole member, which is not for a claim to decide.
             Claim::Gone(why) if is_listed && !id.is_member() => members.edit(Edit::Drop(id, why)),
+            // Here `member` means that the user was in the chat before.
             Claim::Here(Join { name, member: true }) if !is_listed => returning.push(Returning { id, name }),
             Claim::Here(Join { name, .. }) if !is_listed => match admit_new(members, id, &name, cx) {
                 Ok(()) => info!(target: LOG_TARGET, %user, %name, %home, "admitted to a gateway"),
                 Err(refusal) => refused.push(RefusedUser { user, name, refusal }),
             },
+            // The roster agrees already, or the claim is that the member's own user is gone.
             Claim::Here(_) | Claim::Gone(_) => {}
         }
     }
@@ -106,7 +111,8 @@ fn admit_returning(members: &mut Members, users: Vec<Returning>, cx: &Context) {
     if users.is_empty() {
         return;
     }
-    // A holder whose home has ended is dropped first, so that nobody is renamed because of a dead entry.
+    // A holder whose home has ended (it is dead, or has closed its connection) is dropped first, so that nobody is
+    // renamed because of a dead entry.
     let wanted: BTreeSet<_> = users.iter().map(|user| user.name.key()).collect();
     let everybody = members.roster().into_iter().flat_map(Roster::everybody);
     let dead = everybody.filter(|(holder, user)| wanted.contains(&user.name.key()) && has_ended(members, holder.home));
@@ -124,7 +130,8 @@ fn admit_returning(members: &mut Members, users: Vec<Returning>, cx: &Context) {
     }
 }
 
-/// Makes sure that nobody but `user` has a name, by dropping a holder who is gone. Fails if the holder is not gone.
+/// Makes sure that nobody but `user` has a name, by dropping a holder who is gone. Fails if the holder is not gone. A
+/// gateway's user is gone as soon as their home is out of reach, and a member only once it is known to be dead.
 fn free_name_for(user: UserId, name: &Name, members: &mut Members) -> Result<(), NameRefusal> {
     let holder = members.roster().and_then(|roster| roster.holder(name.as_str()));
     // Names are compared regardless of case, so a user who goes from `ben` to `Ben` is the holder of both.

@@ -1,4 +1,4 @@
-//! Carries private messages from one user to another, outside the history.
+//! Carries private messages from one user to another, outside the replicated log that all members read.
 //!
 //! A *user* is anybody who chats: the person at a member, whose id is that of the member, or somebody who is connected
 //! through a member. That member is the user's *home*. The *roster* is the leader's list of all users and their homes.
@@ -47,8 +47,9 @@ pub(super) struct DirectMessages {
 }
 
 impl DirectMessages {
-    /// Creates the state of a new run. `session` must serve private messages alone, because the numbers of the public
-    /// session may have no gaps.
+    /// Creates the state for one run of this member's process. A message's id consists of a *session* and a number.
+    /// `session` must serve private messages alone, because public messages take effect in the order of their numbers,
+    /// which may therefore have no gaps.
     pub(super) fn new(session: Session) -> Self {
         Self { sent: Sent::new(session), received: Received::default(), is_attended: true, defers_receipts: false }
     }
@@ -123,7 +124,7 @@ impl DirectMessages {
     }
 
     /// Handles a message that the member `sender` has sent to a user of this one. `author_name` comes with it if its
-    /// author has left.
+    /// author has left. The caller has checked that the message's id is one of the sender's own.
     pub(super) fn handle_private(
         &mut self,
         sender: PeerId,
@@ -210,8 +211,9 @@ impl DirectMessages {
     fn hand_over(&mut self, sender: PeerId, line: PrivateLine, from: Name, members: &Members, cx: &mut Context) {
         let PrivateLine { id, from: from_id, to: user, sent_at, text } = line;
         let me = members.me().id;
-        // A message to this member itself is normally a plain event, for which no receipt comes back. If nobody reads
-        // those events, an acknowledgement would tell the author that a lost message has arrived.
+        // A *receipt* is the application's call of `handle_handed`. A message to this member itself is normally a plain
+        // event, for which none comes back. If nobody reads those events, an acknowledgement would tell the author that
+        // a lost message has arrived.
         let needs_receipt = user != me || self.defers_receipts;
         let has_reader = needs_receipt || self.is_attended;
         let to = match members.name_of(UserId { home: me, user }) {

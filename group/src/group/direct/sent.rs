@@ -2,8 +2,9 @@
 //!
 //! Suppose that Ana writes to Ben. The message goes to Ben's *home*, the member through which he is connected. A link
 //! may break under it, or a member that relays it may die, and nothing else would bring it there: private messages are
-//! not in the history. So it stays *pending* here, and is due again every second. That ends in one of three ways: Ben's
-//! home acknowledges it, Ben leaves, or five seconds pass. Each of these removes it, so Ana hears one outcome.
+//! not in the replicated log. So it stays *pending* here, and is due again every second. That ends in one of three
+//! ways: Ben's home acknowledges it, Ben leaves, or five seconds pass. Each of these removes it, so Ana hears one
+//! outcome.
 //!
 //! This module only keeps the table and its timers. The caller sends the messages, and reports their outcomes.
 
@@ -48,15 +49,15 @@ struct Pending {
 /// The pending private messages of this member's users.
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
-    /// The part that all ids of this run's private messages share.
+    /// The part that the ids of all private messages from this process share.
     session: Session,
     next_number: u64,
     pending: BTreeMap<MessageId, Pending>,
 }
 
 impl Sent {
-    /// Creates an empty table. `session` must serve private messages alone, because the numbers of the public session
-    /// may have no gaps.
+    /// Creates an empty table. `session` must serve private messages alone, because public messages take effect in the
+    /// order of their numbers, which may therefore have no gaps.
     pub(super) fn new(session: Session) -> Self {
         Self { session, next_number: 0, pending: BTreeMap::new() }
     }
