@@ -1,6 +1,7 @@
 //! Holds the parts of one member, and carries what happens in one part to the others.
 //!
-//! One input often concerns many parts. Suppose that the leader a dies, and the driver tells b that a is unreachable:
+//! A member is a state machine, whose *driver* does the I/O and passes in one input at a time. One input often concerns
+//! many parts. Suppose that the leader a dies, and the driver tells b that a is unreachable:
 //!
 //! 1. The peer view ([`Members`]) tells the election, in which b is next in rank and takes the lead.
 //! 2. [`Membership`] follows the election. It tells the log, and takes over the *roster*, the list of members.
@@ -18,7 +19,13 @@
 //!
 //! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
 //! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
-//! tracks the application's own state. `docs/glossary.md` defines *fixed voters*, *seat*, *spare*, *guard* and *level*.
+//! tracks the application's own state.
+//!
+//! The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries. A group
+//! with *fixed voters* has a set number of *seats* for them, and a *spare* is a member that could take one. Such a
+//! group is identified by its *charter*, the ids of its founders, and has a *level*, the version of its rules. The
+//! application holds a *guard* while it works under the lease. A *note* is a log entry in which the leader records
+//! something for the group itself.
 
 mod receive;
 mod saved_state;
@@ -66,7 +73,8 @@ pub(super) struct Engine {
     pub(super) requests: Requests,
     /// The responses that this peer has cached as the leader.
     pub(super) replies: Replies,
-    /// Pending roster changes for the users of this peer's gateway.
+    /// Pending roster changes, or *claims*, for the users of this peer's gateway, who chat through it without being
+    /// members.
     pub(super) users: Users,
     /// Private messages.
     pub(super) direct: DirectMessages,
@@ -84,7 +92,9 @@ pub(super) struct Engine {
 }
 
 impl Engine {
-    /// Creates the parts. A peer without an address to join through founds a group at once, if it may.
+    /// Creates the parts. A peer without an address to join through founds a group at once, if it may. It may not if it
+    /// was told only to join, or while the gate is *closed*: it lacks a charter that it needs, or its number of voters
+    /// is in doubt.
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
         let gate = Gate::new(&settings, service.as_ref());
         let joins_only = gate.bootstrap.joins_only();
@@ -205,8 +215,9 @@ impl Engine {
             self.advance_departure(Vote::MayBeNeeded);
         }
         let output = self.cx.outbox.pop();
-        // A member is bound to a level as soon as it stores an entry of that level, even an unconfirmed one. The entry
-        // may yet be confirmed, and a peer that does not understand it would compute other results (decision 24).
+        // A member is *bound* to a level, and refuses peers that do not understand it, as soon as it stores an entry of
+        // that level, even an unconfirmed one. The entry may yet be confirmed, and a peer that does not understand it
+        // would compute other results (decision 24).
         if let Some(Output::Write(write)) = &output {
             for op in &write.ops {
                 self.gate.upgrade.bind(Level::needed_for(op));
@@ -246,6 +257,7 @@ impl Engine {
     }
 
     /// Takes the next step of a departure, if there is one. The member leaves the log first, and then the election.
+    /// `vote` says whether the log may still need this member to confirm entries.
     fn advance_departure(&mut self, vote: Vote) {
         let has_left_election = self.membership.hand_over(vote, &mut self.members, self.cx.now.instant);
         if has_left_election {
@@ -304,6 +316,7 @@ impl Engine {
     /// Call [`drain`](Self::drain) first, or the fold would lack the entries that the log has just confirmed.
     fn update_leadership(&mut self, intent: Intent) {
         // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
+        // One that is leaving lets its successor change the voters.
         let level = self.voting.fold().level();
         self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
         if intent == Intent::Stay {

@@ -15,12 +15,13 @@ use crate::envelope::{HEADLESS, IDENTITIES, PEOPLE};
 
 impl Group {
     /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later
-    /// facts.
+    /// kinds of *facts*, the changes that members pass to each other outside the replicated log.
     pub fn predates_identities(&self, peer: PeerId) -> bool {
         self.lacks(peer, IDENTITIES)
     }
 
-    /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account for a plain guest.
+    /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account (a lasting identity for
+    /// somebody who chats in a browser) for a plain guest, who has none.
     pub fn predates_accounts(&self, peer: PeerId) -> bool {
         self.lacks(peer, PEOPLE)
     }
@@ -33,8 +34,8 @@ impl Group {
     }
 
     /// Returns true if this peer or a reachable one is an [observer](crate::service::Service::is_observer), which keeps
-    /// the history of a group with fixed voters but never becomes a voter. A member that is still a voter does not
-    /// count as one.
+    /// the history of a group with fixed voters but never becomes a voter, one of the members that confirm its entries.
+    /// A member that is still a voter does not count as one.
     pub fn is_observer(&self, peer: PeerId) -> bool {
         self.engine.is_observer(peer)
     }

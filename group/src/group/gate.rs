@@ -1,17 +1,23 @@
 //! Keeps a group with fixed voters apart from other groups, and from programs that are too old for it.
 //!
-//! Suppose that hosts a, b and c were founded with `--voters 3`, and host d has the same secret but another history.
-//! Groups without fixed voters merge when they meet, and one history loses. This group's locks rely on its history, so
-//! its members must not even hold an election with d. The gate therefore *blocks* each newly reachable peer, which
-//! hides it from all other parts of this member, until the peer has shown two things:
+//! Suppose that hosts a, b and c were founded with `--voters 3`, which *fixes* the number of members that confirm the
+//! *history*, their replicated log. Host d has the same secret but another history. Groups without fixed voters merge
+//! when they meet, and one history loses. This group's locks rely on its history, so its members must not even hold an
+//! election with d. The gate therefore *blocks* each newly reachable peer, which hides it from all other parts of this
+//! member, until the peer has shown two things:
 //!
 //! - Its *stance*, which says what history it is bound to, names the same sealed *charter*. That is the initial
 //!   configuration: the ids of the founders, *sealed* once all of them have stored it.
-//! - It understands the *level*, the version of the group's rules, to which this member is bound.
+//! - It understands the *level*, the version of the group's rules, to which this member is bound. Peers that read one
+//!   log by different rules would disagree.
 //!
 //! A *blank* peer, which has no history, learns the charter from this member's stance, stores it, and then passes. A
 //! peer with another history, a *foreigner*, never will. It is *refused*: a [`Duty`] tells the driver, which does the
 //! I/O, to deny it links for a while. So is a peer that is too old.
+//!
+//! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
+//! Any other member needs no proof from its peers. A group that is *restored* from a backup gets a new charter, so the
+//! hosts of the old group are foreigners to it.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
 //! this member does if it is the one that cannot get in. See `docs/decisions/021-charter-and-pledges.md` and
@@ -74,7 +80,8 @@ pub(super) struct Gate {
     pub(super) foreigners: Foreigners,
     /// True for an observer, a member that never votes, that is somebody's laptop and not an application's host.
     pub(super) is_laptop: bool,
-    /// How long the application's work may go on after its lease, once the voters are fixed.
+    /// How long the application's work may go on after its lease (the leader's permission to work), once the voters are
+    /// fixed.
     pub(super) stopping: Duration,
     /// The reachable peers that the other parts do not see.
     blocked: BTreeMap<PeerId, BlockedPeer>,
@@ -115,6 +122,8 @@ impl Gate {
     /// Creates the gate. A driver that passes no [`Service`] cannot store a charter, so its voters are never fixed.
     pub(super) fn new(settings: &Settings, service: Option<&Service>) -> Self {
         let is_blank = settings.disk.as_ref().is_none_or(|disk| disk.log.is_empty());
+        // A member without a history insists on the number of voters that it was given (`Blank`), or else joins a group
+        // of either kind (`Open`). A history without a charter has no fixed voters.
         let stance = match service {
             Some(Service { charter: Some(charter), .. }) => Stance::Bound(charter.clone()),
             Some(Service { voters, .. }) if is_blank => voters.map_or(Stance::Open, Stance::Blank),
@@ -236,6 +245,8 @@ impl Gate {
         let has_any_expired = self.refused_until.len() < refused_before;
         // Links are closed only with the next round, so that the peer first gets this member's stance and learns why.
         let must_close_links = is_round_due && self.has_links_to_close;
+        // Only a strict member denies links. A duty replaces the driver's whole set of refused peers, so one is also
+        // due when a refusal has expired.
         if self.bootstrap.is_strict() && (has_any_expired || must_close_links) {
             self.has_links_to_close = false;
             self.duties.push_back(Duty::Refuse(self.refused_until.keys().copied().collect()));
@@ -345,8 +356,8 @@ impl Gate {
         if is_first_meeting && is_newly_refused {
             warn!("{who} is kept out, because it belongs to {}", own.relation_of(theirs));
         }
-        // The peer counts this group's voters, to tell whether both groups may be running the job. In a hello to a
-        // foreigner, the observer bit means that the sender has no vote.
+        // The peer counts this group's voters, to tell whether both groups may be running the job that only one leader
+        // should run. In a hello to a foreigner, the observer bit means that the sender has no vote.
         let log = cx.timeline.history().log();
         let features = if log.voters().contains(&log.me()) { 0 } else { OBSERVER };
         let hello = Hello { version: env!("CARGO_PKG_VERSION").into(), features };

@@ -1,8 +1,14 @@
 //! The methods of [`Group`] that concern the members' [fitness](crate::fitness): how well each could lead.
 //!
-//! The driver reports on the disk and on the application's state machine here. From that, and from its links and its
-//! lag, each member judges itself broken, slow, unproven or fit (`layers/checkup.rs`), and reports any trouble to the
-//! others. This file draws two conclusions from those reports:
+//! The *driver*, which does the I/O, reports on the disk and on the application's state machine here. From that, and
+//! from its links and its lag, each member judges itself broken, slow, unproven or fit (`layers/checkup.rs`), and
+//! reports any trouble to the others.
+//!
+//! An *unproven* member has yet to show by measurements that it keeps up. The *voters* are the members whose quorum
+//! confirms the *history*, the replicated log. *Rank* is the order in which members are preferred as leader, and the
+//! *job* is the work that only the leader does.
+//!
+//! This file draws two conclusions from the reports:
 //!
 //! - [`Group::should_yield_to`] says whether a slow leader should hand over. If a backup slows only host a's disk, b
 //!   should lead. If it slows every disk, a stays, because a handover would restart the job and gain nothing.
@@ -17,7 +23,8 @@ use super::{Group, Now};
 use crate::envelope::FITNESS;
 use crate::fitness::{Bottleneck, BottleneckKind, DiskSample, Fitness};
 
-/// How long a leader stays slow before it yields, in timeouts. The others measure themselves and report meanwhile.
+/// How long a leader stays slow before it yields, in multiples of the member's configured timeout. The others measure
+/// themselves and report meanwhile.
 const YIELD_TIMEOUTS: u32 = 1;
 
 /// How long a slow leader waits for members of higher rank to prove themselves, in timeouts. Some never do, so after
@@ -171,8 +178,9 @@ impl Group {
             // own version. It relieves only a slow disk, because it cannot try its links.
             return layers.checkup.has_stalling_disk() && self.is_fast(peer);
         }
-        // The fast voters must be a majority. A successor that depends on a slow voter confirms no sooner, and takes so
-        // long to begin that locks expire.
+        // The peer must be fit, and have shown a clearly faster disk or enough bandwidth, whichever this member lacks.
+        // And the fast voters must be a majority. A successor that depends on a slow voter confirms no sooner, and
+        // takes so long to begin that locks expire.
         layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs))
             && self.history().log().has_majorities(|voter| self.is_fast(voter))
     }

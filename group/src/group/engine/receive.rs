@@ -3,15 +3,16 @@
 //! Being reachable does not make a peer a member. Host c may be a newcomer that waits for admission, a member of
 //! another group, or a member that was removed. So a frame from c passes these checks in turn:
 //!
-//! 1. With fixed voters, the *gate* blocks c until it has shown the same *charter*, the ids of the group's founders.
-//!    Until then only the messages by which it shows that are handled.
+//! 1. If the group has *fixed voters*, a set number of members that confirm its log, the *gate* blocks c until it has
+//!    shown the same *charter*, the ids of the group's founders. Until then only the messages by which it shows that
+//!    are handled.
 //! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
 //! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not
 //!    chat, take part in the log or send requests.
 //!
 //! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a
 //! program's broadcast that bypasses the history. Messages that were added after version 0.1.0 travel in an
-//! [`Envelope`].
+//! [`Envelope`]. One of them is the *hello*, in which a peer tells its version and its features.
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -80,8 +81,12 @@ impl Engine {
                 // The peer's next messages may be among the same frames, and would be dropped if it were still blocked.
                 self.update_gate();
             }
+            // These tell which versions of the group's rules (*levels*) the sender understands, and its number of
+            // voters.
             Envelope::Levels(levels) => self.gate.upgrade.handle_report(from, levels),
             Envelope::Counts(counts) => self.gate.bootstrap.handle_counts(from, counts),
+            // A testimony has counts of disk commits, by which fixed voters notice a disk that was replaced by an old
+            // copy.
             Envelope::Testimony(testimony) if self.gate.charter().is_some() => {
                 self.gate.witness.handle_testimony(from, testimony, &mut self.cx);
             }
@@ -92,10 +97,11 @@ impl Engine {
     /// Handles any other frame from a blocked peer. It reaches no part but the gate.
     fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
         // A member of another group says in its hello whether it votes there. From the number of such voters, this
-        // member can tell its operator whether both groups may be running the job.
+        // member can tell its operator whether both groups may be running the job that only one leader should run.
         if let Some(Incoming::Message(message)) = incoming
             && let Message::Envelope(Envelope::Hello(hello)) = *message
         {
+            // In a hello to another group, the observer bit means that the sender has no vote.
             let is_voter = hello.features & OBSERVER == 0;
             self.gate.foreigners.handle_role(from, is_voter);
         }
@@ -117,7 +123,8 @@ impl Engine {
         if !members.peers().reaches(from) || is_stranger || members.register().is_barred(from) {
             return;
         }
-        // The pre-vote has no message of its own. Any message shows a new leader that its sender is there.
+        // The pre-vote, in which a new leader waits to hear from a quorum before it raises a ballot, has no message of
+        // its own. Any message shows a new leader that its sender is there.
         self.layers.pre_vote.handle_contact(from);
         // A long queue to the peer most likely holds what it asks for, and an answer would only add a second copy. The
         // peer asks again if it still lacks anything afterwards.
@@ -135,6 +142,7 @@ impl Engine {
             Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
             Message::Change(change) => membership.handle_change(from, &change, members, cx),
             Message::Join(join) => membership.handle_join(from, join, members, cx),
+            // A welcome is the leader's admission of this peer, with the state from which it begins.
             Message::Welcome(welcome) => {
                 let is_admitted = membership.handle_welcome(from, welcome, members, cx);
                 if is_admitted {
@@ -142,6 +150,8 @@ impl Engine {
                     membership::begin(&mut self.members, &mut self.cx);
                 }
             }
+            // The refused name is this peer's own. A leader with `IDENTITIES` can take a name back from a gateway's
+            // user, who chats through a member without being one.
             Message::Refused { user, refusal, .. } if user == members.me().id => {
                 membership.handle_refused(refusal, self.layers.versions.supports(from, IDENTITIES), members, cx);
             }
@@ -181,7 +191,7 @@ impl Engine {
         let Self { cx, members, .. } = self;
         // Without this check, any linked peer could remove a member. But a member that has removed the leader cannot
         // get onto that leader's roster, and must still tell the others. So it is enough that it was admitted at some
-        // time.
+        // time, which shows in its being the last member to have held some name.
         if !members.is_listed(from) && !members.known_register().is_last_holder(from) {
             return;
         }
@@ -201,7 +211,8 @@ impl Engine {
         self.drain();
     }
 
-    /// Passes on a part of the history, or a private message.
+    /// Passes on a private message, or a part of the history: the replicated log, or the *pool* of unconfirmed
+    /// messages.
     fn handle_content(&mut self, from: PeerId, message: Message) {
         let Self { cx, members, .. } = self;
         let now = cx.now.instant;

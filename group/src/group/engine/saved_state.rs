@@ -7,7 +7,7 @@
 //! return, c's log *installs a snapshot*: it skips to 500 without ever getting the entries between. Now c is
 //! *restoring*, until it has fetched the state from a peer. If c voted meanwhile, a and c could go on while b falls
 //! behind and skips too, which would leave the state on a's disk alone. So c *withholds its disk*: it acknowledges
-//! nothing, and takes no voter's seat.
+//! nothing, and takes no *seat*, which is a place among the voters whose quorum confirms entries.
 //!
 //! The *keyspace* is the built-in state machine behind locks. A group can gain it at any time, so unlike an
 //! application's own state machine it does not begin at the first entry, but at an index called its *origin*.
@@ -19,7 +19,7 @@ use crate::group::context::Context;
 pub(crate) struct SavedState {
     /// The last index that the saved state covers, or `None` if the application has no state machine.
     index: Option<u64>,
-    /// True if the disk has all entries after `index`, according to the driver.
+    /// True if the disk has all entries after `index`, according to the driver, which does the I/O.
     is_complete: bool,
     /// How often the log had installed a snapshot or begun anew at the last update. Both skip indexes.
     installs: u64,
@@ -92,13 +92,15 @@ impl SavedState {
                 self.installs = log.leaps();
                 self.install_index = log.first_in_memory() - 1;
             }
+            // The state cannot be rebuilt if the log has skipped an entry that it needs, or if the disk lacks one.
             self.is_restoring = self.needs(self.install_index) || !self.is_complete;
         }
         // A member that lacks the group's state machine could never pass the state on, so it takes no seat. It keeps
         // one that it already has.
         let is_stateless_spare = self.is_lacking() && !log.voters().contains(&log.me());
-        // An observer, such as a laptop, must get no seat either. It withholds its disk because leaders of every
-        // version understand that, whereas an older one would not apply a new rule (decision 30).
+        // An *observer* is a member, such as a laptop, that keeps the log but is meant never to vote, so it must get no
+        // seat either. It withholds its disk because leaders of every version understand that, whereas an older one
+        // would not apply a new rule (decision 30).
         let withholds_disk = self.is_restoring || is_stateless_spare || is_observer;
         cx.timeline.history_mut().handle_restoring(withholds_disk, cx.now.instant);
     }

@@ -1,9 +1,9 @@
 //! Carries requests to the leader, serves them there, and carries the responses back.
 //!
 //! Only the leader may change the *roster*, the list of members and their users. So if Ana wants another name, her
-//! member sends the leader a *request*, and if Ben connects to a member's gateway, that member sends a *claim* to a
-//! place in the roster for him. A program that embeds a member can send requests of its own, which the leader's program
-//! answers.
+//! member sends the leader a *request*, and if Ben connects to a member's *gateway*, its port for people who are not
+//! members, that member sends a *claim* to a place in the roster for him. A program that embeds a member can send
+//! requests of its own, which the leader's program answers.
 //!
 //! The asking member may be the leader itself. A peer has no link to itself, so each step here either sends a message
 //! or calls the method that would have received it. The modules `requests` and `users` decide when to ask and to ask
@@ -59,12 +59,15 @@ impl Engine {
         if !self.members.election().is_leader() {
             return;
         }
-        // A program's request starts only with a fencing token. A leader that is handing over withholds it, because the
-        // handover waits for running requests and should get no new ones. The sender asks the successor instead.
+        // A program's request starts only with a fencing token, by which others can refuse a late write from an earlier
+        // leader. There is none without a quorum. A leader that is handing over withholds it, because the handover
+        // waits for running requests and should get no new ones. The sender asks the successor instead.
         let is_handing_over = self.layers.handover.is_pending() || self.membership.is_leaving();
         let fence = if is_handing_over { None } else { self.layers.fence(&self.members, &self.cx) };
         let asked = Asked { from, id };
         let response = requests::serve(asked, request, fence, &mut self.replies, &mut self.members, &mut self.cx);
+        // There is no response yet if the leader's program has to answer first, or if the request is left to the next
+        // leader.
         if let Some(response) = response {
             self.drain_members();
             self.respond(from, id, response);

@@ -1,8 +1,9 @@
 //! Decides which reachable peers the parts of a member get to see, and switches the parts to fixed voters.
 //!
-//! A group with fixed voters must never mix with another group, or two leaders could hold the same lock. Suppose that
-//! host c loses its disk and is set up again as part of a new group, while a and b still dial its address. The *gate*
-//! then *blocks* c: the election, the roster and the log never hear that it is reachable. A peer is unblocked once it
+//! A group with *fixed voters* has a set number of members that confirm its log, and stops without a majority of them.
+//! It must never mix with another group, or two leaders could hold the same lock. Suppose that host c loses its disk
+//! and is set up again as part of a new group, while a and b still dial its address. The *gate* then *blocks* c: the
+//! election, the roster (the list of members) and the log never hear that it is reachable. A peer is unblocked once it
 //! has shown the same *charter*, the ids of the group's founders, and understands the *level* (the version of the
 //! group's rules) that this member is bound to. A charter is *sealed* once all founders have stored it.
 //!
@@ -44,8 +45,8 @@ impl Engine {
         let me = self.members.me();
         let now = self.cx.now.instant;
         history.log_mut().fix_voters(charter.founders(), now);
-        // If an entry loses its place to another history, only chat is offered again. An old write of a service could
-        // otherwise be confirmed on top of a newer value.
+        // If this log is replaced by that of another history, only its chat messages are offered again. An old write of
+        // a service could otherwise be confirmed on top of a newer value.
         history.repeat_only(extension::is_chat);
         // Each founder may begin the log, because all of them derive the same first configuration from the charter.
         // This does nothing if the disk already has a log.
@@ -53,8 +54,8 @@ impl Engine {
             history.begin(now);
         }
         self.voting.fix_voters();
-        // The lease belongs to this process and not to the member's id, because the job of a member that was killed may
-        // still be stopping when that member is back.
+        // The lease, the leader's permission to run the job, belongs to this process and not to the member's id,
+        // because the job of a member that was killed may still be stopping when that member is back.
         let lease_holder = PeerId::new(run_of(me).session().uuid());
         self.layers.leasing.fix_voters(lease_holder, self.gate.stopping);
         self.layers.handover.allow_for_stopping(self.gate.stopping);
@@ -66,6 +67,7 @@ impl Engine {
     pub(super) fn update_gate(&mut self) -> bool {
         // The gate is *strict* if this member deals only with peers that have its sealed charter.
         let was_strict = self.gate.bootstrap.is_strict();
+        // A member that has a roster without being strict is in a group without fixed voters, which the gate records.
         if self.members.roster().is_some() {
             self.gate.bootstrap.handle_joined();
         }
@@ -102,7 +104,8 @@ impl Engine {
     }
 
     /// Binds this member to the level of its log, or in a new group to the highest that all founders understand.
-    /// Returns true if the level to which it is bound has risen since the last call.
+    /// Returns true if the level to which it is bound has risen since the last call. Being *bound* means that it
+    /// refuses peers that do not understand that level.
     fn review_bound(&mut self) -> bool {
         let Gate { bootstrap, upgrade, .. } = &mut self.gate;
         let peers = self.members.peers();

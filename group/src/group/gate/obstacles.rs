@@ -1,8 +1,9 @@
 //! Decides whether a member that cannot get into a group with fixed voters waits, gives up, or goes on alone.
 //!
-//! Such a group is identified by its *charter*, the ids of its founders, and the gate keeps peers with another history,
-//! the *foreigners*, apart. Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and
-//! c. What stands in its way is an [`Obstacle`], which is shown to the operator:
+//! Such a group has a set number of members that confirm its *history*, the replicated log, and is identified by its
+//! *charter*, the ids of its founders. A member's *gate* refuses the peers with another history, the *foreigners*.
+//! Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and c. What stands in its way
+//! is an [`Obstacle`], which is shown to the operator:
 //!
 //! - If b and c are not up yet, and the three are to found a group, waiting helps.
 //! - If b and c are foreigners, it does not, so a gives up and says why.
@@ -24,7 +25,8 @@ impl Gate {
             return true;
         }
         // A returning member goes on alone soon after all its seeds have failed. A seed at which another group answers
-        // counts as failed, or the member would wait for it until its whole time to join is over.
+        // counts as failed, or the member would wait for it until its whole time to join is over. Foreigners that shut
+        // this member out are left out here, because it must give up instead of going on alone.
         for (peer, advertised) in self.foreigners.addresses().filter(|(peer, _)| !self.shuts_out(*peer)) {
             for address in self.bootstrap.addresses_of(peer).chain([advertised]) {
                 membership.handle_seed_failed(address.clone(), other_history());
@@ -39,7 +41,8 @@ impl Gate {
         // the member waits out its time to join. Otherwise it faces another history, which will never become its own.
         let is_closed = self.is_closed();
         let is_shut_out = is_hopeless && (!is_closed || membership.is_overdue(cx.now.instant));
-        // The wait for a peer's word has a limit of its own, which starts when `is_overdue` is first called.
+        // A peer's word is needed if this member was started with a number of voters that its own log does not know.
+        // That wait has a limit of its own, which starts when `is_overdue` is first called.
         let gives_up = is_shut_out || self.resize.is_overdue(cx.now.instant);
         if gives_up {
             membership.give_up(cx);
@@ -63,7 +66,8 @@ impl Gate {
             return other_history();
         }
         // A host of the old group may refuse a restored member without ever showing its charter: it may have met an
-        // earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts.
+        // earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts, which is
+        // known by the addresses of its members.
         let is_restored = self.charter().is_some_and(Charter::is_restored);
         if !is_restored || self.member_addresses.contains(address) {
             return error;
@@ -101,8 +105,8 @@ impl Gate {
             return false;
         }
         if self.relation_of(peer) == Some(Relation::Restored) {
-            // This member was left behind by a restore. A laptop goes on, so that its owner can read the advice and
-            // export the chat.
+            // This member was left behind by a restore. A laptop, which never votes, goes on, so that its owner can
+            // read the advice and export the chat.
             return !self.is_laptop;
         }
         // A restored member goes on, because it may have the only copy of the history.
