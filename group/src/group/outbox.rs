@@ -1,8 +1,9 @@
 //! Queues the outputs of all parts until the driver takes them.
 //!
-//! The group does no I/O. When a part wants to send Ben a message or show Ana an event, it puts an [`Output`] here, and
-//! the driver gets it from `Group::poll_output`. There is one queue for all parts, so the driver sees outputs in the
-//! order in which they were made.
+//! The group, which is the state machine of one member, does no I/O. It leaves that to its *driver*. When one of its
+//! parts wants to send Ben a message or show Ana an event, it puts an [`Output`] here, and the driver gets it from
+//! `Group::poll_output`. There is one queue for all parts, so the driver sees outputs in the order in which they were
+//! made.
 //!
 //! The outbox also keeps one promise for all parts: the application gets *events* only between its admission and the
 //! end of its membership. A part can therefore emit one without checking.
@@ -30,8 +31,8 @@ pub(super) struct Outbox {
     is_member: bool,
     /// The inputs for the layers above. It is `None` if the driver runs none, because nobody would empty the queue.
     extensions: Option<VecDeque<Extension>>,
-    /// True if the driver has asked for a program's entries in batches. One that has not may read each `News` as a
-    /// single event, and would miss a batch.
+    /// True if the driver has asked for batches of a program's entries, the data that the application itself appends to
+    /// the log. One that has not may read each `News` as a single event, and would miss a batch.
     batches_entries: bool,
 }
 

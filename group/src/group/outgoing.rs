@@ -1,9 +1,9 @@
 //! [`Outgoing`], a message to other members as the driver sees it.
 //!
-//! The messages between members are private to this crate, but the driver has to send them. So `Output::Send` wraps
-//! each in this type, which shows only what a driver or a simulator needs: the bytes, the priority, and a few facts
-//! about the content. For example, a heartbeat must not wait behind a long queue of chat, and [`Outgoing::class`] tells
-//! the driver so.
+//! The messages between members are private to this crate, but the *driver*, which does a member's I/O, has to send
+//! them. So `Output::Send` wraps each in this type, which shows only what a driver or a simulator needs: the bytes, the
+//! priority, and a few facts about the content. For example, a heartbeat must not wait behind a long queue of chat, and
+//! [`Outgoing::class`] tells the driver so.
 
 use std::fmt;
 
@@ -52,6 +52,8 @@ impl Outgoing {
     ///
     /// Such a message is held back until its receiver knows of every removal, or the receiver could pass the content on
     /// to a removed peer. The leader's welcome to a newcomer does not count, because it brings the removals along.
+    /// `Pool` and `Offers` carry unconfirmed chat, and `Compact` and `CompactLearn` are short forms of the log's
+    /// messages.
     #[doc(hidden)]
     pub fn is_content(&self) -> bool {
         matches!(

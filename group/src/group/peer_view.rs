@@ -7,6 +7,9 @@
 //! Removals spread one member at a time too. If Ana has removed Ben's laptop and host c has missed that, c would pass
 //! her later messages on to the laptop. So c gets none until it is *cleared*, by showing that it knows of the removal
 //! (decision 18 in `docs/decisions`).
+//!
+//! The *roster* is the leader's list of members. *Voters* are the members that count towards a quorum, and a group with
+//! *fixed voters* has a set number of them.
 
 use std::time::{Duration, Instant};
 
@@ -49,6 +52,7 @@ impl PeerView<'_> {
     /// Returns true for a reachable peer that cannot be asked by another member to go on without lost voters, and must
     /// be given that command directly. Those are the versions before 0.1.4, and with fixed voters 0.1.4 too.
     pub fn predates_takeover_requests(self, peer: PeerId) -> bool {
+        // Only a group with fixed voters has a charter, the list of its founders.
         let feature = if self.group.charter().is_some() { FIXED_TAKEOVERS } else { TAKEOVER_REQUESTS };
         self.group.lacks(peer, feature)
     }
@@ -59,7 +63,8 @@ impl PeerView<'_> {
         self.group.engine.members.lists_run_of(peer)
     }
 
-    /// Returns true for a reachable peer that was started with `open` or `--observer`, and so may come and go.
+    /// Returns true for a reachable peer that was started with `open` or `--observer`, and so may come and go. Such a
+    /// peer is typically a laptop or an application's host.
     pub fn is_roaming(self, peer: PeerId) -> bool {
         self.group.engine.layers.versions.supports(peer, OBSERVER)
     }
@@ -78,10 +83,12 @@ impl PeerView<'_> {
     }
 
     /// Returns the peers whose greetings may still be on their way: those that this one has reached for less than
-    /// `time`, and the members that it still expects to reach.
+    /// `time`, and the members that it still expects to reach. A caller waits for these before it makes a choice that
+    /// all members should make alike, such as who posts an alert.
     pub fn arrivals(self, time: Duration, now: Instant) -> impl Iterator<Item = PeerId> {
         let members = &self.group.engine.members;
         let listed = members.roster().into_iter().flat_map(|roster| roster.members().map(|(peer, _)| peer));
+        // A member that is "here" without being reached has only just been admitted, and its link is yet to come.
         let expected = listed.filter(|peer| members.presence().is_here(*peer) && !members.is_reached(*peer));
         let is_new = move |peer: &PeerId| members.peers().since(*peer).is_some_and(|since| now < since + time);
         expected.chain(members.peers().reachable().filter(is_new))

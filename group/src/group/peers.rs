@@ -3,9 +3,9 @@
 //! A *peer* is any process that the network reports as reachable, whether or not it is in the *roster*, the leader's
 //! list of members. A *run*, or incarnation, is one lifetime of a peer's process.
 //!
-//! The log knows its voters only by id. If carol's host dies, she soon drops off the roster, but she may remain a
-//! voter, and the operator should read "carol is missing" instead of an id. So names outlast both reachability and
-//! membership here.
+//! The replicated log knows its *voters*, the members that count towards a quorum, only by id. If carol's host dies,
+//! she soon drops off the roster, but she may remain a voter, and the operator should read "carol is missing" instead
+//! of an id. So names outlast both reachability and membership here.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -87,7 +87,7 @@ impl Peers {
         self.remembered.extend(names.into_iter().take(room));
     }
 
-    /// Returns true if a reachable peer has a disk, and so may have a history.
+    /// Returns true if a reachable peer has a disk, and so may have a history, that is, a log from an earlier run.
     pub(super) fn reaches_a_disk(&self) -> bool {
         // A peer without a disk cannot come back under its id, and shows that by a run number derived from the id.
         self.reachable.values().any(|Reached { info, .. }| info.incarnation != Incarnation::only(info.id))

@@ -13,6 +13,11 @@
 //! The roster also carries the *decisions* to *ban* a removed peer or to let it back in, and a peer gets no content
 //! until it is *cleared* by showing that it knows all bans (`clearance`). This file holds the stage that this peer is
 //! in, and passes each input to the part that handles it in that stage.
+//!
+//! The election goes by *rank*: the highest priority leads, and among equals the one that joined first (`seniority`).
+//! The *history* is the replicated log of messages, which the *voters* among the members confirm by Paxos. Groups that
+//! were founded or continued apart have different histories, and one gives way when they meet. A *run* is one lifetime
+//! of a peer's process, and the *register* is the list of decisions.
 
 mod applicants;
 mod clearance;
@@ -214,7 +219,8 @@ impl Membership {
         }
     }
 
-    /// Returns true if a peer may be sent content: it is not removed, and has shown that it knows who is.
+    /// Returns true if a peer may be sent content: it is not removed, and has shown that it knows who is. Otherwise it
+    /// could pass what people write on to a removed peer.
     pub(super) fn is_cleared(&self, peer: PeerId, members: &Members) -> bool {
         let known = members.known_register();
         !known.is_surely_barred(peer) && self.exchange.clearance.is_cleared(peer, known)
@@ -262,6 +268,7 @@ impl Membership {
                 Some(Step::GiveUp) => self.give_up(cx),
                 Some(Step::Ask { leader, as_former_member }) => {
                     if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
+                        // Showing the bans first gets this newcomer cleared without a round trip after its welcome.
                         if let Some(heard) = joining.roster() {
                             exchange::show_bans(heard, leader, members, cx);
                         }
@@ -298,8 +305,8 @@ impl Membership {
         matches!(&self.stage, Stage::Joining(joining) if joining.is_overdue(now))
     }
 
-    /// Keeps a newcomer waiting while it may not join, as before a group with fixed voters is founded. Call it in place
-    /// of [`pursue`](Self::pursue).
+    /// Keeps a newcomer waiting while it may not join, as before all founders of a group with a fixed number of voters
+    /// have agreed to found it. Call it in place of [`pursue`](Self::pursue).
     pub(super) fn wait(&mut self, now: Instant) {
         if let Stage::Joining(joining) = &mut self.stage {
             joining.wait(now);
@@ -326,6 +333,7 @@ impl Membership {
     /// during a silence, or if its group has met another and follows that one's leader.
     fn pursue_readmission(&mut self, members: &mut Members, cx: &mut Context) {
         let me = members.me().id;
+        // The roster must have this very run. An entry from before a restart does not make this peer admitted.
         let is_unlisted = members.roster().is_some() && !members.lists_run_of(me);
         if !is_unlisted {
             if self.rejoin_at.is_some() {
@@ -347,11 +355,14 @@ impl Membership {
         let due = *self.rejoin_at.get_or_insert(next);
         if due <= cx.now.instant {
             self.rejoin_at = Some(next);
+            // With `member` set, a leader that finds the name taken gives this peer another instead of refusing it.
             cx.outbox.send(leader, Message::Join(Join { name: members.name().clone(), member: true }));
         }
     }
 
     /// Handles the leader's refusal of this newcomer's name, which ends the attempt unless the name is rightly its own.
+    /// That is so if this peer has been a member before, and no other member has the name. The name may be held by a
+    /// user, who chats through a member's *gateway* without being a member, and must not be able to keep a host out.
     /// `can_rename` is false for a leader of version 0.1.1 or before, which cannot take a name from a gateway's user.
     pub(super) fn handle_refused(
         &mut self,
@@ -368,7 +379,8 @@ impl Membership {
         cx.outbox.push(Output::Refused(refusal));
     }
 
-    /// Handles the leader's welcome. Returns true if this peer is a member because of it.
+    /// Handles the leader's welcome. Returns true if this peer is a member because of it. The caller must then handle
+    /// the pending events, and call `begin`.
     pub(super) fn handle_welcome(
         &mut self,
         from: PeerId,
@@ -383,6 +395,7 @@ impl Membership {
             return false;
         }
         let me = members.me().id;
+        // A *home* is a member's entry in the roster. A welcome without one for this peer does not admit it.
         let Some(home) = roster.home(me) else { return false };
         if !roster.is_sound() {
             return false;
@@ -473,7 +486,8 @@ impl Membership {
 
     /// Handles a request to join. The leader of a large group holds it back, to admit several newcomers at once.
     pub(super) fn handle_join(&mut self, from: PeerId, join: Join, members: &mut Members, cx: &mut Context) {
-        // A peer that is listed already only needs its welcome again, which costs the others nothing.
+        // A group with more than `FANOUT` peers counts as large. A peer that is listed already only needs its welcome
+        // again, which costs the others nothing.
         if members.leads() && members.peers().reachable().len() > FANOUT && !members.lists_run_of(from) {
             self.applicants.add(from, join, cx.now.instant);
         } else {

@@ -1,7 +1,8 @@
 //! Asks the leader for something, and goes on asking through changes of leader until there is an answer.
 //!
-//! Only the leader can rename a user, remove a member or run a *program's request*: a [`Request::Named`], for which the
-//! application has registered a handler. Suppose that member b sends such a request to the leader a:
+//! Only the leader can rename a *user* (somebody who chats through a member), remove a member or run a *program's
+//! request*: a [`Request::Named`], for which the application has registered a handler. Suppose that member b sends such
+//! a request to the leader a:
 //!
 //! - Normally a runs it and answers (`serving.rs`). b gives the answer to its application (`outcome.rs`).
 //! - If the link breaks, b asks again under the same number. a recognises the number, and does not run the request a
@@ -54,7 +55,8 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    /// Takes a request of the application. It fails at once if its expression is invalid, or if too many are waiting.
+    /// Takes a request of the application. It fails at once if it asks for the value of an invalid arithmetic
+    /// expression, or if too many are waiting.
     pub(super) fn ask(&mut self, id: u64, request: Request, cx: &mut Context) {
         if let Request::Calc(expression) = &request
             && let Err(error) = calc::check(expression)
@@ -70,7 +72,8 @@ impl Requests {
         self.pending.insert(id, Pending::new(request, cx.now.instant));
     }
 
-    /// Returns the requests, with their numbers, that the caller must now send to the present leader.
+    /// Returns the requests, with their numbers, that the caller must now send to the present leader. The caller asks
+    /// only while this peer is a member, because a leader ignores the requests of others.
     pub(super) fn for_leader(&mut self, leader: PeerId, now: Instant) -> Vec<(u64, Request)> {
         let mut due = Vec::new();
         for (id, pending) in &mut self.pending {
@@ -113,12 +116,14 @@ impl Requests {
             return;
         }
         let must_retry = match response {
-            // The leader has no quorum or is handing over. Either may be over soon.
+            // The leader has no quorum or is handing over. Either may be over soon. A removal that the leader cannot
+            // safely make at present gets this response too.
             Response::Done(Err(Unserved::NoQuorum)) => {
                 pending.note_refusal(from);
                 true
             }
-            // The error `Busy` would say that nothing was done, which may be false after an earlier attempt.
+            // The leader is running too many handlers. The error `Busy` would say that nothing was done, which may be
+            // false after an earlier attempt.
             Response::Done(Err(Unserved::Busy)) => {
                 pending.note_refusal(from);
                 !pending.is_refused_by_all()
@@ -238,7 +243,8 @@ impl Pending {
         }
     }
 
-    /// Returns true if a program's request was sent at least once, and no leader can have run it.
+    /// Returns true if a program's request was sent at least once, and no leader can have run it. For other requests
+    /// the result means nothing, since their attempts are not counted and their errors do not depend on it.
     fn is_refused_by_all(&self) -> bool {
         !self.receivers.is_empty() && self.unrefused_attempts == 0
     }

@@ -75,7 +75,8 @@ struct Answered {
 }
 
 impl Replies {
-    /// Notes that a request's handler is about to run. Returns false, and notes nothing, if too many are running.
+    /// Notes that a request's handler is about to run. Returns false, and notes nothing, if too many are running. The
+    /// caller has checked that the request is not known yet.
     pub(super) fn begin(&mut self, asked: Asked) -> bool {
         if self.running >= MAX_RUNNING {
             return false;
@@ -110,7 +111,8 @@ impl Replies {
         self.known.get(&asked)
     }
 
-    /// Returns true while a handler is running. A handover waits a while for that, or the successor would run it again.
+    /// Returns true while a handler is running. A leader that is passing on the lead waits a while for that, or the
+    /// successor would run it again.
     pub(crate) fn is_any_running(&self) -> bool {
         self.running > 0
     }

@@ -38,7 +38,8 @@ pub enum Done {
     Unknown,
 }
 
-/// Serves a request, and returns its response if there is one at once.
+/// Serves a request, and returns its response if there is one at once. The caller has checked that this peer is the
+/// elected leader.
 ///
 /// `fence` is this leader's fencing token, with which a database can refuse the writes of a former leader. It is `None`
 /// while the leader may not start a handler, for example because it has no quorum or is handing over.
@@ -54,6 +55,7 @@ pub(crate) fn serve(
         Request::Members => members.present().map(Response::Members),
         // A repeated request for the same name changes nothing, so its response need not be cached.
         Request::Rename { user, name } => {
+            // A user chats through a member, its *home*. Since that is the sender, a member can rename only its own.
             admission::rename(members, UserId { home: asked.from, user: *user }, name, cx).map(Response::Renamed)
         }
         Request::Remove(name) => remove(asked.from, name, members, cx),
@@ -86,10 +88,12 @@ pub(crate) fn answer(done: Done) -> Response {
 
 /// Removes a member for good, unless that could leave the group unable to confirm anything.
 fn remove(sender: PeerId, name: &Name, members: &mut Members, cx: &mut Context) -> Option<Response> {
-    // A new leader takes charge of the log by collecting promises from the voters. It may need that of the very member
-    // which is to go, such as its predecessor, and a removal would cut the link to it.
+    // A new leader takes charge of the log by collecting Paxos promises from the *voters*, the members that count
+    // towards a quorum, and is then *established*. It may need the promise of the very member which is to go, such as
+    // its predecessor, and a removal would cut the link to it.
     let is_collecting_promises = cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none();
     // A leader that is cut off cannot tell the other voters from dead ones, and must not remove a majority of them.
+    // They would all exit when the link returns. `NoQuorum` makes the sender ask again in either case.
     if is_collecting_promises || admission::would_bar_majority(members, name, cx) {
         return Some(Response::Done(Err(Unserved::NoQuorum)));
     }
