@@ -10,7 +10,9 @@
 //! keeps the member out. But host c may have been off during the change, and be restarted with `--voters 5`, which its
 //! own log has never heard of. So members announce their [`Counts`], and c waits a moment for a peer to *vouch* for 5.
 //!
-//! The group's *charter* is the list of its founders, and is *sealed* once all of them have agreed to it.
+//! *Voters* are the members that count towards a quorum. A *note* is an entry that the leader itself adds to the log,
+//! and a *ballot* identifies one leader's term there. The group's *charter* is the list of its founders, and is
+//! *sealed* once all of them have agreed to it.
 
 use std::time::{Duration, Instant};
 
@@ -60,6 +62,7 @@ impl Resize {
     pub(super) fn review(&mut self, resizes: Resizes, log: &Log<PeerId>, bootstrap: &Bootstrap) {
         let Some(charter) = bootstrap.stance().sealed() else { return };
         let Some(current) = log.fixed_voters().and_then(|current| current.try_into().ok()) else { return };
+        // Each founder was a voter, so their number is the one that the group was founded with.
         let accepted = resizes.requested.with(charter.founders().len());
         self.counts = Some(Counts { current, accepted, has_seed: self.has_seed });
         // The acceptance lasts, since the peer that has vouched may leave before this member's log has caught up.
@@ -72,6 +75,7 @@ impl Resize {
     pub(super) fn advance(&mut self, resizes: Resizes, cx: &mut Context) {
         let history = cx.timeline.history_mut();
         let Some((request, count)) = resizes.latest else { return };
+        // Only a leader that has the promises of a quorum is established, and can append to the log.
         let Some(ballot) = history.log().established() else { return };
         // The log proposes the new voters once they have caught up, and does nothing if it has that number already.
         history.log_mut().resize(count.get());
@@ -99,7 +103,8 @@ impl Resize {
     /// Returns the numbers to announce to peers, unless the charter tells them all that they need.
     pub(super) fn announcement(&self) -> Option<Counts> {
         // With one voter, peers also need `has_seed`. That voter may grow into several only if it would not found a
-        // second group after losing its disk.
+        // second group after losing its disk. With several accepted numbers, a peer cannot tell from the founders alone
+        // whether its own `--voters` fits.
         self.counts.filter(|counts| counts.current.get() == 1 || counts.accepted.has_several())
     }
 

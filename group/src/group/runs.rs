@@ -14,8 +14,11 @@
 //! single wrong clock can expire keys. From level 3 on, it also names the key's *family*, all keys that differ only in
 //! their digits.
 //!
+//! A *run* is the one execution of the job for a key.
+//!
 //! This file only appends entries and reads the result. The rules are in `crate::service::once`. Only a group with
-//! fixed voters can hold these entries.
+//! *fixed voters*, a set number of members that count towards a quorum, can hold these entries. The results come from
+//! the *fold*, the state that the confirmed entries add up to.
 
 use history::{Author, MessageId};
 
@@ -110,7 +113,8 @@ impl Group {
         self.put(Label { claim, name: name.clone() }.to_body(), now)
     }
 
-    /// Appends the report of a missed run, which reaches every member's layers as an annotation.
+    /// Appends the report that a job was due but did not run, for example for lack of a quorum. The report decides
+    /// nothing, so it travels as an *annotation*, an entry that the group only passes to the layers above it.
     ///
     /// # Errors
     ///
@@ -126,7 +130,8 @@ impl Group {
         once::horizon(self.engine.voting.fold().runs().map(|(_, run)| run.since).collect(), now.wall)
     }
 
-    /// Returns the run of a key. It counts as lost while the process that is to report its end is not on the roster.
+    /// Returns the run of a key. It counts as lost while the process that is to report its end is not on the *roster*,
+    /// the leader's list of members.
     pub fn run(&self, key: RunKey) -> Option<Run> {
         self.recorded_run(key).map(|recorded| recorded.run)
     }

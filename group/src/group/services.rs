@@ -1,14 +1,18 @@
 //! The methods of [`Group`] for a [service](crate::service), beginning with the founding of a group with fixed voters.
 //!
 //! A chat goes on with whoever is there. A service, such as a job that must run on one host only, would rather stop
-//! than exist twice. So its group has a fixed number of voters, and is identified by its *charter*, the ids of its
-//! founders. Suppose that a, b and c start with empty disks, `--voters 3` and each other's addresses:
+//! than exist twice. So its group has a fixed number of *voters*, the members that count towards a quorum, and is
+//! identified by its *charter*, the ids of its founders. Suppose that a, b and c start with empty disks, `--voters 3`
+//! and each other's addresses:
 //!
 //! 1. Each driver reports whom those addresses lead to, with [`Group::handle_listed`].
 //! 2. [`Group::poll_duty`] asks the driver to store the charter, and [`Group::handle_stored`] reports that it has. A
 //!    *duty* is an output that only the driver of a service has to serve.
 //! 3. Once all three have pledged themselves in this way, the charter is *sealed*, and the group begins. Until then,
 //!    [`Group::obstacle`] says what a member is waiting for.
+//!
+//! A member's *driver* is the code that does its I/O. A *pledge* is the stored charter, and binds its member for good.
+//! So the same addresses cannot seal a second charter while one of them keeps its disk.
 //!
 //! The part called the *gate* makes these decisions (decision 21 in `docs/decisions`). The submodules have the other
 //! methods for services: [`lease`] for the leader's permission to work, [`state`] for replicated state, [`levels`] for
@@ -49,6 +53,7 @@ impl Group {
         if let Some(duty) = gate.poll_duty() {
             return Some(duty);
         }
+        // A quarantine stops the use of a damaged disk. It is wanted once the others have a quorum without it.
         let wants_quarantine = std::mem::take(&mut layers.checkup.integrity.wants_quarantine);
         wants_quarantine.then_some(Duty::Quarantine)
     }
@@ -60,7 +65,8 @@ impl Group {
         let is_sealed = engine.apply_fixed_voters();
         if is_sealed {
             // The wait for the other founders does not count against the time to join, which starts again. A founder
-            // without an address to join through has nobody to ask, and so begins to lead.
+            // without an address to join through has nobody to ask, and so begins to lead. A *regime* identifies a
+            // log's history, and a blank log has none.
             let has_history = engine.cx.timeline.history().log().regime().is_some();
             let founds = engine.membership.begin_anew(has_history, now.instant);
             if founds {
@@ -76,7 +82,7 @@ impl Group {
     }
 
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters or
-    /// [`Service::joins_only`].
+    /// [`Service::joins_only`], which forbids it to found a group.
     pub fn obstacle(&self) -> Option<Obstacle> {
         let Engine { gate, membership, .. } = &self.engine;
         if self.is_member() {

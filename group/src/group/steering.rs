@@ -1,16 +1,18 @@
 //! The methods of [`Group`] by which a higher layer steers who leads, and what it needs to know for that.
 //!
-//! The election goes by rank alone, and knows nothing about the *work*, such as a job that only the leader runs.
-//! Suppose that host a has the highest rank, but its job keeps failing, while b could run it. The `member` crate knows
-//! that. It lowers a's [`Willingness`] to lead and withholds its *lease*, the permission to work, with
-//! [`Group::steer`]. Then it passes the lead to b with [`Group::hand_over`]. Such a *handover* first waits for a's work
-//! to stop.
+//! The election goes by *rank* alone, which is a member's priority and then its order of joining. It knows nothing
+//! about the *work*, such as a job that only the leader runs. Suppose that host a has the highest rank, but its job
+//! keeps failing, while b could run it. The `member` crate knows that. It lowers a's [`Willingness`] to lead and
+//! withholds its *lease*, the permission to work, with [`Group::steer`]. Then it passes the lead to b with
+//! [`Group::hand_over`]. Such a *handover* first waits for a's work to stop.
 //!
 //! The other methods answer questions: why a member does not lead ([`Group::delay_of`]), and whether an operator who
 //! restarts the hosts one by one may go on to the next ([`Group::readiness`]).
 //!
-//! A group with *fixed voters* was founded with `--voters`. Each voter has a *seat* there, and a *spare* is a member
-//! with a disk that can take the seat of a lost one.
+//! A group with *fixed voters* was founded with `--voters`. Only such a group has a *charter*, the list of its
+//! founders. Each voter, a member that counts towards a quorum, has a *seat* there, and a *spare* is a member with a
+//! disk that can take the seat of a lost one. An *observer* keeps the log but never takes a seat. A *state machine* is
+//! the state that the application builds from the log.
 
 use std::time::{Duration, Instant};
 
@@ -67,6 +69,7 @@ impl Group {
 
     /// Returns true if this member is leaving, or if a handover has begun and the leader's work has stopped.
     pub fn is_handing_over(&self) -> bool {
+        // The application holds a *guard* of the lease for as long as it works.
         (self.is_releasing() && !self.engine.layers.leasing.is_guarded()) || self.is_leaving()
     }
 
@@ -138,6 +141,8 @@ impl Group {
     pub fn is_behind(&self, now: Instant) -> bool {
         let Engine { members, layers, saved, .. } = &self.engine;
         let follows = members.election().leader().is_some() && !self.believes_to_lead();
+        // The lag is measured against a leader, so it counts only for a follower. A member that is *restoring* fetches
+        // the state from a peer, because its disk lacks entries that it needs.
         (follows && layers.lag.is_behind(now)) || saved.is_restoring()
     }
 
@@ -149,6 +154,8 @@ impl Group {
     pub fn readiness(&self, now: Instant) -> Result<(), Unready> {
         let log = self.history().log();
         let is_seated = log.config().is_some_and(|(_, config)| config.voters.contains(&log.me()));
+        // The member is of no use to its application if the state machine has crashed or is stuck in one task, or if
+        // the log has confirmed other entries than the leader's.
         require(self.machine_fault().is_none(), Unready::Stopped)?;
         require(!self.is_machine_blocked(), Unready::Blocked)?;
         require(!self.has_diverged(), Unready::Diverged)?;
@@ -165,11 +172,14 @@ impl Group {
         let Engine { layers, saved, .. } = &self.engine;
         require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
         require(!log.disk_state().has_failed, Unready::Disk)?;
+        // A log without a configuration has not even learnt who the voters are. An *overwhelmed* disk is given more to
+        // write than it can take.
         let is_current = layers.lag.is_current(log, now) && log.config().is_some();
         require(is_current && !layers.checkup.has_overwhelmed_disk(), Unready::Behind)?;
         require(!saved.is_restoring(), Unready::Restoring)?;
 
-        // A member without the state machine withholds its disk from the log, but may well be meant for a seat.
+        // A member without the state machine withholds its disk from the log, but may well be meant for a seat. An
+        // observer is not, and neither is a member that has no disk at all.
         let is_stateless = saved.is_lacking() && self.engine.cx.timeline.has_disk() && !self.is_observer(log.me());
         let is_spare = !is_seated && (log.disk_state().has_history || is_stateless);
         // If a voter has been missing ever since this spare came, the spare is probably its replacement. Until it has

@@ -1,8 +1,9 @@
 //! Checks and begins a *takeover*: a person's decision that the group goes on without its missing voters.
 //!
-//! Suppose that a, b and c are the voters, and the hosts a and b are destroyed. Then c has no quorum, and confirms
-//! nothing. It cannot tell this from a partition, behind which a and b might still be working, so Ana has to declare
-//! them dead. The log then begins a new history with the reachable members, and whatever only a and b had is lost.
+//! Suppose that a, b and c are the *voters*, the members that count towards a quorum, and the hosts a and b are
+//! destroyed. Then c has no quorum, and confirms nothing. It cannot tell this from a partition, behind which a and b
+//! might still be working, so Ana has to declare them dead. The log then begins a new *history*, a branch of itself,
+//! with the reachable members, and whatever only a and b had is lost.
 
 use super::context::Context;
 use super::members::Members;
@@ -14,7 +15,7 @@ pub(super) fn take_over(lost: &[String], members: &Members, cx: &mut Context) ->
     if cx.timeline.has_quorum() {
         return Err(TakeoverError::Held);
     }
-    // Only the elected leader can collect the promises for the new history. The election needs no quorum.
+    // Only the elected leader can collect the Paxos promises for the new history. The election needs no quorum.
     if !members.election().is_leader() {
         return Err(TakeoverError::NotLeader(members.leader().map(|leader| leader.name.clone())));
     }
@@ -31,6 +32,8 @@ pub(super) fn take_over(lost: &[String], members: &Members, cx: &mut Context) ->
     // voters that are back under another id.
     let given_up = cx.timeline.history().log().missing_voters();
     let has_begun = cx.timeline.history_mut().takeover(&given_up, cx.now.instant);
+    // The log may still refuse, for example if a group with a fixed number of voters has too few members with disks in
+    // reach, or if this member reaches a voter of an earlier takeover. Those refusals have no error of their own.
     if has_begun { Ok(()) } else { Err(TakeoverError::Others(missing_names)) }
 }
 

@@ -6,6 +6,8 @@
 //! last guard is gone, releases the lease in the log, and then yields to b. A lease is identified by its *ballot*, the
 //! log's number for a leader's term, which also serves as the fencing token.
 //!
+//! Members are preferred as leader by their *rank*: the highest priority first, and then the one that joined first.
+//!
 //! The rules themselves are in `crate::lease` and in `layers::handover`.
 
 use history::Ballot;
@@ -17,7 +19,8 @@ use crate::service::StepDownError;
 
 impl Group {
     /// Notes whether the application holds any guards of the [lease](Self::lease) with this ballot. A handover waits
-    /// for them, at most until the lease and the [stopping time](crate::service::Service::stopping) are over.
+    /// for them, at most until the lease and the [stopping time](crate::service::Service::stopping), the time that the
+    /// work is given to stop in, are over.
     pub fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool, now: Now) {
         self.step(now, |engine| {
             if has_any {
@@ -53,6 +56,7 @@ impl Group {
     /// Returns the reachable member with this name, or without a name the reachable one of the highest rank.
     fn successor(&self, name: Option<&str>) -> Result<PeerId, StepDownError> {
         let members = &self.engine.members;
+        // The *partners* are the other members in reach, and the *roster* is the leader's list of all members.
         let is_partner = |peer: &PeerId| members.partners().contains(peer);
         let Some(name) = name else {
             let ranks = self.roster().map(|member| member.rank).filter(|rank| is_partner(&rank.peer));
@@ -61,7 +65,7 @@ impl Group {
         match members.find(name).map(|id| id.user) {
             Some(peer) if peer == members.me().id => Err(StepDownError::Oneself(members.name().clone())),
             Some(peer) if is_partner(&peer) => Ok(peer),
-            // The name may also be that of a gateway's user, who cannot lead.
+            // The name may also be that of a user, who chats through a member without being one, and cannot lead.
             _ => Err(StepDownError::Unknown(name.into())),
         }
     }

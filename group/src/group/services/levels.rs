@@ -2,8 +2,9 @@
 //!
 //! Members are upgraded one at a time. If a new rule changed what an entry means, a and b on the new release would
 //! compute other results than c on the old one, and might run a job twice. So new rules apply only after the operator
-//! has raised the level of the group, which must have fixed voters. That shuts older programs out for good, and so this
-//! module checks first that nobody would be left behind.
+//! has raised the level of the group, which must have *fixed voters*, a set number of members that count towards a
+//! quorum. Only such a group has a *charter*, the list of its founders. Raising the level shuts older programs out for
+//! good, and so this module checks first that nobody would be left behind.
 //!
 //! A member is *bound* to a level once it has asked for it, or has stored the entry that raises it. From then on it
 //! deals only with peers that understand that level. Any leader that meets a bound member appends that entry, so an
@@ -33,7 +34,8 @@ impl Group {
         self.charter().is_some() && peer != self.me().id && self.engine.gate.upgrade.is_older(peer)
     }
 
-    /// Returns the index of the entry with which level 3 began, if it has.
+    /// Returns the index of the entry with which level 3 began, if it has. Every member changes its rules at that
+    /// index, so that all apply each entry under the same ones.
     pub fn level_3_origin(&self) -> Option<u64> {
         self.engine.voting.fold().level_3_origin()
     }
@@ -74,6 +76,8 @@ impl Group {
     /// the command never ends the way back from a later release.
     #[doc(hidden)]
     pub fn default_upgrade_goal(&self) -> Level {
+        // The goal is at least level 2, so that a member which knows only level 1 makes the check fail with its name.
+        // With a goal of level 1, the upgrade would succeed and do nothing.
         self.attainable_level().clamp(Level::TWO, Level::THREE)
     }
 

@@ -9,6 +9,9 @@
 //! - The log cannot grow for ever, but after a restart a member needs every entry since its state was last saved. So
 //!   the application reports each save with [`Group::handle_state`], and [`Group::expire`] gives up only entries that
 //!   it covers.
+//!
+//! The group's *level* is the version of the rules by which all members read the log. *Voters* are the members that
+//! count towards a quorum, and only a group with a fixed number of them has a *charter*, the list of its founders.
 
 use history::MessageId;
 
@@ -62,7 +65,8 @@ impl Group {
     }
 
     /// Notes the index up to which the application has saved its state, and whether the disk has all later entries.
-    /// Until it has, this member confirms nothing and replaces no other voter.
+    /// Until it has, this member confirms nothing and replaces no other voter. That way a majority of the voters can
+    /// always rebuild the state.
     pub fn handle_state(&mut self, saved: u64, is_complete: bool, now: Now) {
         self.step(now, |engine| engine.saved.handle_saved(saved, is_complete));
     }
@@ -73,7 +77,7 @@ impl Group {
     }
 
     /// Forgets the entries up to the index of a stored snapshot. Returns true if the disk may delete them too, which
-    /// needs [saved state](Self::handle_state) that covers them.
+    /// needs [saved state](Self::handle_state) that covers them. A group without fixed voters forgets nothing here.
     pub fn expire(&mut self, index: u64, now: Now) -> bool {
         // The log may have confirmed the beginning of the keyspace since `saved` was last told, and its entries must
         // stay.

@@ -8,6 +8,9 @@
 //! Growing from one voter has a danger of its own. If a has no *seed*, an address of another member to join through,
 //! then after the loss of its disk it would found a second, empty group, and hold a lease beside the real leader. So
 //! the group grows only if its founder and its voter are known to have a seed.
+//!
+//! *Voters* are the members that count towards a quorum. A group's *charter* lists its founders, and its *level* is the
+//! version of the rules by which members read the log. The *fold* is the state that the confirmed entries add up to.
 
 use history::MessageId;
 use overlay::PeerId;
@@ -33,7 +36,8 @@ impl Group {
     /// has succeeded once it is [confirmed](Self::has_confirmed), and [`voter_goal`](Self::voter_goal) has been
     /// reached.
     ///
-    /// This member judges by its own log, so pass a [barrier](Self::request_barrier) first.
+    /// This member judges by its own log, so pass a [barrier](Self::request_barrier) first, which makes sure that this
+    /// log has all that the group has confirmed.
     ///
     /// # Errors
     ///
@@ -104,7 +108,8 @@ impl Group {
         count.get().saturating_sub(present + log.spares().len())
     }
 
-    /// Returns a founder or voter in reach that is not known to have another member to join through.
+    /// Returns a founder or voter in reach that is not known to have another member to join through. A peer that has
+    /// not announced its counts yet is among those.
     fn seedless_founder(&self) -> Option<Name> {
         let Engine { gate, members, .. } = &self.engine;
         let lacks_seed = |peer: &PeerId| {
@@ -122,6 +127,7 @@ impl Group {
     fn absent_founder(&self) -> Option<Name> {
         let &[founder] = self.charter()?.founders() else { return None };
         let is_here = founder == self.me().id || self.engine.members.peers().reaches(founder);
+        // The *register* records who last had each name, and which peers are removed (*barred*).
         let may_return = self.register().is_last_holder(founder) && !self.register().is_barred(founder);
         if !is_here && may_return { Some(self.name_of(founder)) } else { None }
     }
