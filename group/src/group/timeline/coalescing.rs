@@ -1,9 +1,9 @@
 //! Sends fewer and fuller messages to the followers while a leader writes many entries in a row.
 //!
-//! The leader sends each new entry to the voters in an `Accept`. When a quorum has stored it, a `Beat` tells them the
-//! new *commit index*, the number of confirmed entries. So if a program at the leader sends a thousand chat messages a
-//! second, each follower wakes up to two thousand times, and waking is what costs the time
-//! (`docs/decisions/029-fewer-wake-ups.md`).
+//! The leader sends each new entry to the *voters*, the members that count towards a quorum, in an `Accept`. When a
+//! quorum has stored it, a `Beat` tells them the new *commit index*, the number of confirmed entries. So if a program
+//! at the leader sends a thousand chat messages a second, each follower wakes up to two thousand times, and waking is
+//! what costs the time (`docs/decisions/029-fewer-wake-ups.md`).
 //!
 //! A *stream* is a long run of `Accept`s, a few milliseconds apart, with nothing but the leader's own entries. During a
 //! stream, two things are held back:
@@ -43,7 +43,7 @@ const BACKOFF: Duration = Duration::from_millis(100);
 /// A queue for the log's outgoing messages that holds some of them back for a few milliseconds.
 #[derive(Clone, Debug)]
 pub(super) struct Coalescing {
-    /// The session of this member's own entries.
+    /// The session of this member's own entries, which identifies this process as their author.
     session: Session,
     heartbeat: Duration,
     /// The number of `Accept`s in the present run. It is a stream from `MIN_STREAM` on.
@@ -92,8 +92,9 @@ impl Coalescing {
             }
             LogMessage::Beat(beat) => {
                 self.drop_held_beats(&next.to);
-                // Only the receivers of a beat with `sync` get the `Accept`s that can replace it. And a beat is also
-                // the log's heartbeat, by which a follower notices lost entries, so one must get through regularly.
+                // A beat has `sync` set if its receivers hold undecided entries too, and only those get the `Accept`s
+                // that can replace it. And a beat is also the log's heartbeat, by which a follower notices lost
+                // entries, so one must get through regularly.
                 let may_wait = beat.sync && self.run_length >= MIN_STREAM && now < self.beat_due;
                 if !may_wait {
                     self.beat_due = now + self.heartbeat / 2;
@@ -154,6 +155,7 @@ impl Coalescing {
 
     /// Counts an `Accept` towards the run, or starts again from zero if any of its entries is not this member's own.
     fn extend_run(&mut self, entries: &Entries<PeerId>, now: Instant) {
+        // A *piece* is a batch of one author's entries (*lines*), or an entry of the log itself, which is nobody's own.
         let is_own = entries.pieces().all(|piece| piece.lines().is_some_and(|lines| lines.session() == self.session));
         self.run_length = if is_own { self.run_length.saturating_add(1) } else { 0 };
         self.run_ends_at = now + MAX_GAP;

@@ -1,13 +1,15 @@
 //! Keeps unconfirmed writes from crossing into another history when the pool sends or receives them.
 //!
 //! The *pool* spreads the entries, or *lines*, that are not confirmed yet. Suppose that host a is cut off with the line
-//! `put x 1` in its pool. Meanwhile b and c *take over*: they begin a new history without a, and there set x to 2. When
-//! a returns, its chat should still be confirmed, but its `put` would overwrite the newer value.
+//! `put x 1` in its pool. Meanwhile b and c *take over*: they begin a new *history*, a branch of the replicated log,
+//! without a, and there set x to 2. When a returns, its chat should still be confirmed, but its `put` would overwrite
+//! the newer value.
 //!
-//! So in a group with fixed voters, every line but chat counts as a *write*, and passes only between members of the
-//! same history. It cannot simply be left out, because an author's lines are numbered without gaps, and the later ones
-//! would wait for it. Another history gets a *placeholder* instead: the line's number without its body, for which the
-//! leader there logs a skip. `docs/decisions/036-placeholders.md` has the alternatives.
+//! So in a group with *fixed voters*, which is one founded with `--voters`, every line but chat counts as a *write*,
+//! and passes only between members of the same history. It cannot simply be left out, because an author's lines are
+//! numbered without gaps, and the later ones would wait for it. Another history gets a *placeholder* instead: the
+//! line's number without its body, for which the leader there logs a *skip*, an entry that passes over that number.
+//! `docs/decisions/036-placeholders.md` has the alternatives.
 //!
 //! | the peer is | a new batch with writes | a batch with writes that it asks for |
 //! | --- | --- | --- |
@@ -68,6 +70,7 @@ pub(super) fn receive_from_older(lines: Batch, peer: PeerId, history: &mut Histo
 
 /// Sends new lines to those of the `peers` that may have them. The others will notice the gap, and ask.
 fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, outbox: &mut Outbox) {
+    // The *withholding* knows which lines are writes, and what each peer may get of them.
     let withholding = history.withholding();
     if withholding.filter().has_writes(&lines) {
         peers.retain(|peer| withholding.sharing(*peer, history.log()) == Sharing::Writes);

@@ -12,6 +12,10 @@
 //! *earlier* lines. His log then catches up to that point without showing any chat. `recent.rs` keeps track of this, by
 //! the log's *lineage*, which says to which history each index belongs.
 //!
+//! A *history* is one branch of the log. A second one arises if members found a group apart, or go on without lost
+//! voters. A *run* is one lifetime of a process, and an author's lines are numbered within its *session*, which lasts
+//! for one run. A group with *fixed voters* is one founded with `--voters`. `Body::is_line` is true only for chat.
+//!
 //! This module also has the disk keep each line for as long as it is unconfirmed, so that it survives a restart.
 
 use std::collections::BTreeSet;
@@ -129,6 +133,7 @@ impl Delivery {
 
     /// Reports the indexes of decided lines, and first shows those that did not come through the pool.
     pub(super) fn confirm(&mut self, decided: &Decided, lineage: &Lineage<PeerId>, outbox: &mut Outbox) {
+        // A skip passes over a session's lines below `next`. They will never be confirmed, so their copies can go.
         if let Piece::Other(entry) = &decided.piece
             && let Entry::Skip { session, next } = **entry
         {
@@ -150,7 +155,8 @@ impl Delivery {
         if let Some(unseen) = &decided.unseen {
             self.show_new(unseen, outbox);
         }
-        // In the usual case, one output confirms the whole batch, and no line needs to be looked at by itself.
+        // In the usual case, one output confirms the whole batch, and no line needs to be looked at by itself. That
+        // will not do if a line may have to be struck off `awaiting_index`, or is of a kind with other events.
         let is_plain_chat = self.awaiting_index.is_empty() && lines.bodies().all(Body::is_line);
         if !is_plain_chat {
             self.confirm_one_by_one(decided.index, lines, Age::New, outbox);
@@ -175,7 +181,8 @@ impl Delivery {
         let Entry::Line(say) = entry else { return };
 
         // The application must not hear of the loss of an index that it was never told. It is told none for internal
-        // lines and annotations, and after a restart only some of those on the disk.
+        // lines, such as votes and the commands for locks, or for annotations. After a restart it is told only some of
+        // those on the disk.
         let is_internal = is_step(&say.body) || say.body.starts_with(&machine::COMMAND);
         let has_events = !is_internal && extension::annotation(&say.body).is_none();
         if self.recent.was_shown(index) && has_events {

@@ -1,11 +1,14 @@
 //! What the history of a member has to tell the other parts of its state machine.
 //!
-//! The timeline handles most events of the history by itself. Some, however, concern the election or the state that is
-//! built from the log, such as the open proposals. It returns these as a [`TimelineEvent`], and the engine routes them.
-//! If the log decides Ana's vote, for example, the engine gets a [`Decided`], has the vote counted, and then gives the
-//! same value back to the timeline, which tells the application of any messages in it.
+//! The *history* is the replicated log together with the entries that wait for a place in it. The *timeline*, the part
+//! that drives it, handles most of its events by itself. Some, however, concern the election or the state that is built
+//! from the log, such as the open proposals. It returns these as a [`TimelineEvent`], and the *engine*, which holds all
+//! parts, routes them. If the log decides Ana's vote, for example, the engine gets a [`Decided`], has the vote counted,
+//! and then gives the same value back to the timeline, which tells the application of any messages in it.
 //!
 //! A *line* is an entry that an author has sent, such as a chat message or a vote. The log has entries of its own too.
+//! Logs can branch, for example if some members go on without the others. When two such histories meet, the group
+//! *prefers* one, and the other is given up.
 
 use std::ops::Range;
 
@@ -18,7 +21,8 @@ use overlay::PeerId;
 #[expect(clippy::large_enum_variant, reason = "each event is handled at once and stored nowhere")]
 pub(crate) enum TimelineEvent {
     /// This member has taken charge of the log. It proposes no lines before `History::lead` is called, so that its
-    /// notes on the present members can go into the log first.
+    /// notes on the present members can go into the log first. Otherwise a vote on a proposal could be counted against
+    /// a stale list of members.
     Leads,
     /// This peer sent a line in the name of another. The line was ignored.
     Forged(PeerId),

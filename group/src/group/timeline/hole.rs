@@ -1,7 +1,7 @@
 //! The confirmed messages that a member lacks while it catches up, and which answers lack them too.
 //!
-//! A member that joins or returns gets the latest messages with the leader's welcome, and its log then fetches the
-//! earlier ones in order. Until the two meet, its history has a *hole*:
+//! A member that joins or returns gets the latest messages with the *welcome*, the leader's message that admits it, and
+//! its log then fetches the earlier ones in order. Until the two meet, its history has a *hole*:
 //!
 //! ```text
 //!   #1 ........ #500   #501 ........ #1400   #1401 ... #1500   unconfirmed messages

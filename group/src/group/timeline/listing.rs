@@ -1,9 +1,10 @@
 //! Turns stored entries into the chat messages and pages that a reader gets.
 //!
-//! The history keeps an author's consecutive entries as one [`Batch`], and knows only the index of the first. Each
-//! entry, a [`Say`], has an encoded body, which may be a chat message, a vote or anything else. If Ana asks for the
-//! last 20 messages, the batches are therefore split and numbered ([`indexed`]), the chat is picked out and decoded
-//! ([`line_of`]), and the result is cut to a [`Page`], which also says whether there is more ([`last_page`]).
+//! The history, which is the replicated log, keeps an author's consecutive entries as one [`Batch`], and knows only the
+//! index of the first. Each entry, a [`Say`], has an encoded body, which may be a chat message, a vote or anything
+//! else. If Ana asks for the last 20 messages, the batches are therefore split and numbered ([`indexed`]), the chat is
+//! picked out and decoded ([`line_of`]), and the result is cut to a [`Page`], which also says whether there is more
+//! ([`last_page`]).
 
 use history::{Batch, Index, Say};
 

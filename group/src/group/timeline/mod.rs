@@ -13,6 +13,10 @@
 //!   meet, one side gives up its history. Its lines lose their indexes ([`Event::Unconfirmed`]), and return to the
 //!   pool. A log's *lineage* says to which history each of its indexes belongs.
 //!
+//! *Voters* are the members that count towards a quorum, and a group with *fixed voters* has a set number of them. A
+//! *run* is one lifetime of a member's process. An author's lines are numbered within its *session*, which lasts for
+//! one run.
+//!
 //! [`Timeline`] owns the history, and routes its outputs:
 //!
 //! | to | through |
@@ -77,7 +81,7 @@ const ENTRY_OVERHEAD: usize = 1024;
 /// The part of a [`Welcome`](crate::message::Welcome) that concerns the history.
 #[derive(Debug)]
 pub(super) struct WelcomedHistory {
-    /// Says which lines of each author are confirmed.
+    /// Says which lines of each author are confirmed, so that the newcomer's pool neither fetches nor shows them.
     pub(super) baseline: Baseline,
     /// The lineage of the leader's confirmed history.
     pub(super) lineage: Lineage<PeerId>,
@@ -178,8 +182,8 @@ impl Timeline {
         self.lookup().delayed(self.quorum.delayed_through(), now)
     }
 
-    /// Returns this leader's fencing token, unless it has no quorum. `meets_strangers` is true while peers are about to
-    /// join, who may have seen a greater token.
+    /// Returns this leader's fencing token, by which a database can refuse a former leader's writes, unless it has no
+    /// quorum. `meets_strangers` is true while peers are about to join, who may have seen a greater token.
     pub(super) fn fence(&self, meets_strangers: bool) -> Option<Ballot<PeerId>> {
         if self.has_quorum() { self.history.log().fence(meets_strangers) } else { None }
     }
@@ -210,7 +214,7 @@ impl Timeline {
     }
 
     /// Removes those voters from a list that the log counts as missing although they are here: the excused ones, and
-    /// this member itself, whose promise may not count for a moment after a takeover.
+    /// this member itself, whose Paxos promise may not count for a moment after a takeover.
     fn without_present(&self, mut missing: Vec<PeerId>) -> Vec<PeerId> {
         missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
         missing
@@ -295,6 +299,8 @@ impl Timeline {
         // history without a quorum. If it took the welcome, it would have those messages only in memory, and lose them
         // with a restart. By ignoring the welcome it pulls them into its pool, which stores them.
         let may_stay_behind = log.decided() > 0 && log.fixed_voters().is_none();
+        // Such a member therefore compares at the end of the welcome. Any other compares only as far as both reach, so
+        // a newcomer with an empty log takes every welcome.
         let compared_at = if may_stay_behind { welcomed.len } else { log.decided().min(welcomed.len) };
         log.lineage().agrees(&welcomed.lineage, compared_at)
     }
@@ -449,7 +455,8 @@ impl Timeline {
 
     fn handle_decided(&mut self, decided: Decided, outbox: &mut Outbox, now: Instant) -> Option<TimelineEvent> {
         self.activity.note(decided.piece.lines().map_or(0, Batch::bytes), now);
-        // The pool keeps the extra room of an outage until the backlog has shrunk, which each decision may bring about.
+        // The pool has extra room while there is no quorum. It keeps that until the backlog has shrunk, which each
+        // decision may bring about.
         self.history.handle_quorum(self.quorum.is_held());
         // If these entries are of another history than the application knows, it must first hear that the old indexes
         // are void. Otherwise it would have two lines at one index.

@@ -13,6 +13,11 @@
 //!
 //! The log drops old entries from memory. Several methods therefore return the first index in memory with their result,
 //! so that the caller can read what comes before it from the disk.
+//!
+//! Logs can branch into several *histories*, of which the group keeps one when they meet. A *lineage* says to which
+//! history each index of a log belongs, so two logs have the same entry at an index if their lineages *agree* there.
+//! Besides chat, the log has votes and the like, and the entries that *programs*, the applications that embed a member,
+//! append for their own use.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -11,6 +11,8 @@
 //!    if their lineages *agree* there. If the lineage of Ben's log contradicts the welcome's, the welcome is *refuted*.
 //! 3. **What goes into the next welcome,** if Ben becomes the leader?
 //!
+//! A *run* is one lifetime of this member's process, and `restored` refers to what it found on its disk.
+//!
 //! This module only keeps the facts. `delivery.rs` tells the application what follows from them.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -212,6 +214,7 @@ impl Recent {
 
     /// Returns true if a log of this lineage and length contradicts the welcome, at an index that both have reached.
     pub(super) fn is_refuted(&self, lineage: &Lineage<PeerId>, decided: u64) -> bool {
+        // Histories never rejoin once they have forked, so comparing the last common index covers all before it.
         let common_len = decided.min(self.welcomed.len);
         common_len > 0 && !self.welcomed.lineage.agrees(lineage, common_len)
     }

@@ -4,7 +4,7 @@
 //! *pool* of unconfirmed ones, and a list of the last confirmed *lines*, which are the entries that authors have sent.
 //! A restored log reports its entries again, as if they had just been decided. Ana must not get those events a second
 //! time, so they are consumed here. They only rebuild the *fold*, the state that the entries add up to, such as the
-//! open proposals.
+//! open proposals. A *run* is one lifetime of the member's process, and the *history* is its log and its pool together.
 
 use std::time::Instant;
 
@@ -35,13 +35,16 @@ pub(super) fn load(settings: Settings, session: Session, fold: &mut Fold, now: I
         match event {
             HistoryEvent::Decided { index, piece, applies, .. } => {
                 fold.decide(index, &piece, applies);
+                // `applies` is false for lines without effect, such as those that are in the log a second time.
                 if applies && let Some(lines) = piece.lines() {
                     // The disk's list of the last lines may end before the entries that the log finds to be decided.
                     let last_listed = recent.last().map(|(last, _)| *last);
                     recent.extend(indexed(index, lines).filter(|(index, _)| last_listed < Some(*index)));
                 }
             }
+            // The log starts from a snapshot, whose `state` is the fold up to that index.
             HistoryEvent::Log(LogEvent::Skipped { index, state }) => _ = fold.restore(index.number(), &state),
+            // The replay has reached an index at which the log makes a snapshot, and needs the fold for it.
             HistoryEvent::Log(LogEvent::SnapshotDue { index }) => _ = history.keep_state(index, fold.kept()),
             // The pool's lines are not lost by this: the application gets them when the member has joined.
             _ => {}

@@ -1,16 +1,17 @@
 //! Tracks the unconfirmed writes on the disk, so that a restart cannot carry them into another history.
 //!
 //! A member stores its unconfirmed entries, or *lines*, and proposes them again after a restart. Suppose that host a
-//! has stored `put x 1`, and then gives up its history for one in which x has since become 2. If a restarted, the old
-//! `put` would overwrite the newer value. So in a group with fixed voters, every line but chat counts as a *write*, and
-//! when the log switches histories, each stored write is replaced by a *placeholder*: its number without its body
-//! (`docs/decisions/036-placeholders.md`).
+//! has stored `put x 1`, and then gives up its *history*, its branch of the replicated log, for one in which x has
+//! since become 2. If a restarted, the old `put` would overwrite the newer value. So in a group with *fixed voters*,
+//! one founded with `--voters`, every line but chat counts as a *write*, and when the log switches histories, each
+//! stored write is replaced by a *placeholder*: its number without its body (`docs/decisions/036-placeholders.md`).
 //!
 //! That needs a list of the stored writes, which this module keeps in memory. The pool of unconfirmed lines cannot
 //! supply it, because the pool also drops lines that only the leader knows to be confirmed, while they are still
 //! stored.
 //!
-//! A line is identified by its *session*, which is one run of its author, and its number in that session.
+//! A line is identified by its *session*, which is one run of its author, and its number in that session. The numbers
+//! have no gaps, and a line waits for those before it. That is why a write cannot simply be deleted.
 
 use std::collections::BTreeMap;
 
@@ -53,8 +54,8 @@ impl StoredWrites {
         self.remove_below(lines.session(), lines.numbers().end);
     }
 
-    /// Deletes the lines of a session below `next` from the disk, because the log has skipped them. They will never be
-    /// confirmed, which is what deletes other lines.
+    /// Deletes a session's lines below `next` from the disk, as far as they are in tracked batches, because the log has
+    /// skipped them. They will never be confirmed, which is what deletes other lines.
     pub(super) fn forget_below(&mut self, session: Session, next: u64, outbox: &mut Outbox) {
         let spans = self.batches.range(Span { session, end: 0, start: 0 }..).map(|(span, _)| span);
         for span in spans.take_while(|span| span.session == session).filter(|span| span.start < next) {

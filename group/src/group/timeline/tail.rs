@@ -12,11 +12,13 @@ use history::{Batch, Index, Say};
 use super::listing::indexed;
 use crate::body::Body;
 
-/// The most chat messages in the list, which is how many a newcomer is shown.
+/// The most chat messages in the list, which is how many a newcomer is shown. `Body::is_line` tells them from other
+/// entries.
 const RECENT: usize = 100;
 
 /// The most entries of all kinds. Votes and the like are kept along with the chat, because a newcomer may have to get
-/// the messages confirmed again in another history, and each of them waits for the entries that it follows.
+/// the messages confirmed again if the group gives up this branch of the log for another, and each of them waits for
+/// the entries that it follows.
 const RECENT_OF_ALL: usize = 400;
 
 /// The most bytes in the entries' bodies. The list travels in a single message, which must arrive in time for the join.
