@@ -59,16 +59,17 @@ use crate::error::Ended;
 use crate::name::Name;
 use crate::text;
 
-/// The longest time that a leader may take to stop its work after its lease has ended. A successor that knows nothing
-/// about its predecessor has to wait this long, beyond the longest lease.
+/// The longest time that a leader may take to stop its work after its *lease*, the permission to work that a majority
+/// keeps renewing, has ended. A successor that knows nothing about its predecessor has to wait this long, beyond the
+/// longest lease.
 pub const MAX_STOPPING: Duration = Duration::from_secs(60);
 
 /// The settings beside [`Settings`](crate::Settings): see [`Group::with_service`](crate::Group::with_service).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Service {
-    /// A number of voters that the group must have, or have had. Without it, a member that has no history yet joins a
-    /// group with or without fixed voters.
+    /// A number of voters that the group must have, or have had. Without it, a member that has no *history* yet, which
+    /// is the log of a group, joins a group with or without fixed voters.
     pub voters: Option<VoterCount>,
     /// The charter that the disk has kept.
     pub charter: Option<Charter>,
@@ -76,9 +77,9 @@ pub struct Service {
     pub stopping: Duration,
     /// What this member tells the others about itself.
     pub tags: Tags,
-    /// The highest level that any write to the disk has [needed](Level::needed_for).
+    /// The highest level, or version of the group's rules, that any write to the disk has [needed](Level::needed_for).
     pub level: Level,
-    /// True if the member's state machine is the [keyspace](Machine::Keyspace).
+    /// True if the member's state machine is the [keyspace](Machine::Keyspace), the built-in key-value store.
     pub has_keyspace: bool,
     /// True for a member that comes and goes, such as a laptop, and could stop the group if it were a voter. Among
     /// fixed voters it reports itself as diskless, so that no leader makes it one. In other groups it votes like any
@@ -86,7 +87,7 @@ pub struct Service {
     pub is_observer: bool,
     /// True if a member without a history never founds a group, and waits for an existing one however long that takes.
     pub joins_only: bool,
-    /// The addresses of the group's other members during this member's last run.
+    /// The addresses of the group's other members during this member's last run, before its restart.
     #[doc(hidden)]
     pub member_addresses: Vec<Address>,
     /// All the addresses at which the driver dials a certain member after the start, whether or not that was present.
@@ -103,15 +104,17 @@ pub struct Service {
 pub enum Duty {
     /// Put this on the disk, if there is one, and then call [`Group::handle_stored`](crate::Group::handle_stored).
     Store(Charter),
-    /// From now on exactly these peers get no links, because they have another history.
+    /// From now on exactly these peers get no *links* (connections to this member), because they have another history.
     Refuse(BTreeSet<PeerId>),
     /// From now on peers that do not understand [level](Level) 2 get no new links, because they would misread the log.
     RefuseOlder,
     /// Put this on the disk, to come back in [`Recovered::witness`](crate::Recovered::witness).
     StoreWitness {
-        /// It replaces the one before.
+        /// What this member knows about writes that its own disk or a voter's may have lost. It replaces the one
+        /// before.
         record: WitnessRecord,
-        /// True if the write needs a sync of its own. Any other must not count as a synced commit.
+        /// True if the write needs a sync of its own. Any other must not count as a synced commit. Voters report their
+        /// counts of synced commits to each other, and storing one report would otherwise cause the next, without end.
         is_urgent: bool,
     },
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.

@@ -4,6 +4,9 @@
 //! would disagree, for example about who may run a job. So a group stays at its level until a person raises it, and
 //! then shuts out older programs for good.
 //!
+//! Only a group with *fixed voters* has a level. Its *founders* have started it with `--voters`, the set number of
+//! members that confirm the entries of its log.
+//!
 //! Suppose that Ana types `folkmoot upgrade` at host b, while a leads at level 1.
 //!
 //! 1. b *binds* itself to the higher level. From then on, it refuses peers that do not understand that level.
@@ -73,10 +76,12 @@ impl Upgrade {
     /// Starts a new group at the highest level that all its founders understand. `is_admitted` returns true for a peer
     /// that this member has let in. A peer reports its levels before that, unless it is too old to know any.
     pub(super) fn review_founding(&mut self, me: PeerId, founders: &[PeerId], is_admitted: impl Fn(PeerId) -> bool) {
+        // A member that is bound above level 1 has made this choice already, or has learnt the level from its group.
         if !self.is_founding || Level::ONE < self.bound {
             return;
         }
         let others = || founders.iter().copied().filter(|founder| *founder != me);
+        // A founder that has not reported may merely be slow. It is known to be older only once it is admitted.
         if !founders.contains(&me) || others().any(|founder| self.is_older(founder) && is_admitted(founder)) {
             // This member only joins, or the group begins at level 1. That is final. Otherwise the level would rise
             // unasked once the older founder is upgraded, and the operator would lose the way back.
@@ -95,11 +100,12 @@ impl Upgrade {
     }
 
     /// As the leader, appends the note if this member or one of the reachable `partners` is bound to a higher level
-    /// than the `level` of the confirmed log.
+    /// than the `level` of the confirmed log. The partners are the other members of this group.
     pub(super) fn put_note(&mut self, level: Level, partners: impl IntoIterator<Item = PeerId>, cx: &mut Context) {
         if Level::LATEST <= level {
             return;
         }
+        // The log has an established Paxos ballot only at the member that leads it.
         let Some(ballot) = cx.timeline.history().log().established() else { return };
         let bounds = partners.into_iter().filter_map(|peer| self.reports.get(&peer)).map(|report| report.bound);
         // A peer of a later version may be bound to a level for which this version has no note.

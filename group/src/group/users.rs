@@ -1,8 +1,9 @@
 //! Keeps the leader's roster in step with the users of this member's gateway.
 //!
-//! A *user* chats through a member without being one, and has no part in elections, links or votes. That member is the
-//! user's *home*. Users are still listed in the *roster*, the leader's list of who is in the group, so that their names
-//! are unique and private messages can find them (decision 9 in `docs/decisions`).
+//! A *user* chats through a member without being one, for example at its *gateway*, a TCP port for simple clients. That
+//! member is the user's *home*. A user has no part in elections, connections between members or votes. Users are still
+//! listed in the *roster*, the leader's list of who is in the group, so that their names are unique and private
+//! messages can find them (decision 9 in `docs/decisions`).
 //!
 //! Suppose that Ana connects to the gateway of b, while a leads:
 //!
@@ -13,6 +14,9 @@
 //!
 //! The roster can also lose an edit, because a leader died before publishing it, or because two groups met. So after
 //! each change, b compares the roster with its users, and makes a new claim wherever the two differ.
+//!
+//! A *newcomer* is a user that waits for its first admission. In its claim, `Join::member` is false. That flag says
+//! only whether the user was admitted before, and does not make the user a member of the group.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -112,7 +116,8 @@ impl Users {
             _ => true,
         });
 
-        // In both loops, a claim that is already open stays, with its reason and its deadline.
+        // The hosted users are those that are connected here, including the newcomers. In both loops, a claim that is
+        // already open stays, with its reason and its deadline.
         let hosted = members.presence().hosted();
         for &user in hosted.iter().filter(|user| !home.users.contains_key(user)) {
             // A newcomer has no name yet.
@@ -151,7 +156,7 @@ impl Users {
             self.refuse(user, UserRefusal::NoLeader, members, cx);
         }
 
-        // The deadlines move on even without a leader, or the driver would be woken again at once.
+        // The deadlines move on even without a leader, or the event loop would be woken again at once.
         let mut claims = Vec::new();
         for (user, open) in self.open.iter_mut().filter(|(_, open)| open.due <= now) {
             open.due = now + REPEAT_INTERVAL;

@@ -1,13 +1,15 @@
 //! What a member knows about the voters of its group, and above all about the missing ones.
 //!
-//! The *voters* are the members that count towards confirming an entry, and nothing is confirmed while half of them or
-//! more are away. The layers above the group use this view to tell a person who is missing, and to check a *takeover*,
-//! the command that gives up those votes and begins a new history. For example, if a and b of three voters are down,
-//! [`VoterView::awaited`] names both, and says that one of them is needed.
+//! The *voters* are the members that count towards confirming an entry, and a *quorum* is enough of them to do so: more
+//! than half. Without fixed voters, exactly half will do if it includes the tie-breaking voter. The layers above the
+//! group use this view to tell a person who is missing, and to check a *takeover*, the command that gives up the
+//! missing votes and begins a new history. For example, if a and b of three voters are down, [`VoterView::awaited`]
+//! names both, and says that one of them is needed.
 //!
-//! A group with *fixed voters* was founded with `--voters`, and so has a *charter*, the list of its founders. Each
-//! voter has a *seat* there. An *observer* is a member that never takes one, such as a laptop, whose closing could
-//! otherwise stop the group.
+//! A group with *fixed voters* was founded with `--voters`, and so has a *charter*, the list of its founders. The group
+//! has a set number of *seats*, one for each voter. An *observer* is a member that never takes one, such as a laptop,
+//! whose closing could otherwise stop the group. In this file, a *laptop* is a member that was started with
+//! `folkmoot open`.
 
 use std::time::Instant;
 
@@ -48,13 +50,14 @@ impl VoterView<'_> {
         Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
     }
 
-    /// Returns true if the leader would refuse a removal, because it would leave no majority of the fixed voters
-    /// allowed in. The name may [stand for an id](Name::for_id).
+    /// Returns true if the leader would refuse a removal, which bans a member, because it would leave no majority of
+    /// the fixed voters allowed in. The name may [stand for an id](Name::for_id).
     pub fn would_bar_majority(self, name: &Name) -> bool {
         admission::would_bar_majority(&self.group.engine.members, name, &self.group.engine.cx)
     }
 
-    /// Returns a fixed voter that refuses this member as removed. This member does no work meanwhile.
+    /// Returns a fixed voter that refuses this member as removed. This member does none of a leader's work meanwhile,
+    /// such as running a job.
     pub fn refused_by(self) -> Option<PeerId> {
         self.group.engine.layers.suspension.refused_by()
     }
@@ -62,7 +65,8 @@ impl VoterView<'_> {
     /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
     pub fn voters_ahead(self, peer: PeerId) -> Vec<AwaitedVoter> {
         let log = self.group.history().log();
-        // A regime identifies a history, and each takeover begins a greater one.
+        // A regime identifies a history, and each takeover begins a greater one. A peer's standing is the last status
+        // that it has reported of its log.
         let later = log.standing_of(peer).filter(|theirs| log.regime() < theirs.lineage.regime());
         let Some(config) = later.and_then(|theirs| theirs.config.as_ref()) else { return Vec::new() };
         config.voters.iter().map(|&id| self.describe(id, self.group.name_of(id))).collect()
@@ -73,7 +77,8 @@ impl VoterView<'_> {
         let members = &self.group.engine.members;
         let is_here = |peer: PeerId| peer == self.group.me().id || members.peers().reaches(peer);
         // A member that restarts without its data directory comes back under its name, but with another id. The person
-        // would see that name both as present and as missing, unless the two are told apart.
+        // would see that name both as present and as missing, unless the two are told apart. So this looks for another
+        // holder of the name in the roster, the leader's list of who is in the group.
         let mut others = self.group.roster().filter(|listed| listed.rank.peer != id && is_here(listed.rank.peer));
         let has_namesake = others.any(|listed| listed.name.key() == name.key());
         AwaitedVoter {

@@ -5,6 +5,10 @@
 //! synced, and the fixed voters report their counts to the other members, which act as *witnesses*. A *run* is one
 //! lifetime of a member's process, and a [`Testimony`] is the message that carries the counts.
 //!
+//! The *voters* are the members that act as Paxos acceptors, and they are *fixed* in a group that was founded with
+//! `--voters`. A *commit* here is a transaction on the disk, and not the confirmation of a log entry. The *driver* is
+//! the code around this module that does the I/O.
+//!
 //! 1. Voter c reports that it has synced 900 commits in its run 7, and a stores that.
 //! 2. Somebody reverts c's disk to a copy that was made at 600, and c starts run 8.
 //! 3. When they meet, a tells c what it has witnessed: 900 in run 7.
@@ -128,6 +132,8 @@ impl Witness {
         // What matters is the count with which the witnessed run ended. An old copy goes on counting from where it was
         // made, so a few restarts would take its present count past the one that the witness has seen.
         answer.kept = self.lineage.as_ref().map_or(self.count_at_start, |lineage| lineage.final_count(earlier.run));
+        // The answer is behind if it shows neither the witnessed commits nor a recovery since. A member that is in
+        // doubt already has nothing to add, and the witness keeps its evidence.
         if !answer.is_behind(earlier) {
             cx.outbox.send(witness, Message::Envelope(Envelope::Testimony(answer)));
         } else if let Some(record) = &mut self.record
@@ -147,7 +153,7 @@ impl Witness {
     pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
         let Some(record) = &mut self.record else { return };
         let log = cx.timeline.history().log();
-        // It is the log that ends a doubt.
+        // It is the log that ends a doubt, once it has stored the log of a leader's new ballot.
         if record.is_in_doubt && log.doubt_of(log.me()).is_none() {
             info!("this member has the leader's log, and votes again");
             record.is_in_doubt = false;
@@ -182,7 +188,9 @@ impl Witness {
         Some(Duty::StoreWitness { record, is_urgent })
     }
 
-    /// Sends a peer this member's count, and the count that this member has witnessed of that peer.
+    /// Sends a peer this member's count, and the count that this member has witnessed of that peer. The caller also
+    /// does this whenever it introduces this member to a peer, so that a peer with an old copy learns of it before the
+    /// two form a quorum.
     pub(super) fn testify(&self, to: PeerId, outbox: &mut Outbox) {
         if let Some(testimony) = self.testimony(to) {
             outbox.send(to, Message::Envelope(Envelope::Testimony(testimony)));

@@ -5,7 +5,7 @@
 //! (`docs/decisions/008-proposals-in-the-log.md`). Suppose that Ana proposes to meet at noon:
 //!
 //! 1. [`Voting::propose`] sends the proposal on its way into the log. Ana's request is answered once it is confirmed.
-//! 2. The leader appends a [note](notes) with the *electors*, who are the members of that moment.
+//! 2. The leader appends a [note](notes), an entry of its own, with the *electors*, who are the members of that moment.
 //! 3. Every member announces the proposal to its application, and Ben answers through [`Voting::vote`].
 //! 4. Every member announces each change, up to the outcome.
 //!
@@ -13,8 +13,10 @@
 //! order. It also holds all else that follows from the log, such as the record of past leaders and of their leases, so
 //! other parts get at those through [`Voting`].
 //!
-//! An outcome is final only within one history. When two histories meet, the log of the losing side takes entries back,
-//! and a proposal may be decided anew. The application is then also told which outcome it had heard before.
+//! An outcome is final only within one *history*, a sequence of confirmed entries. A second one begins if members found
+//! the group separately, or if a person lets a minority take over. When two histories meet, the log of the losing side
+//! takes entries back, and a proposal may be decided anew. The application is then also told which outcome it had heard
+//! before.
 
 mod notes;
 
@@ -104,7 +106,7 @@ impl Voting {
         self.fold.leaders()
     }
 
-    /// Returns what the decided entries say about leases.
+    /// Returns what the decided entries say about leases, the leaders' time-limited permissions to work.
     pub(super) fn lease(&self) -> Record {
         self.fold.lease
     }
@@ -114,7 +116,8 @@ impl Voting {
         &self.fold
     }
 
-    /// Lets snapshots hold what only a group with fixed voters can read.
+    /// Lets snapshots hold what only a group with fixed voters can read. Such a group was founded with `--voters`, and
+    /// has no members of version 0.1.0, which could not read the lease or the jobs that have run.
     pub(super) fn fix_voters(&mut self) {
         self.fold.has_fixed_voters = true;
     }
@@ -143,6 +146,8 @@ impl Voting {
         if !self.fold.proposals().has_room() {
             return cx.outbox.push(Output::Proposed(request, Err(ProposeError::TooMany)));
         }
+        // The entry's author is this member's *run*, its present process. `say` fails if too many entries wait for
+        // confirmation.
         let body = Body::Open { name: members.name().clone(), sent_at: cx.now.wall, text };
         match cx.timeline.say(cx.timeline.run(), &body, cx.now) {
             Ok(id) => self.await_confirmation(id, request, None, cx.now.instant),
@@ -250,12 +255,14 @@ impl Voting {
 
     // The leader's notes.
 
-    /// Remembers why this leader dropped a member.
+    /// Remembers why this leader dropped a member from the group, for the note that ends the open proposals.
     pub(super) fn handle_dropped(&mut self, peer: PeerId, why: LeftReason) {
         self.notes.handle_dropped(peer, why, self.fold.proposals());
     }
 
-    /// Puts the notes that are due into the log, if this peer leads.
+    /// Puts the notes that are due into the log, if this peer leads. The caller must do this in the same step as any
+    /// change of the members, and before a new leader appends waiting votes. Otherwise the last consent could get into
+    /// the log ahead of the note that ends its proposal.
     pub(super) fn put_notes(&mut self, members: &Members, cx: &mut Context) {
         self.notes.put_leader(self.fold.leaders(), members, cx);
         self.notes.put(self.fold.proposals(), members, cx);

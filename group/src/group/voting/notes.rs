@@ -82,14 +82,19 @@ impl Notes {
         }
     }
 
-    /// Notes in the log that this member leads, unless the record of `leaders` has that already.
+    /// Notes in the log that this member leads, unless the record of `leaders` has that already. That record lists the
+    /// past leaders, each with the reason why it came to lead.
     pub(super) fn put_leader(&mut self, leaders: &Leaders, members: &Members, cx: &mut Context) {
+        // Winning the election is not enough. This member must also have taken charge of the roster, which is the list
+        // of members, and have a ballot that a quorum has promised.
         let Some(leader) = members.leader().filter(|leader| leader.me && members.leads()) else { return };
         let Some(ballot) = cx.timeline.history().log().established() else { return };
+        // The note is either on its way under this ballot, or confirmed and so in the record.
         if self.led_under == Some(ballot) || leaders.reason(leader).is_some() {
             return;
         }
-        // A founder writes no note, since its messages begin the log. Its successor puts it on record as `former`.
+        // The member that founds the group writes no note, since its messages begin the log. Its successor puts it on
+        // record as `former`.
         let former = members.former_leader().map(|former| Led::from(&leaders::first(former)));
         if leaders.is_empty() && former.is_none() {
             return;
@@ -112,6 +117,7 @@ impl Notes {
         }
         let Some(ballot) = cx.timeline.history().log().established() else { return };
         let Some(roster) = members.roster() else { return };
+        // Each member has a `home` in the roster, which also lists the users that chat through it. Those do not vote.
         let listed: Vec<_> = roster.by_seniority().into_iter().map(|(peer, home)| (peer, &home.own.name)).collect();
         if self.noted_under != Some(ballot) {
             // Another leader may have dropped the unconfirmed notes of the earlier ballot.
