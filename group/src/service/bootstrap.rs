@@ -1,5 +1,8 @@
 //! Founds a group with fixed voters, such that one list of addresses never founds two groups.
 //!
+//! The *voters* are the members that confirm the entries of the group's log, its *history*. They are *fixed* if their
+//! number was given with `--voters`. The first ones are the *founders*.
+//!
 //! Suppose that hosts a, b and c run a service, and that a restarts with an empty disk while it is cut off. It cannot
 //! tell that its group exists. If it founded another, two leaders would hold the same lock. So founding needs all
 //! three:
@@ -53,7 +56,7 @@ pub(crate) struct Bootstrap {
     stance: Stance,
     /// The charter on its way to the disk.
     storing: Option<Charter>,
-    /// `None` until the driver has resolved the addresses.
+    /// `None` until the driver, the code that does the I/O, has resolved the addresses.
     seeds: Option<Vec<Seed>>,
     /// The stances of the reachable peers that have reported one.
     reports: BTreeMap<PeerId, Stance>,
@@ -182,7 +185,8 @@ impl Bootstrap {
         self.counts.remove(&peer);
     }
 
-    /// Notes that this member has joined a group without fixed voters, or founded one.
+    /// Notes that this member has joined or founded a group. Unless the member is strict, that group has no fixed
+    /// voters.
     pub(crate) fn handle_joined(&mut self) {
         if !self.is_strict() {
             self.stance = Stance::Unfixed;
@@ -235,7 +239,7 @@ impl Bootstrap {
     }
 
     /// Returns true if this member deals only with peers that have its sealed charter. That is so if it insists on
-    /// fixed voters, has a charter, or has ever been offered one.
+    /// fixed voters, has a charter, or has ever been offered one. Such a member is called *strict*.
     pub(crate) fn is_strict(&self) -> bool {
         self.stance.voters().is_some() || self.search != Search::Idle
     }
@@ -248,6 +252,7 @@ impl Bootstrap {
     /// Returns true if this member has no number of voters with which to found a group, and all peers that offered it
     /// a charter have gone.
     pub(crate) fn is_deserted(&self) -> bool {
+        // An open member is strict only after an offer. While it stores a charter, it has chosen and needs no offer.
         self.stance == Stance::Open && self.is_strict() && self.storing.is_none() && !self.is_choosing()
     }
 
@@ -264,6 +269,7 @@ impl Bootstrap {
 
     /// Returns true if several groups answer, and nothing says which of them to join.
     pub(crate) fn is_torn(&self) -> bool {
+        // A member that is storing a charter has chosen already.
         self.storing.is_none() && self.is_choosing() && choice::choose(&self.offers()).is_none()
     }
 
@@ -289,7 +295,8 @@ impl Bootstrap {
         matches!(self.stance, Stance::Open | Stance::Blank(_))
     }
 
-    /// Returns the charters that a blank member may adopt.
+    /// Returns the charters that a blank member may adopt. These are the sealed ones whose groups have, or have had,
+    /// the number of voters that it insists on, if any.
     fn offers(&self) -> Vec<Offer<'_>> {
         if !self.is_blank() {
             return Vec::new();
@@ -350,8 +357,9 @@ impl Bootstrap {
         let own_set = found.map(|peers| if peers.is_empty() { vec![self.me] } else { Vec::from_iter(peers) });
         let pledged_sets = self.reports.values().filter_map(Stance::founders).map(<[_]>::to_vec);
 
-        // A pledge cannot be taken back, so it is made only if each founder is in reach, and either has made the same
-        // one or is still blank and wants the same number of voters.
+        // The set must have the wanted size, and include this member. A pledge cannot be taken back, so it is made only
+        // if each founder is in reach, and either has made the same one or is still blank and wants the same number of
+        // voters.
         let can_be_sealed = |founders: &Vec<PeerId>| {
             let agrees = |theirs: &Stance| *theirs == self.stance || theirs.founders() == Some(founders);
             founders.len() == voters.get()

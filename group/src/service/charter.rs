@@ -1,8 +1,9 @@
-//! The identity of a group with fixed voters.
+//! The identity of a group with *fixed voters*, in which a set number of members confirm the entries of the log.
 //!
-//! Two such groups must never mix, even if they share a secret and their addresses. So each is identified by its
-//! *charter*, the ids of its founders, and members deal only with peers that show the same one. A founder first stores
-//! the charter as a promise. It is *sealed* once all founders have done so (`bootstrap.rs` has that protocol).
+//! Two such groups must never mix, even if they share their addresses and the secret that lets members in. So each is
+//! identified by its *charter*, the ids of its founders, and members deal only with peers that show the same one. A
+//! founder first stores the charter as a promise. It is *sealed* once all founders have done so (`bootstrap.rs` has
+//! that protocol).
 //!
 //! Suppose that Ana restores a backup of hosts a, b and c on three spare machines, as a drill. If the copy kept the
 //! charter, it would pass for the original, and could replace the history in production. So a restore derives a new
@@ -94,6 +95,7 @@ impl Charter {
     }
 
     /// Returns the charter of the group that a restore founds. `hash` is the running hash at the backup's last entry.
+    /// It covers all entries up to there.
     ///
     /// Once a log exists, founders matter only by their number and by equality, so their ids are free to say where the
     /// group comes from. Hosts that restore the same backup must agree on them, whichever release they run.
@@ -122,7 +124,8 @@ impl Charter {
         self.ancestors().is_some()
     }
 
-    /// Returns what the group of another charter is to this one.
+    /// Returns what the group of another charter is to this one. The caller must pass a charter that differs from this
+    /// one.
     #[doc(hidden)]
     pub fn relation_of(&self, other: &Self) -> Relation {
         if self.descends_from(other) {
@@ -157,6 +160,7 @@ impl Charter {
     fn ancestors(&self) -> Option<Ancestors> {
         let id = self.founders.first()?.uuid().into_bytes();
         let ancestors = Ancestors { root: [id[0], id[1], id[2]], parent: [id[3], id[4], id[5]] };
+        // `restored` sets the mark, and gives the first founder the number 0 in the last byte.
         if id[6] == RESTORED && id[15] == 0 { Some(ancestors) } else { None }
     }
 

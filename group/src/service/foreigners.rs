@@ -1,9 +1,10 @@
 //! Remembers the members of other groups that this member has met lately, so that it can name them to its operator.
 //!
-//! A group with fixed voters is identified by its *charter*, and refuses each *foreigner*, a peer that shows another.
-//! Suppose that Ana has restored a backup on new hosts, which founds a new group, and that the old hosts b and c come
-//! back. They are kept out, but Ana has to learn that they exist. Above all, two of three are a quorum, so they may be
-//! running the same job as the restored group. This module only keeps the list, and `group/gate.rs` does the refusing.
+//! A group with a fixed number of voters is identified by its *charter*, the ids of its founders. It refuses each
+//! *foreigner*, a peer that shows another. Suppose that Ana has restored a backup on new hosts, which founds a new
+//! group, and that the old hosts b and c come back. They are kept out, but Ana has to learn that they exist. Above all,
+//! two of three are a quorum, so they may be running the same job as the restored group. This module only keeps the
+//! list, and `group/gate.rs` does the refusing.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,8 +15,8 @@ use overlay::{Address, PeerId, PeerInfo};
 use super::charter::{Charter, Relation};
 use crate::text;
 
-/// How long a foreigner counts as in reach. Its links are refused for 30 s, and one that still runs is met again within
-/// seconds after that.
+/// How long a foreigner counts as in reach. Its connections are refused for 30 s, and one that still runs is met again
+/// within seconds after that.
 const MEMORY: Duration = Duration::from_secs(45);
 
 /// The most foreigners that are remembered. Further ones are refused without being named.
@@ -59,12 +60,14 @@ struct Meeting {
 }
 
 impl Foreigners {
-    /// Notes that a peer has shown another charter. Returns true if that is news.
+    /// Notes that a peer has shown another charter. Returns true if that is news. `voters` is the number of voters in
+    /// the peer's group.
     pub(crate) fn meet(&mut self, peer: &PeerInfo, charter: &Charter, voters: usize, now: Instant) -> bool {
         self.0.retain(|_, meeting| now < meeting.expires_at);
         // The old entry goes first, so that a known foreigner is refreshed even when the list is full.
         let earlier = self.0.remove(&peer.id);
         if self.0.len() < MAX_FOREIGNERS {
+            // A foreigner says in a separate message whether it votes, so a new meeting keeps what it has said before.
             let may_vote = earlier.as_ref().is_none_or(|meeting| meeting.may_vote);
             let meeting = Meeting {
                 foreigner: peer.into(),
@@ -99,6 +102,7 @@ impl Foreigners {
     /// Returns the groups of the foreigners that were met lately. `own` is this member's charter.
     pub(crate) fn groups(&self, own: &Charter, now: Instant) -> Vec<ForeignGroup> {
         let mut meetings: Vec<_> = self.0.values().filter(|meeting| now < meeting.expires_at).collect();
+        // Sorting brings the members of each group together, as `chunk_by` needs.
         meetings.sort_by_key(|meeting| (meeting.charter.founders(), &meeting.foreigner));
         let describe = |group: &[&Meeting]| {
             let voting = group.iter().filter(|meeting| meeting.may_vote).count();

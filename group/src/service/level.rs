@@ -5,6 +5,9 @@
 //! disagree about a key, and the job could run twice. So a running group takes up new rules only once an operator
 //! raises its level, much like etcd's cluster version, and older programs are shut out from then on.
 //!
+//! The *voters* are the members that confirm, or *decide*, the entries of the log. They are *fixed* in a group that was
+//! founded with `--voters`. Other groups have no level.
+//!
 //! The level is raised by a *note*, a log entry that the leader appends, so all members switch at the same index. A
 //! member is *bound* to the level from the moment that it asks for that note or stores it, and refuses older peers from
 //! then on. It cannot wait until the note is decided, because that may happen without its knowledge. Every leader that
@@ -26,8 +29,8 @@ use crate::name::Name;
 /// The tag of the note that raises a group to level 2. Its body is empty.
 pub(crate) const NOTE: u16 = 4;
 
-/// The beginning of a snapshot's state at level 2. At level 1 these bytes count the proposals, and never reach this
-/// value.
+/// The beginning of a snapshot's state at level 2. At level 1 these bytes count the proposals that members have put to
+/// a vote, and never reach this value.
 pub(crate) const SNAPSHOT_MARK: [u8; 8] = [0xff; 8];
 
 /// The tag of the note that raises a group to level 3. It needs a tag of its own, because version 0.1.2 would read the
@@ -46,11 +49,12 @@ impl Level {
     /// The rules of version 0.1.1, whose members can take part.
     pub const ONE: Self = Self(1);
 
-    /// Once-keys age by the voters' clocks, the lease follows the timeout up to a minute, and the number of voters can
-    /// change.
+    /// Once-keys, the keys of jobs that run once, age by the voters' clocks. The leader's lease, its permission to
+    /// work, follows the timeout up to a minute, and the number of voters can change.
     pub const TWO: Self = Self(2);
 
-    /// Locks can be revoked, and sessions and once-keys have reserves, so that one busy user cannot crowd out the rest.
+    /// Locks can be revoked, and the sessions that hold locks, like once-keys, have reserves of extra room, so that one
+    /// busy user cannot crowd out the rest.
     pub const THREE: Self = Self(3);
 
     /// The highest level that this version understands.
@@ -65,6 +69,7 @@ impl Level {
     pub fn needed_for(op: &Op<PeerId>) -> Self {
         let of_piece = |piece: &Piece<PeerId>| match piece {
             Piece::Other(entry) => Self::raised_by(entry),
+            // These are ordinary messages, and never notes.
             Piece::Lines(_) => None,
         };
         match op {
@@ -88,7 +93,8 @@ impl Level {
         }
     }
 
-    /// Returns the tag of the note that raises a group to this level.
+    /// Returns the tag of the note that raises a group to this level. Level 1 has no note, so the caller must not ask
+    /// for it.
     pub(crate) fn note(self) -> u16 {
         if self < Self::THREE { NOTE } else { LEVEL_3_NOTE }
     }

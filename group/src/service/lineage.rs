@@ -1,8 +1,9 @@
 //! Records the runs that a disk has been through, so that an old copy of the disk is noticed however often it restarts.
 //!
-//! A *run* is one process of a member, numbered by an [`Incarnation`]. A voter reports its run and its disk's count of
-//! commits to its peers, the [witnesses](super::witness). They remind it after a restart, and if its disk lacks those
-//! commits, it may have forgotten votes and must not vote until it has recovered.
+//! A *run* is one process of a member, numbered by an [`Incarnation`]. A *voter*, which is a Paxos acceptor, reports
+//! its run and its disk's count of synced transactions, or *commits*, to its peers, the [witnesses](super::witness).
+//! They remind it after a restart, and if its disk lacks those commits, it may have forgotten votes and must not vote
+//! until it has recovered by storing a leader's log.
 //!
 //! Suppose that b has witnessed "run 7, 500 commits" of host a, and that a is rolled back to a copy with 490. The copy
 //! goes on counting, so a few restarts take it past 500, and its present count proves nothing. But restarts do not
@@ -38,7 +39,8 @@ struct Span {
 }
 
 impl Lineage {
-    /// Records that `run` begins on a disk which the run `last` has left with this many commits.
+    /// Records that `run` begins on a disk which the run `last` has left with this many commits. The store calls this
+    /// at each start, with a `run` that exceeds `latest_known`.
     pub fn begin(&mut self, run: Incarnation, last: Incarnation, commits: u64) {
         // Normally `current` is `last`, and the span has just that run. But releases up to 0.1.3 record nothing here,
         // so any number between the two may have been a run of theirs, and must not look like a run that this disk has
@@ -64,6 +66,7 @@ impl Lineage {
     }
 
     /// Returns the highest count that an ended run can have reached on this disk, or 0 if it did not take place here.
+    /// With 0, any commit that a witness has seen in that run counts as lost.
     pub(crate) fn final_count(&self, run: Incarnation) -> u64 {
         self.ended.iter().rfind(|span| (span.first..=span.last).contains(&run)).map_or(0, |span| span.commits)
     }

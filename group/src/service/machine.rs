@@ -2,8 +2,8 @@
 //!
 //! A *state machine* is state that every member builds by applying the same entries. It is either a program's own, or
 //! the built-in *keyspace*, the key-value store behind `--locks`. A group has only one, so its members must agree on
-//! which. Once all voters run the same kind, the leader appends a *note*, a log entry that names it. The first such
-//! note holds for good.
+//! which. Once all *voters*, the members that confirm entries, run the same kind, the leader appends a *note*, a log
+//! entry that names it. The first such note holds for good.
 //!
 //! The note also says where the keyspace begins. Suppose that Ana turns on `--locks` in a group that is a year old, and
 //! whose hosts have deleted different amounts of old history. They cannot all replay the log from its start. But the
@@ -11,10 +11,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The tag of the note that names the state machine, from [level](super::Level) 2 on. Its body is a [`Machine`].
+/// The tag of the note that names the state machine, from [level](super::Level) 2 of the group's rules on. Its body is
+/// a [`Machine`].
 pub(crate) const NOTE: u16 = 6;
 
-/// The beginning of a command for the keyspace in the history: variant 7 of [`Body`](crate::body::Body).
+/// The first bytes of a command for the keyspace in the log: variant 7 of [`Body`](crate::body::Body).
 pub(crate) const COMMAND: [u8; 4] = [0, 0, 0, 7];
 
 /// The kinds of state machine. A group has at most one.

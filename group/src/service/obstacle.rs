@@ -1,11 +1,13 @@
 //! What keeps a member out of a group with fixed voters, in words for its operator.
 //!
-//! Such a group would rather wait than exist twice. It is founded only once all its founders have stored the same
-//! *charter*, the list of their ids, and it never mixes with a group that has another history. So if Ana starts hosts a
-//! and b but forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not help, the
-//! text also says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
+//! In such a group, a set number of members, the *voters*, confirm the entries of the log, which is its *history*. The
+//! group would rather wait than exist twice. It is founded only once all its founders have stored the same *charter*,
+//! the list of their ids, and it never mixes with a group that has another history. So if Ana starts hosts a and b but
+//! forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not help, the text also
+//! says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
 //!
 //! Constants such as `VOTERS` stand for the names of settings, which differ between the program and the library.
+//! `LEADER` is the setting with the addresses to join through, which need not be those of the leader.
 
 use overlay::Address;
 use overlay::wording::{DATA_DIR, JOIN_ONLY, LEADER, SET_VOTERS, VOTERS};
@@ -53,13 +55,15 @@ pub enum Obstacle {
     /// This member's group has this number of voters, and is not known ever to have had the configured one.
     #[error("this member belongs to a group with {}: give that number, or none", VOTERS.with(.0))]
     OwnVoters(usize),
-    /// This member's history was damaged, and no other has one.
+    /// This member's history was damaged, and no other has one. It founds no empty group by itself, because clients
+    /// would take that for the old one.
     #[error(
         "this member's history was damaged, and no other member has a copy: move the folders damaged-* out of its data \
          directory to start an empty group, or use `folkmoot restore` with a new directory"
     )]
     LostHistory,
-    /// The members at these addresses belong to a group that was restored from a backup of this member's.
+    /// The members at these addresses belong to a group that was restored from a backup of this member's. A restore
+    /// makes a new charter, so the two never mix.
     #[error(
         "another history answers at {}, restored from a backup of this group: to join it, move this data directory \
          aside and start again; if that is only a drill, check {LEADER}",

@@ -6,6 +6,11 @@
 //!
 //! Until then, a would wait in silence. If c is merely not up yet, waiting is right. If c was started with `--voters
 //! 5`, waiting will never help, and a should give up. This module tells such cases apart. It changes no state.
+//!
+//! A member's *stance* is what it tells the others about itself, and `reports` has those of the peers in reach. It is
+//! *blank* if it has neither a pledge nor a *history*, which is a group's log. It is *unfixed* if its history is that
+//! of an ordinary group, whose number of voters follows its members. A peer *offers* its sealed charter to blank
+//! members.
 
 use std::collections::BTreeSet;
 
@@ -23,6 +28,8 @@ impl Bootstrap {
         if self.stance.sealed().is_some() || self.is_choosing() {
             return None;
         }
+        // This member has lost its history to damage, and may not found an empty one, which clients would take for the
+        // old. That is hopeless only once all founders are in reach and none of them has a history to offer.
         if !self.may_found && self.founders_to_pledge().is_some() {
             return Some(Diagnosis::hopeless(Obstacle::LostHistory));
         }
@@ -38,6 +45,8 @@ impl Bootstrap {
                 return Some(Diagnosis { obstacle: Obstacle::Unfixed(address.clone()), is_hopeless });
             };
             // A stance gives the number of founders, but the group may have been resized to this member's number since.
+            // If the peer vouches for that number, nothing is in the way, unless a pledge keeps this member from
+            // adopting a charter.
             if !has_pledged && self.vouches(peer, voters) {
                 return None;
             }
@@ -60,8 +69,11 @@ impl Bootstrap {
         let found: BTreeSet<_> = seeds.iter().filter_map(|seed| seed.peer).collect();
         let count = found.len() + seeds.iter().filter(|seed| seed.peer.is_none()).count();
         let founds_alone = seeds.is_empty() && voters == 1;
+        // A sole voter needs no seeds. After a pledge, the founders are settled, so the number of seeds does not
+        // matter.
         if count != voters && !founds_alone && !has_pledged {
-            // A host name may gain addresses as more machines come up.
+            // A host name may gain addresses as more machines come up. That cannot help if there are too many already,
+            // or if each seed stands for a single machine, as an IP address does.
             let is_hopeless = count > voters || seeds.iter().all(|seed| seed.address.is_of_one_machine());
             return Some(Diagnosis { obstacle: Obstacle::Count { listed: count, voters }, is_hopeless });
         }
