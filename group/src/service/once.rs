@@ -9,7 +9,8 @@
 //! that are written in the log, and can change only with the group's [`Level`], the version of its rules:
 //!
 //! - At level 1, keys age by the clocks of the claimants (`level1`).
-//! - From level 2 on, they age by the clocks of the voters, so that one wrong clock does no harm (`level2`).
+//! - From level 2 on, they age by the clocks of the *voters*, the members that confirm entries, so that one wrong
+//!   clock does no harm (`level2`).
 //! - At level 3, a frequent job cannot push out the keys of a rare one (`reserve`).
 //!
 //! The record holds only the hash of a key. `name` has its text, and `labels` keeps that for display.
@@ -38,14 +39,14 @@ use super::level::Level;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
 
-/// The beginning of a [`Step`] in the history: variant 5 of [`Body`](crate::body::Body), in groups with fixed voters
-/// only.
+/// The first bytes of a [`Step`] in the log: variant 5 of [`Body`](crate::body::Body). Only groups that were founded
+/// with `--voters` have steps.
 const IN_HISTORY: [u8; 4] = [0, 0, 0, 5];
 
 /// The longest key, in bytes.
 const MAX_KEY_BYTES: usize = 256;
 
-/// The most keys on record. They must fit a snapshot beside the proposals.
+/// The most keys on record. They must fit a snapshot beside the proposals, the questions that members put to a vote.
 const MAX_KEYS: usize = 1_000;
 
 /// The age at which a key is forgotten, even if there is room for it.
@@ -155,7 +156,8 @@ pub enum RunState {
 pub struct ClaimTime {
     early: Timestamp,
     late: Timestamp,
-    /// The length of the confirmed log when the clocks were asked.
+    /// The length of the confirmed log when the clocks were asked. A claim may reach the log much later, and its time
+    /// says nothing about the keys that were claimed after this index.
     asked_at: u64,
 }
 
@@ -216,6 +218,7 @@ pub(crate) fn horizon(mut claimed: Vec<Timestamp>, now: Timestamp) -> Timestamp 
     const SURELY_KEPT: usize = MAX_KEYS * 9 / 10;
     let ago = |age: Duration| Timestamp::from_millis(now.as_millis().saturating_sub(age.as_millis() as u64));
     claimed.sort_unstable();
+    // The oldest keys are pushed out first. If there are too few keys for that, the default leaves only `MAX_AGE`.
     let oldest_kept = claimed.into_iter().nth_back(SURELY_KEPT).unwrap_or_default();
     // However full the record is, a key stays for `MIN_AGE`. However empty it is, none stays beyond `MAX_AGE`.
     oldest_kept.clamp(ago(MAX_AGE), ago(MIN_AGE))

@@ -69,7 +69,8 @@ pub struct Excerpt {
 }
 
 impl Excerpt {
-    /// Takes the disk's entries after the position. Returns `None` if there are none, which is a gap.
+    /// Takes the disk's entries after the position. Returns `None` if there are none, which is a gap that only another
+    /// member's state can bridge.
     pub fn fill(self, mut entries: Entries<PeerId>) -> Option<Self> {
         entries.truncate(self.limit - self.after);
         if entries.is_empty() { None } else { Some(Self { entries, hashes: None, ..self }) }
@@ -128,17 +129,21 @@ impl Position {
 
     /// Returns true if a log is known not to lead through this position.
     pub fn has_diverged(&self, log: &Log<PeerId>) -> bool {
+        // Every log leads through the start, which has no regime. A lineage that does not cover the index proves
+        // nothing.
         let Some(mine) = self.regime else { return false };
         let Some(theirs) = log.lineage().at(self.index) else { return false };
-        // A state may be ahead of its log, and have seen a takeover that the log has yet to confirm. That is so only
-        // while the log has accepted the takeover. If it has dropped it, this member would go on serving an abandoned
-        // state.
+        // A state may be ahead of its log, and have seen a takeover that the log has yet to confirm. Each takeover
+        // raises the regime's number, so the state's is then the greater. That excuses the difference only while the
+        // log has *accepted* the takeover, that is, holds it as an unconfirmed entry. If the log has dropped it, this
+        // member would go on serving an abandoned state.
         let may_follow = log.decided() < self.index
             && theirs.number < mine.number
             && log.accepted_regime().is_some_and(|accepted| mine.number <= accepted.number);
         if mine != theirs && !may_follow {
             return true;
         }
+        // The log has a hash only for confirmed entries that are still in its memory.
         log.hash_at(self.index).is_some_and(|hash| hash != self.hash)
     }
 }
@@ -172,6 +177,8 @@ impl Progress {
     ///
     /// The writer fails.
     pub fn write(&self, to: &mut dyn Write) -> io::Result<()> {
+        // The table has a row for each *session*, one author's process, with the number of its next message. The floor
+        // is the greatest Lamport time among the sessions that the table has forgotten.
         put(&(self.applied.floor(), self.applied.len() as u64), to)?;
         self.applied
             .rows()
@@ -217,6 +224,7 @@ impl Progress {
         for (index, entry) in (position.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
             position.index = index.number();
             position.hash = final_hash.unwrap_or_else(|| position.hash.then(&entry));
+            // A line is a message from a member. Other entries, such as a change of the voters, are only hashed.
             if let Entry::Line(say) = &*entry
                 && !skipped.contains(&index.number())
             {

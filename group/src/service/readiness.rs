@@ -1,8 +1,9 @@
 //! The reasons why a rollout may not go on to the next host yet.
 //!
-//! Suppose that Ana restarts the voters a, b and c one after another. Two of them are a *quorum*, enough to confirm
-//! entries. If she stops b as soon as a's process is up, while a is still catching up or cannot vote, the group stops.
-//! So her script waits until a is *ready*, and these are the answers that it gets until then.
+//! Suppose that Ana restarts a, b and c one after another. They are the *voters*, the members that confirm the entries
+//! of the group's log. Two of them are a *quorum*, enough to do so. If she stops b as soon as a's process is up, while
+//! a is still catching up or cannot vote, the group stops. So her script waits until a is *ready*, and these are the
+//! answers that it gets until then.
 //!
 //! A new host that replaces a lost voter is ready only once it has that voter's *seat*, its place among the fixed
 //! number of voters. Otherwise the next replacement would cost the quorum.
@@ -27,13 +28,14 @@ pub enum Unready {
     /// It lacks confirmed entries, or has been out of touch and has not yet heard how many there are.
     #[error("this member is catching up")]
     Behind,
-    /// Its state machine waits for another member's snapshot.
+    /// Its state machine, the state that it builds from the log, waits for another member's snapshot.
     #[error("this member is fetching the state")]
     Restoring,
     /// A voter has been missing since this member came, and this member has not taken its seat yet.
     #[error("this member is about to replace a missing voter")]
     Unseated,
-    /// It is leaving, although it may still wait for its work to stop or for its seat to pass on.
+    /// It is leaving, although it may still wait for the job that it runs as the leader to stop, or for its seat to
+    /// pass on.
     #[error("this member is leaving")]
     Leaving,
     /// Its state machine has panicked, or could not load a snapshot.
@@ -45,7 +47,8 @@ pub enum Unready {
     /// It has confirmed other entries than its leader.
     #[error("this member's history has diverged from the leader's")]
     Diverged,
-    /// It is new, and may lack shared files that have too few copies. Drivers hold the files, so only they report this.
+    /// It is new, and may lack shared files that have too few copies. The driver, which does a member's I/O, holds the
+    /// files, so only it reports this.
     #[error("this member is waiting for its copies of the shared files")]
     MissingFiles,
     /// Its state machine has been busy with one task for too long.

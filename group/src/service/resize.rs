@@ -1,6 +1,8 @@
 //! Changes to the number of fixed voters, as the log records them.
 //!
-//! A group that outgrows its voters must keep its history, so the change goes through the log. Suppose that Ana runs
+//! The *voters* are the members that confirm the entries of the log, which is the group's *history*. Their number is
+//! *fixed* if the group was founded with `--voters`. A group that outgrows its voters must keep its history, or the
+//! fencing tokens of its leaders would start again. So the change goes through the log. Suppose that Ana runs
 //! `folkmoot voters 5` in a group of three, which has two *spares*, members that could become voters:
 //!
 //! 1. Her member appends a [`Request`]. Every member applies it to its [`Resizes`], so it outlasts a change of leader.
@@ -22,7 +24,8 @@ use super::charter::{VoterCount, VoterCountError};
 use crate::error::Ended;
 use crate::name::Name;
 
-/// The beginning of a [`Request`] in the history: variant 6 of [`Body`](crate::body::Body), from level 2 on.
+/// The beginning of a [`Request`] in the history: variant 6 of [`Body`](crate::body::Body), from level 2 of the group's
+/// rules on.
 const IN_HISTORY: [u8; 4] = [0, 0, 0, 6];
 
 /// The tag of the note that completes a change. Its body is the id of the request.
@@ -82,7 +85,8 @@ impl Resizes {
     }
 }
 
-/// A set of numbers of voters, with bit N for the number N.
+/// A set of numbers of voters, with bit N for the number N. Callers pass no number above 7, the most voters that a
+/// group can have, so a byte is enough.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CountSet(u8);
 
@@ -105,7 +109,7 @@ impl CountSet {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) struct Counts {
     pub(crate) current: VoterCount,
-    /// The numbers that a member may name: that of the founders, and each requested since.
+    /// The numbers that a member may name: that of the founders, who are the first voters, and each requested since.
     pub(crate) accepted: CountSet,
     /// True if the sender has another address than its own to join through. A sole founder without one would found a
     /// second group after losing its disk, so the group may not grow until it has one.
@@ -122,7 +126,7 @@ pub enum VotersError {
     /// The group has no fixed voters.
     #[error("only a group with {VOTERS} has a number of voters to change: in this one, they follow the members")]
     NeedsVoters,
-    /// The group is at level 1.
+    /// The group is at level 1, the first version of its rules, which has no such requests.
     #[error("the number of voters can change only from level 2 on: run {UPGRADE} first")]
     NeedsUpgrade,
     /// There is no quorum, or this member is not up to date.

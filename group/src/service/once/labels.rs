@@ -1,8 +1,8 @@
 //! Keeps the texts of once-keys, and tracks which process is to report the end of each run.
 //!
-//! When host a *claims* the job `backup-2026-12-29`, so that no other host runs it, the claim in the log has only the
-//! hash of that text. So a follows it with a *label*, an entry with the text itself, which lets Ana see a name in the
-//! list of runs.
+//! A *once-key* names one *run* of a job that must not run twice. When host a *claims* the key `backup-2026-12-29`, so
+//! that no other host runs it, the claim in the log has only the hash of that text. So a follows it with a *label*, an
+//! entry with the text itself, which lets Ana see a name in the list of runs.
 //!
 //! A run counts as lost once the process that claimed it is gone. But the command outlasts a restart of its member. The
 //! new process, which has another *session* id, then sends the label again, and thereby *adopts* the run.
@@ -52,6 +52,7 @@ impl Labels {
     /// Applies a label from the session `author`. `record` looks up the run of a key that the group still remembers.
     pub(crate) fn apply<'a>(&mut self, author: Session, label: Label, record: impl Fn(RunKey) -> Option<&'a Run>) {
         let key = label.name.key();
+        // A label from another process than the claimant is an adoption. It matters only until the run has ended.
         if author != label.claim.session {
             self.adopted.insert(key, (label.claim, author));
         }
@@ -76,8 +77,9 @@ impl Labels {
         }
     }
 
-    /// Returns as much as fits into the `room` that a snapshot has left. Adoptions go first, because without its
-    /// adoption a running job looks lost. Then come the shortest texts, so that as many keys as possible keep theirs.
+    /// Returns as much as fits into the `room`, in bytes, that a snapshot has left. Adoptions go first, because without
+    /// its adoption a running job looks lost. Then come the shortest texts, so that as many keys as possible keep
+    /// theirs.
     pub(crate) fn fitting(&self, room: usize) -> Self {
         // A text is stored with its key of 16 bytes and its length of 8.
         const NAME_OVERHEAD: usize = 24;

@@ -1,6 +1,7 @@
 //! Decides who wins the claim of a once-key at level 1, the first version of a group's rules.
 //!
-//! If hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
+//! A *once-key* names one *run* of a job that must not run twice, and a *claim* is a log entry that asks to run it. If
+//! hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
 //! job. The key stays on *record* for 30 days, or until it has to make room. All members must forget it at the same
 //! entry, so they cannot use their own clocks. They use the *group's time*, which follows the times written in the
 //! claims.
@@ -43,10 +44,11 @@ impl Runs {
                 let Some((_, run)) = self.runs.get_mut(&key).filter(|(_, run)| run.claim == claim) else { return };
                 match state {
                     Some(state) => run.state = state,
+                    // An end without a state withdraws the claim before its command began, so the key is free again.
                     None => _ = self.runs.remove(&key),
                 }
             }
-            // These steps raise the level, and so go to the record of level 2.
+            // These steps raise the level, so the caller gives them to the record of level 2.
             Step::TimedClaim { .. } | Step::Begin { .. } | Step::FamilyClaim { .. } => {}
         }
     }
@@ -54,6 +56,7 @@ impl Runs {
     /// Puts a run on record, unless its key is taken or there is no room.
     fn claim(&mut self, key: RunKey, run: Run) {
         let (now, wall) = self.clock_at(run.since);
+        // Every claim moves the time and expires old keys, even one that loses.
         self.clock = Some((now, wall));
         let age = |since: u64| Duration::from_millis(now - since);
         self.runs.retain(|_, (since, _)| age(*since) < MAX_AGE);
@@ -87,7 +90,8 @@ impl Runs {
         self.runs.get(&key).map(|(_, run)| run)
     }
 
-    /// Returns the part of the record that is too young to make room for a claim made at `wall`.
+    /// Returns the part of the record that is too young to make room for a claim made at `wall`. At 1, new keys are
+    /// refused.
     pub(crate) fn usage(&self, wall: Timestamp) -> f64 {
         let (now, _) = self.clock_at(wall);
         let young = self.runs.values().filter(|(since, _)| Duration::from_millis(now.saturating_sub(*since)) < MIN_AGE);

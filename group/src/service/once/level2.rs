@@ -1,19 +1,22 @@
 //! Decides who wins the claim of a once-key from level 2 of a group's rules on, where keys age by the voters' clocks.
 //!
-//! If hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
+//! A *once-key* names one *run* of a job that must not run twice, and a *claim* is a log entry that asks to run it. If
+//! hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
 //! job. The key stays on *record* for 30 days, or until 1,000 later keys push it out. Forgetting it too soon would let
 //! the job run twice, so no single clock is trusted with its age.
 //!
-//! A claimant first asks the voters for the time, and writes an *early* and a *late* one into its claim: both the
-//! median, or the middle two answers. A key is *born* at the late time, and expires by the early time of later claims.
-//! Suppose that only a and b answer, and that b's clock is a year ahead. The new key is then born next year, and the
-//! others age by a's clock. So one wrong clock can only make a key live longer.
+//! A claimant first asks the *voters*, the members that confirm entries, for the time, and writes an *early* and a
+//! *late* one into its claim: both the median, or the middle two answers. A key is *born* at the late time, and expires
+//! by the early time of later claims. Suppose that only a and b answer, and that b's clock is a year ahead. The new key
+//! is then born next year, and the others age by a's clock. So one wrong clock can only make a key live longer.
 //!
 //! Nothing else is remembered about time, so nothing stays wrong once the clocks are right. The next claim finds that
 //! key born in the future, and it is *reborn* at that claim's late time. The same happens to keys from level 1.
 //!
-//! At level 3, a key that is pushed out may stay in the [`reserve`]. All members must compute the same record from the
-//! log, so none of these rules can change without a new level (`docs/decisions/024-levels.md`).
+//! At level 3, a key that is pushed out may stay in the [`reserve`], extra room that keeps a frequent job from pushing
+//! out the keys of a rare one. It goes by a key's *family*, a hash of its text without the digits. All members must
+//! compute the same record from the log, so none of these rules can change without a new level
+//! (`docs/decisions/024-levels.md`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,9 +28,9 @@ use super::reserve::{self, Kinship};
 use super::{ClaimTime, MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Runs, Step};
 use crate::timestamp::Timestamp;
 
-/// The room for keys in a snapshot, beside the proposals. It holds [`MAX_KEYS`] keys with the longest names of runners,
-/// and over twice as many with usual ones. That surplus takes new keys while reborn ones look too young to be pushed
-/// out.
+/// The room for keys in a snapshot, beside the proposals that members vote on. It holds [`MAX_KEYS`] keys with the
+/// longest names of runners, and over twice as many with usual ones. That surplus takes new keys while reborn ones look
+/// too young to be pushed out.
 const MAX_BYTES: usize = 210 * 1024;
 
 /// The most bytes of an encoded key without its runner's name.
@@ -53,8 +56,8 @@ struct Key {
     /// Whether the winner is known to have learnt of its win. It is `None` for a claim that was confirmed at level 1,
     /// whose log does not say.
     has_begun: Option<bool>,
-    /// Present if it was claimed by name at level 3. A snapshot stores it separately, since the bytes of level 2 are
-    /// fixed.
+    /// Its family, and whether it is in the reserve. This is present if it was claimed by name at level 3. A snapshot
+    /// stores it separately, since the bytes of level 2 are fixed.
     #[serde(skip)]
     kinship: Option<Kinship>,
 }
@@ -69,7 +72,8 @@ impl Key {
     }
 
     /// Returns true if it counts towards the limit of [`MAX_KEYS`] new keys in an hour. A reborn key does not, or
-    /// correcting the clocks could block all claims for an hour.
+    /// correcting the clocks could block all claims for an hour. Nor does a key in the reserve, which has a limit of
+    /// its own.
     fn is_young(&self, now: Timestamp) -> bool {
         !self.is_reborn && !self.is_reserved() && self.age(now) < MIN_AGE
     }
@@ -167,8 +171,9 @@ impl Keys {
     /// Dates the keys that seem to come from the future, and forgets the expired ones.
     fn pass_time(&mut self, time: ClaimTime) {
         for key in self.0.values_mut() {
-            // A claim can reach the log months after its clocks were asked. The keys that were claimed meanwhile really
-            // are later than its time, and dating them back would make them expire too soon.
+            // A claim can reach the log months after its clocks were asked, which was at the index `asked_at`. The keys
+            // that were claimed meanwhile really are later than its time, and dating them back would make them expire
+            // too soon.
             if time.late < key.born && key.index <= time.asked_at {
                 key.born = time.late;
                 key.is_reborn = true;
@@ -209,6 +214,7 @@ impl Keys {
 
     /// Adds a key unless it is taken, or the record would no longer fit into a snapshot.
     fn insert(&mut self, name: RunKey, key: Key) {
+        // The reserve does not count here. It is bounded by its number of keys, and has its own room in a snapshot.
         let used: usize = self.unreserved().map(|(_, key)| key.bytes()).sum();
         if used + key.bytes() <= MAX_BYTES {
             self.0.entry(name).or_insert(key);

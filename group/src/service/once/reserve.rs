@@ -43,7 +43,8 @@ enum Worth {
     Recent(Reverse<usize>),
 }
 
-/// Returns the keys that must leave the reserve. It takes all keys that have a family, the oldest first.
+/// Returns the keys that must leave the reserve. It takes all keys that have a family, the oldest first. That includes
+/// those of the ordinary record, which count as newer relatives but are never returned.
 pub(super) fn surplus(keys: &[(RunKey, Kinship)]) -> Vec<RunKey> {
     let mut sizes = BTreeMap::<Family, usize>::new();
     for (_, kinship) in keys {
@@ -66,6 +67,7 @@ pub(super) fn surplus(keys: &[(RunKey, Kinship)]) -> Vec<RunKey> {
     }
     // The sort is stable, so the oldest of equal worth goes first.
     reserved.sort_by_key(|(worth, _)| *worth);
+    // `Reverse` makes more newer relatives mean less worth, so these keys have at least `MAX_PER_FAMILY` of them.
     let outdated = reserved.partition_point(|(worth, _)| *worth <= Worth::Superseded(Reverse(MAX_PER_FAMILY)));
     let excess = reserved.len().saturating_sub(MAX_RESERVED);
     // Both the outdated keys and the excess are at the front, so what remains here is what must leave.
