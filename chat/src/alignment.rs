@@ -1,18 +1,22 @@
 //! Makes sure that somebody whose account was removed stays out, even in a group with members of version 0.1.2.
 //!
-//! Members pass *facts* to each other in two sets. Every version understands the *released* set, while the *later* set
-//! has kinds that older versions only pass on. Shutting out Ben, who has an account, takes a fact in each:
+//! An *account* is the lasting identity of a *guest*, who chats in a browser and signs in with a token. Guests come in
+//! by the shared *guest URL*.
+//!
+//! Members pass *facts*, small records outside the log, to each other in two sets. Every version understands the
+//! *released* set, while the *later* set has kinds that older versions only pass on. Shutting out Ben, who has an
+//! account, takes a fact in each:
 //!
 //! - The *revocation* (released) ends his *registration*, the record that makes his token work. All versions obey it,
 //!   but it is wiped, with all registrations, when the guest URL is replaced.
 //! - The *removal* (later) ends his account for good. Version 0.1.2 neither publishes nor obeys it.
 //!
-//! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely *lapsed*, and
-//! `person confirm` would let him back in. So this module reviews each person about whom there is news, and supplies
-//! the fact that is missing.
+//! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely *lapsed*, like
+//! any whose registration has ended with the URL, and `person confirm` would let him back in. So this module reviews
+//! each person about whom there is news, and supplies the fact that is missing.
 //!
-//! A revocation alone never leads to a removal. It may belong to a renewal of the account, of which this member has yet
-//! to hear, and a removal would delete the person's private messages.
+//! A revocation alone never leads to a removal. A *renewal*, which gives the account a new token, also revokes the old
+//! one, and this member may have yet to hear of it. A removal would then delete the person's private messages.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +44,8 @@ impl Alignment {
         self.to_review.insert(person);
     }
 
-    /// Takes the facts that were just voided, and remembers whose revocations are among them.
+    /// Takes the facts that have just become obsolete, as all of a URL's do when it is replaced, and remembers whose
+    /// revocations are among them.
     pub(crate) fn note_obsolete(&mut self, facts: &[Fact]) {
         for fact in facts {
             if let Fact::Access(_, Access::GuestRevoked(person)) = *fact {
@@ -51,7 +56,7 @@ impl Alignment {
     }
 
     /// Returns the next fact to publish. `is_removed_guest` says whom the command `remove` has removed, which a member
-    /// of 0.1.2 also records in a lasting fact.
+    /// of 0.1.2 also records in a lasting fact. The caller publishes each result, and polls until there is none.
     pub(crate) fn poll(&mut self, guests: &Guests, is_removed_guest: impl Fn(Person) -> bool) -> Option<Missing> {
         while let Some(person) = self.to_review.pop_first() {
             let was_wiped = self.wiped.remove(&person);
@@ -66,6 +71,7 @@ impl Alignment {
             // The revocation was all that kept this account from being confirmed, so it is repeated for the new URL.
             let has_lost_revocation = has_account && was_wiped;
             if has_stray_registration || has_lost_revocation {
+                // The generation says which replacement of the guest URL a fact belongs to.
                 return Some(Missing::Released(Fact::Access(guests.generation(), Access::GuestRevoked(person))));
             }
         }

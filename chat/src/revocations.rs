@@ -91,7 +91,8 @@ impl Revocations {
         epoch << COUNTER_BITS
     }
 
-    /// Notes that a fact has this generation, and returns true if that fact may be applied.
+    /// Notes that a fact has this generation, and returns true if that fact may be applied. It holds back only
+    /// generations that are too high. Dropping the void ones is up to the caller.
     pub(crate) fn accepts(&mut self, generation: u64) -> bool {
         self.highest = self.highest.max(generation);
         // A later epoch may have been made without knowing of a replacement in this set, so its URLs cannot be trusted

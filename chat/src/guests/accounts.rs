@@ -1,8 +1,12 @@
 //! Says what state an account is in, and which account a name means.
 //!
+//! A *guest* chats in a browser, and signs in with a secret *token*, which is part of a personal *link*. The start of
+//! the token's hash is the guest's `Person`. Members share what they know about guests as *facts*, small records that
+//! they pass to each other in any order.
+//!
 //! An *account* is a guest with a reserved name. It consists of a fact that records the account, and of an ordinary
-//! guest's *registration*, which makes its token work. The fact outlasts the registration, so Ana's account is in one
-//! of these states:
+//! guest's *registration*, which makes its token work. A registration ends with the *guest URL*, the shared invitation
+//! under which it was made. The fact outlasts the registration, so Ana's account is in one of these states:
 //!
 //! | state | meaning |
 //! | --- | --- |
@@ -41,6 +45,7 @@ impl Guests {
 
     /// Returns true for anybody with an account, even one that has lapsed or was removed.
     pub fn has_had_account(&self, person: Person) -> bool {
+        // The table `accounts` drops the record of a removed or renewed account, and its `is_removed` is true for both.
         self.accounts.get(person).is_some() || self.accounts.is_removed(person)
     }
 
@@ -97,7 +102,8 @@ impl Guests {
         self.all_accounts().filter(|account| !self.is_valid(account))
     }
 
-    /// Returns the accounts that can sign in, but will lapse when the group drops the secret that it is replacing.
+    /// Returns the accounts that can sign in, but will lapse when the group drops the secret that it is replacing. The
+    /// secret is the key that members share, and the guest URLs that were issued under it end with it.
     #[doc(hidden)]
     pub fn unconfirmed_accounts(&self) -> impl Iterator<Item = &Account> {
         self.accounts().filter(|account| self.lasting_registration(account.person()).is_none())
@@ -123,7 +129,8 @@ impl Guests {
         self.successor(person).unwrap_or(person)
     }
 
-    /// Returns a user id, at the member `me`, of the account that has replaced a user's. Without one, returns `user`.
+    /// Returns a user id, at the member `me`, of the account that has replaced a user's. Without one, returns `user`. A
+    /// user id stands for one visit of a guest at one member, and begins with their `Person`.
     pub(crate) fn current_id(&self, user: PeerId, me: PeerId) -> PeerId {
         self.successor(Person::of(user)).map_or(user, |successor| successor.user_id(me, 0))
     }
@@ -151,7 +158,10 @@ impl Guests {
     /// Returns true if nobody can ever read a guest's private messages. A lapsed account can still be renewed.
     pub fn is_gone(&self, person: Person) -> bool {
         match self.accounts.successor(person) {
+            // Only the account's removal is final. A revoked token alone may belong to a renewal that has yet to
+            // arrive.
             Some(successor) => self.accounts.is_removed(successor),
+            // The guest cannot sign in again, and has no account that a renewal could pass on.
             None => self.has_ended(person) && self.accounts.get(person).is_none(),
         }
     }

@@ -1,6 +1,6 @@
 //! Decides who may chat in a browser.
 //!
-//! Such a *guest* runs no member, and shows a *token* instead. Take Ana:
+//! Such a *guest* runs no member of the group, and shows a *token* instead. Take Ana:
 //!
 //! 1. She opens the *guest URL*, called a *link* in the code. Its token is shared, and admits her as a newcomer.
 //! 2. She picks a name and gets a token of her own. The start of its hash is her [`Person`]. Her *registration* records
@@ -31,7 +31,8 @@ use crate::accounts::Accounts;
 use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
 
-/// The id of one of the group's secrets.
+/// The id of one of the group's *secrets*, the keys that members share. A member accepts several while the group
+/// changes from one to the next.
 pub type SecretTag = [u8; 5];
 
 /// Returns the id that stands for no member, as the home of an account that nobody serves.
@@ -99,7 +100,8 @@ pub struct Guest {
 }
 
 impl Guests {
-    /// Returns who has a token, unless it is unknown, revoked or that of a closed URL.
+    /// Returns who has a token, unless it is unknown, revoked or that of a closed URL. The command `web close` keeps
+    /// newcomers out, but not those who are guests already.
     pub fn admit(&self, token: Token) -> Option<Bearer> {
         if self.is_link(token) {
             return if self.is_closed() { None } else { Some(Bearer::Newcomer) };
@@ -123,6 +125,8 @@ impl Guests {
 
     /// Returns true if a former guest's access has ended for good, and not only while this member lacks a secret.
     pub fn has_ended(&self, person: Person) -> bool {
+        // A former guest without a registration has lost it to a higher generation. A link whose secret this member
+        // does not accept is not counted, because that secret may still arrive.
         self.is_revoked(person)
             || self.registration(person).is_none_or(|registration| self.revoked_links.contains(&registration.link))
     }
@@ -150,13 +154,15 @@ impl Guests {
 
     /// Returns true if a known fact makes this one obsolete, so that it must not be applied.
     pub(crate) fn supersedes(&self, generation: u64, access: &Access) -> bool {
-        // Of two registrations of one guest the greater wins, so members agree in whatever order they hear of them.
+        // Of two registrations of one guest the greater wins, so members agree in whatever order they hear of them. For
+        // one token they compare by `version` first, so a move or a new name wins over the state before it.
         let is_older_registration =
             matches!(access, Access::Guest(offered) if self.registration(offered.person()) > Some(offered));
         generation < self.generation || (generation == self.generation && is_older_registration)
     }
 
-    /// Applies a fact that is not obsolete. Returns the facts that it makes obsolete, for the caller to delete.
+    /// Applies a fact. The caller has checked with `supersedes` that it is not obsolete, and has accepted its
+    /// generation. Returns the facts that it makes obsolete, for the caller to delete.
     pub(crate) fn apply(&mut self, generation: u64, access: Access) -> Vec<Fact> {
         let mut obsolete = if generation > self.generation { self.begin_generation(generation) } else { Vec::new() };
         match access {

@@ -9,6 +9,10 @@
 //! both. When they drop secret 1, its links are revoked, because Ben knows them. To keep Ana signed in, a member first
 //! *confirms* her account, which moves her registration to a link of secret 2. That secret and its links are called
 //! *lasting*.
+//!
+//! An *account* is a guest with a reserved name. Members learn all this from *facts*, small records that they pass to
+//! each other in any order. A fact about links carries the current *generation*, a number that the command `web new`
+//! raises to void all links at once.
 
 use super::{Guests, SecretTag};
 use crate::fact::{Access, Fact, Registration};
@@ -39,6 +43,7 @@ impl Guests {
     /// Returns true while `web close` keeps all guest URLs from admitting anybody new. Existing guests are not
     /// affected.
     pub fn is_closed(&self) -> bool {
+        // Closings are kept with the accounts, which outlast a generation.
         self.accounts.closings_in_force().next().is_some()
     }
 
@@ -62,7 +67,7 @@ impl Guests {
     /// confirmed from that to another accepted one.
     pub(crate) fn lasting_secret(&self) -> SecretTag {
         // Members begin to use the next secret one by one. One that lags must not move the accounts back to the old
-        // one.
+        // one. `rotations` has each pair of secrets from and to which some member has confirmed accounts.
         let succeeds = |other: &SecretTag| self.accounts.rotations.contains(&(self.secret(), *other));
         self.secrets.iter().copied().find(succeeds).unwrap_or_else(|| self.secret())
     }
