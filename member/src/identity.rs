@@ -1,8 +1,12 @@
 //! Decides who may take a name, and whom a name means when somebody is to be removed.
 //!
-//! The leader only makes sure that no two who are present share a name. Suppose that Ana's laptop, a member called
-//! `ana`, is closed. A guest in a browser could then call himself `ana`, and pass for her. Or he could use the name and
-//! leave, so that `remove ana` would hit him and leave the stolen laptop in the group.
+//! A *member* is a running copy of the program, and a *user* chats through one. A user is either a *guest*, who signs
+//! in from a browser with a token, or a client of the *gateway*, a TCP port for simple chat programs. An *account*
+//! reserves a name for one guest.
+//!
+//! The group's leader only makes sure that no two who are present share a name. Suppose that Ana's laptop, a member
+//! called `ana`, is closed. A guest in a browser could then call himself `ana`, and pass for her. Or he could use the
+//! name and leave, so that `remove ana` would hit him and leave the stolen laptop in the group.
 //!
 //! So a member with a data directory, which returns with the same id, is the *owner* of its name even while it is away.
 //! Two sources say who that is. The group's *register* lists the last member to join under each name, and the removed
@@ -29,6 +33,7 @@ pub enum Removable {
 }
 
 /// Returns the member with a data directory that may return to a name, unless another member has that name at present.
+/// One that is here under another name, or was removed, has no claim to it.
 pub(crate) fn absent_owner(name: &Name, chat: &Chat, group: &Group) -> Option<PeerId> {
     let register = group.register();
     // The register keeps one member for each name, and a group that is founded anew may have none. So the chat's memory
@@ -46,10 +51,12 @@ pub(crate) fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) 
     }
     // A guest called `all` would capture the word that calls everyone.
     let is_special = || EVERYONE.contains(&name.key().as_str());
-    // The leader would refuse the name of an owner that is here, but that may be gone by the time the leader decides.
+    // The leader would refuse the name of an owner that is here, but that owner may be gone by the time the leader
+    // decides. `Role::Member` means a member with a data directory.
     let is_owned =
         || present_role(name.as_str(), chat) == Some(Role::Member) || absent_owner(name, chat, group).is_some();
-    // Those two rules bind guests only, but no user at all may pass for a webhook.
+    // Those two rules bind guests only, but no user at all may pass for a webhook. The names under which webhooks post
+    // end in a special mark.
     Hook::is_author(name) || (chat.is_guest(Person::of(user)) && (is_special() || is_owned()))
 }
 
@@ -108,6 +115,7 @@ fn removable_author(name: Name, chat: &Chat, group: &Group) -> Removable {
     if let Err(ambiguous) = chat.directory().check_unambiguous(name.as_str()) {
         return Removable::Several(ambiguous);
     }
+    // The leader is asked by name, except for a member whose name the register lacks and that is not removed yet.
     let is_registered = group.register().last_holder(name.as_str()).is_some();
     match chat.find(name.as_str()) {
         Some((id, Role::Member)) if !is_registered && !group.register().is_barred(id) => Removable::Member(id, name),

@@ -1,17 +1,21 @@
 //! Lets an account outlive its sign-in link: a confirmation keeps the link, and a renewal replaces it.
 //!
-//! Ana's *account* reserves her name, and her *link* contains the token with which she signs in. The token works while
-//! she has a *registration*, a record that ties it to a guest URL. That URL ends when it is replaced, or when the group
-//! drops the secret under which it was issued. Her account has then *lapsed*. It does not carry over by itself, because
-//! only a person can tell a routine *rotation* of the secret from a theft. A member has two ways to keep her:
+//! A *member* is a running copy of the program, and a *guest* chats through one in a browser. The members share a
+//! *secret*, and issue *guest URLs* under it, by which guests come in.
+//!
+//! Ana is a guest. Her *account* reserves her name, and her *link* contains the token with which she signs in. The
+//! token works while she has a *registration*, a record that ties it to a guest URL. That URL ends when it is replaced,
+//! or when the group drops the secret under which it was issued. Her account has then *lapsed*. It does not carry over
+//! by itself, because only a person can tell a routine *rotation* of the secret from a theft. A member has two ways to
+//! keep her:
 //!
 //! - [`Chat::confirm_accounts`] moves her registration to a guest URL of the *lasting* secret, the one that will
 //!   remain. Her link goes on working.
 //! - [`Chat::renew_account`] gives her a new token, and so a new identity that inherits her private messages. Her old
 //!   link is revoked.
 //!
-//! Both publish *facts*, records that members pass on without a quorum. A [`Receipt`] lets the caller ask who has got
-//! one. See decision 34 in `docs/decisions`.
+//! Both publish *facts*, records that members pass on without a quorum. A `Later` is a fact of a kind that version
+//! 0.1.1 only passes on. A [`Receipt`] lets the caller ask who has got a fact. See decision 34 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -92,7 +96,7 @@ impl Chat {
     }
 
     /// Gives an account a random token under the guest URL `link`, and ends its earlier one. Without `is_moderator` it
-    /// keeps its role.
+    /// keeps its role. A *moderator* may manage rooms and take down messages.
     ///
     /// # Errors
     ///
@@ -108,6 +112,7 @@ impl Chat {
     ) -> Result<(Account, Vec<Receipt>), AccountError> {
         let former = self.find_account(name)?;
         self.check_revival(std::slice::from_ref(&former))?;
+        // A person's identity is derived from this hash of their token, which is why a new token gives them a new one.
         let digest = token.digest();
         let registration =
             self.checked_registration(Registration { digest, version: 0, ..self.registration_under(link, &former) })?;
@@ -165,6 +170,7 @@ impl Chat {
             return Err(AccountError::Duplicated(account.name.clone()));
         }
         // Whoever still has the old secret can learn the lasting guest URL, and could come back by it if it were open.
+        // A *closed* URL admits nobody new, but the guests that it has admitted can still sign in.
         if guests.is_rotating() && !guests.is_closed() {
             return Err(AccountError::StillOpen);
         }
@@ -188,7 +194,8 @@ impl Chat {
     }
 
     /// Returns an account's registration under another guest URL. It keeps its nickname and the member that serves it,
-    /// unless `web new` has wiped the former registration.
+    /// unless the command `web new`, which replaces all guest URLs, has wiped the former registration. Then no member
+    /// serves it.
     fn registration_under(&self, link: Token, account: &Account) -> Registration {
         match self.guests().registration(account.person()) {
             Some(former) => Registration { link, ..former.clone() },
@@ -202,7 +209,8 @@ impl Chat {
         self.guests().account_named(name).cloned().ok_or_else(|| AccountError::NoAccount(name.into()))
     }
 
-    /// Checks that the limits on accounts and on registrations leave room for all these accounts to sign in.
+    /// Checks that the limits on accounts and on registrations leave room for all these accounts to sign in. A lapsed
+    /// account does not count towards the first limit until it is revived.
     fn check_revival(&self, accounts: &[Account]) -> Result<(), AccountError> {
         let guests = self.guests();
         let lapsed = accounts.iter().filter(|account| guests.account(account.person()).is_none()).count();

@@ -1,8 +1,10 @@
 //! Chooses the log that a new leader continues. This is the last step of phase 1 of Paxos.
 //!
-//! Suppose that a led under ballot 1 and appended `x y z` while it was cut off. Meanwhile b led under ballot 2, and
-//! stored `p` on b and c. That is a quorum, so `p` is *chosen*: it must stay, whether or not anybody knows that yet. If
-//! a now prepares ballot 3 with c, it must adopt `p` and drop its own, longer log.
+//! A *ballot* is the number of one attempt to lead. In phase 1, the *voters*, whose disks count towards a quorum,
+//! *promise* to accept nothing under a lower one, and report their logs. Suppose that a led under ballot 1 and appended
+//! `x y z` while it was cut off. Meanwhile b led under ballot 2, and stored `p` on b and c. That is a quorum, so `p` is
+//! *chosen*: it must stay, whether or not anybody knows that yet. If a now prepares ballot 3 with c, it must adopt `p`
+//! and drop its own, longer log.
 //!
 //! So the leader takes the *greatest* promised log, by the ballot under which it was accepted and then by length. The
 //! quorum that promises shares a voter with each quorum that chose an entry, and the greatest log is at least as great
@@ -11,8 +13,8 @@
 //!
 //! Sequence Paxos stops there. Here a member can also *learn* decided entries from others without accepting them, so
 //! its *prefix*, the entries that it knows to be decided, can go beyond its accepted log or contradict it. That log is
-//! then *set aside*. The leader has already fetched every entry that a promiser knows to be decided, and it continues
-//! the greatest log only if that contains its prefix:
+//! then *set aside*, and otherwise *aligned*. The leader has already fetched every entry that a promiser knows to be
+//! decided, and it continues the greatest log only if that contains its prefix:
 //!
 //! | the greatest log | [`Choice`] |
 //! | --- | --- |
@@ -26,9 +28,10 @@
 //! | conflicts with it, and a promiser's ballot was erased by version 0.1.1 or earlier | `Truncate` |
 //! | conflicts with it otherwise | `Alarm` |
 //!
-//! A *configuration* is an entry that names the voters. In a *takeover*, a person has declared the missing voters dead,
-//! and the others begin a new *history* of the log without a quorum. A *running hash* covers all entries up to an
-//! index. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and ballots rank only the
+//! logs of one history. In a *takeover*, a person has declared the missing voters dead, and the others begin a new
+//! history without a quorum. A *running hash* covers all entries up to an index. Memory holds only the decided entries
+//! after the *base* of the prefix. Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 #[cfg(test)]
 mod tests;
@@ -124,7 +127,9 @@ pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -
     None
 }
 
-/// Returns true if the leader needs the entries of a promised log: it is greater than its own, or of another history.
+/// Returns true if the leader needs the entries of a promised log: it is greater than its own, or of another history. A
+/// log is *withheld*, and never used, if the leader does not know its history or if its promiser has decided other
+/// entries.
 pub(super) fn is_ahead<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
     !promise.withheld && (merge::is_foreign(promise, own) || promise.rank() > (own.acceptor().accepted(), own.len()))
 }
@@ -255,6 +260,8 @@ impl<'a, P: Peer> Promises<'a, P> {
             // Invariant 8: an absent voter may be the only one that remembers what a voter in doubt helped to choose.
             let have_all_promised = config.voters.iter().all(|voter| self.by_peer.contains_key(voter));
             let is_trusted = |peer| have_all_promised || !self.doubted.contains_key(&peer);
+            // Exactly half of the voters suffice if they include the *tie-breaker*, a voter that the configuration
+            // names. Such a half still shares a voter with every other quorum.
             config.is_quorum(QuorumRule::TieBroken, |peer| counted.contains(&peer) && is_trusted(peer))
         })
     }
@@ -289,7 +296,8 @@ fn known_hash_within<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> Option<Chec
 }
 
 /// Returns true if a promise that overlaps the prefix comes from a log that was set aside. Any other promiser would
-/// have omitted the entries that both peers know to be decided.
+/// have omitted the entries that both peers know to be decided. That holds only if the two have decided in the same
+/// history, and `chain` is that of the promiser.
 fn is_set_aside<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> bool {
     log.chain == own.decided_history() && log.from < log.decided
 }

@@ -1,7 +1,7 @@
 //! A voter's side of Paxos: it promises ballots, stores the leader's entries, and acknowledges them.
 //!
 //! Suppose that a leads under ballot 1 and is cut off, and that b is elected. A *ballot* is the number of one attempt
-//! to lead. The voter c then goes through these steps:
+//! to lead. The *voter* c, one of the members whose disks count towards a quorum, then goes through these steps:
 //!
 //! 1. [`Follower::on_prepare`]: c *promises* ballot 2, and sends b the entries that b lacks. From then on it refuses a,
 //!    so that a cannot decide anything with c's vote that b has not heard of.
@@ -10,12 +10,16 @@
 //! 4. [`Follower::on_beat`]: b's heartbeats say how many entries are *decided*, that is, final. They also reveal lost
 //!    messages. The leader never resends entries by itself, so c then asks for another sync.
 //!
-//! Safety rests on the ballots alone, never on who was elected.
+//! Safety rests on the ballots alone, never on who was elected. The caller has checked that a `Prepare`, sync, `Accept`
+//! or heartbeat comes from the peer that its ballot names.
 //!
 //! The decided entries are the *prefix*, of which memory holds only those after its *base*. A peer can also learn
 //! decided entries that it never accepted. Its accepted log is then *set aside* until the next sync, and otherwise
-//! *aligned*. A *history* is a log with one origin, and ballots rank only the logs of one history. Comments cite the
-//! [invariants of the log](crate::log#invariants) by number.
+//! *aligned*. A *history* is a log with one origin, and ballots rank only the logs of one history. Its id is called a
+//! *regime*. A *running hash* covers all entries up to an index. This peer is *synced* to a ballot if it has that
+//! leader's log, and has promised no greater ballot since.
+//!
+//! Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 use std::time::Instant;
 
@@ -88,7 +92,9 @@ impl<P: Peer> Follower<'_, P> {
             return dropped("Prepare", self.leader, "it is a repeat");
         }
         // Invariant 4: a leader that has missed a change of the voters would count the wrong quorum, and so could
-        // overlook what the new voters have decided.
+        // overlook what the new voters have decided. `config_index` is the index of the last such change that it knows
+        // to be decided. It is compared only if the leader could learn this peer's decided entries, which
+        // `shares_prefix` says.
         let kinship = Kinship::with(&theirs, self.replica);
         if kinship.shares_prefix && config_index < self.replica.prefix().config_index() {
             return self.send_stale();
@@ -99,6 +105,7 @@ impl<P: Peer> Follower<'_, P> {
             self.replica.promise(ballot, self.effects);
         }
         let after = self.needed_after(&theirs, &kinship);
+        // A leader that does not know this peer's history has no use for its log, and gets the promise without it.
         let disclosure = if kinship.is_related { Disclosure::Offered } else { Disclosure::Withheld };
         self.send_promise(ballot, after, disclosure);
     }
@@ -136,7 +143,8 @@ impl<P: Peer> Follower<'_, P> {
     fn send_promise(&mut self, ballot: Ballot<P>, after: u64, disclosure: Disclosure) {
         // Entries that were set aside are in memory, even if the prefix begins after them.
         let memory_start = self.replica.prefix().base().min(self.replica.acceptor().tail_start());
-        // Only decided entries leave memory, so the leader can fetch those and then ask again.
+        // Only decided entries leave memory, so the leader can fetch those and then ask again. If the log ends at
+        // `after`, the leader needs none of its entries, and the promise can go out all the same.
         if after < memory_start && after < self.replica.len() {
             return self.send_stale();
         }
@@ -192,7 +200,7 @@ impl<P: Peer> Follower<'_, P> {
             return has_prior_log && sync.prior.is_some();
         }
         match (prefix.hash_at(sync.start), sync.hash) {
-            // A running hash covers all entries up to its index.
+            // Equal hashes mean that all entries up to the start are the same.
             (Some(mine), Some(theirs)) => mine == theirs,
             // The index is decided here, but not at the leader.
             (_, None) => has_prior_log,
@@ -247,7 +255,8 @@ impl<P: Peer> Follower<'_, P> {
         }
         let has_leaders_log = acceptor.is_synced(ballot) && acceptor.is_aligned();
         let has_gap = prev_len > acceptor.len();
-        // The entries are empty if the leader sent only the names of messages, and this peer lacked one of them.
+        // Without the leader's log up to `prev_len`, the new entries have nothing to follow. They are empty if the
+        // leader sent only the ids of chat messages, which their authors send to everybody, and this peer lacked one.
         if !has_leaders_log || has_gap || entries.is_empty() {
             return self.ask_again(ballot);
         }

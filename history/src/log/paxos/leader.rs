@@ -1,6 +1,7 @@
 //! Phase 2 of Paxos: a leader copies its log to the others, and decides the entries that a quorum has stored.
 //!
-//! Suppose that a has just become the leader. The members b and c vote, and d does not. Then a sends these messages:
+//! Suppose that a has just become the leader. The members b and c are *voters*, whose disks count towards a quorum, and
+//! d is not. Then a sends these messages:
 //!
 //! | message | to | meaning |
 //! | --- | --- | --- |
@@ -17,8 +18,10 @@
 //! asks for a sync. A peer that is far behind instead *fetches* decided entries at its own pace, and may ask for a
 //! *pause* in the stream meanwhile.
 //!
-//! A *ballot* is the number of one attempt to lead, and the *prefix* is the decided part of the log. The *weight* of
-//! entries is roughly their size in bytes. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! A *ballot* is the number of one attempt to lead, and the *prefix* is the decided part of the log. Memory holds only
+//! the entries after its *base*. A *running hash* covers all entries up to an index, and the *weight* of entries is
+//! roughly their size in bytes. The caller passes on only the promises, requests and acknowledgements that name this
+//! leader's ballot. Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -157,7 +160,8 @@ impl<P: Peer> Leading<P> {
         self.candidates = candidates;
     }
 
-    /// Sets the members to sync in order to raise a fixed number of voters. A beat tells a new one at once.
+    /// Sets the members to sync in order to raise a fixed number of voters. They are *spares*, which have a working
+    /// disk but no vote. A beat tells a new one at once.
     pub(crate) fn recruit(&mut self, spares: Vec<P>) {
         self.beat_due |= spares.iter().any(|spare| !self.recruits.contains(spare));
         self.recruits = spares;
@@ -240,7 +244,7 @@ impl<P: Peer> Leading<P> {
         let Promise { accepted, len, decided, .. } = *promise;
         let theirs = Reported { accepted, len, decided, hash: replica.prefix().hash_at(decided) };
         // Even a late promise gets only the initial log. Its sender has received the later messages from their authors
-        // meanwhile. A sync would carry them a second time, whereas an `Accept` can merely name them.
+        // meanwhile. A sync would carry them a second time, whereas an `Accept` can merely name them by their ids.
         let extent = Extent { len: self.initial_len, window: peers.pacing.opening_window(to) };
         self.sync(to, theirs, extent, replica, clock, effects);
     }
@@ -266,6 +270,7 @@ impl<P: Peer> Leading<P> {
         let limit = self.streaming.sync_limit(to, extent.window);
         let mut decided_pieces = replica.prefix().between(span.start, span.end.min(replica.decided()));
         let room_left = decided_pieces.try_fold(limit, |room, piece| room.checked_sub(piece.weight()));
+        // The follower stays out of the stream. A heartbeat shows it what is decided, and it fetches that.
         if room_left.is_none() {
             self.progress.entry(to).or_default().sent = None;
             return;
@@ -294,6 +299,7 @@ impl<P: Peer> Leading<P> {
         let prior = if accepted_by_both > decided_by_both { theirs.accepted } else { None };
 
         let hash = prefix.hash_at(start);
+        // The follower's hash is the one at the end of its decided entries, so it says nothing about any other start.
         let can_compare = start == theirs.decided && theirs.hash.is_some() && hash.is_some();
         if start < prefix.base() || (can_compare && hash != theirs.hash) {
             return None;
@@ -418,7 +424,8 @@ impl<P: Peer> Leading<P> {
         }
         let Some(batch) = replica.prefix().batch(sent) else { return Vec::new() };
         let unpaused = to.iter().copied().filter(|peer| !self.streaming.is_paused(*peer));
-        // A newcomer reports its log only after it has been welcomed, which can take seconds on a thin link.
+        // A newcomer reports its log only after its *welcome*, the leader's answer to its request to join, which can
+        // take seconds on a thin link. A peer has a *backlog* if it is known to lack earlier entries.
         let may_have_backlog = |peer: &P| peers.statuses().get(*peer).is_none() || peers.pacing.has_backlog(*peer);
         let (passed_over, up_to_date) = unpaused.partition(may_have_backlog);
         effects.send_all(up_to_date, LogMessage::Learn(batch));
@@ -431,6 +438,7 @@ impl<P: Peer> Leading<P> {
         let changed_at = peers.members().changed_at();
         let acked_at = |voter: P| self.progress.get(&voter).and_then(|progress| progress.acked_at);
         let has_answered = |voter: P| peers.members().is_reachable(voter) && acked_at(voter) >= Some(changed_at);
+        // Exactly half of the voters suffice if they include the *tie-breaker*, a voter that is named for that purpose.
         config.is_quorum(QuorumRule::TieBroken, |voter| voter == peers.me() || has_answered(voter))
     }
 

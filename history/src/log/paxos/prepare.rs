@@ -3,7 +3,8 @@
 //! Suppose that b is elected after the leader a has died, and that only a and c had stored Ana's last message. Before b
 //! may lead, it takes a *ballot*, a number above those of all earlier leaders:
 //!
-//! 1. It writes the ballot to its own disk, and then sends `Prepare` to the voters, again at each heartbeat.
+//! 1. It writes the ballot to its own disk, and then sends `Prepare` to the *voters*, the members whose disks count
+//!    towards a quorum. It repeats that at each heartbeat.
 //! 2. The voter c *promises* to accept nothing under a lower ballot. Its log is greater than b's, by ballot and then
 //!    length, so the promise brings Ana's message. A long promise comes in pieces, and b asks for each with `More`.
 //! 3. If c knows of *decided*, or final, entries that b lacks, b fetches those first.
@@ -13,8 +14,9 @@
 //!
 //! The voters are named by entries of the log, called *configurations*. The last decided one and all later ones are
 //! *live*, and each needs a quorum. A *takeover* needs none: a person has declared the missing voters dead, and whoever
-//! answers in time begins a new *history* of the log. Comments cite the [invariants of the log](crate::log#invariants)
-//! by number.
+//! answers in time begins a new *history*, a log with another origin. A promiser *withholds* a log whose history the
+//! leader does not know. A voter is *in doubt* if its disk may have lost promises or votes. Comments cite the
+//! [invariants of the log](crate::log#invariants) by number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -117,6 +119,7 @@ impl<P: Peer> Preparing<P> {
             return false;
         }
         let Some(known) = self.promises.get_mut(&from) else {
+            // A withheld log is never put together, so it does not matter where it begins.
             let is_usable = theirs.withheld || leaves_no_gap(&theirs, replica);
             if is_usable {
                 self.promises.insert(from, theirs);
@@ -154,8 +157,9 @@ impl<P: Peer> Preparing<P> {
             // The new voters are picked from all that answer.
             peers.members().reachable().collect()
         } else {
-            // A witness is any member with a newer log. Beside that log, the promise of a voter that dropped its own
-            // can count.
+            // A *witness* is any member that has accepted its log under a greater ballot than this peer. A voter that
+            // once dropped its log for another history may have dropped decided entries, so its promise counts only
+            // beside a later log, which a witness may have.
             replica.live_voters().into_iter().chain(merge::witnesses(replica, peers)).collect()
         };
         // A promised log may have configurations that this peer lacks. If that log is chosen, they need quorums too.
@@ -173,6 +177,8 @@ impl<P: Peer> Preparing<P> {
         let is_comparable = replica.acceptor().state() != LogState::Compacted;
         Prepare {
             ballot: self.ballot,
+            // With `person`, even peers that follow another leader answer. `chain` is the history of the decided
+            // entries, and `regime` that of the accepted log.
             person: self.takes_over(),
             chain: replica.decided_history(),
             regime: replica.accepted_history(),
@@ -228,6 +234,7 @@ impl<P: Peer> Preparing<P> {
     /// Returns true if a log may be chosen from the promises so far. That needs at least this peer's own.
     pub(super) fn may_choose(&self, peers: &Peers<P>, now: Instant) -> bool {
         // A takeover needs no quorum. If it did not wait, it would leave out the entries and votes of all the others.
+        // The deadline keeps a reachable peer that never answers from blocking it.
         let is_early = self.takeover_deadline.is_some_and(|deadline| now < deadline);
         if is_early && peers.members().reachable().any(|peer| !self.has_promise_of(peer)) {
             return false;

@@ -4,8 +4,8 @@
 //! b has never seen it. So b must not simply append to its own log:
 //!
 //! 1. [`Proposer::prepare`] takes a *ballot*, a number above those of all earlier leaders, and writes it to disk.
-//! 2. [`Proposer::on_own_promise`] then asks the voters to *promise* that they will accept nothing under a lower
-//!    ballot.
+//! 2. [`Proposer::on_own_promise`] then asks the *voters*, the members whose disks count towards a quorum, to *promise*
+//!    that they will accept nothing under a lower ballot.
 //! 3. [`Proposer::on_promise`] collects the answers, which bring the entries that b lacks.
 //! 4. [`Proposer::establish`] waits for a quorum, accepts the greatest promised log under the new ballot, and *syncs*
 //!    the voters, which replace their logs by it. Any two quorums share a voter, so that log has Ana's message.
@@ -112,7 +112,8 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Begins phase 1, or repeats its requests, if that is due. The log calls this after every input.
     pub(crate) fn advance(&mut self) -> Need<P> {
-        // A peer is suspended while a voter refuses it as a removed member. It then leads nothing, not even a takeover.
+        // A peer is *suspended* while a voter refuses it as a member that was removed from the group. It then leads
+        // nothing, not even a takeover.
         if self.peers.is_suspended {
             self.lead.end();
             self.lead.retry_at = None;
@@ -130,8 +131,8 @@ impl<P: Peer> Proposer<'_, P> {
                 let promises = preparing.promises(self.peers.me(), &self.lead.doubted);
                 if let Some(peer) = promises.incomparable(self.replica) {
                     // The greatest log begins before the entries in memory, so this peer cannot tell whether it is
-                    // stale. A status makes its promiser catch up and compare them, and its next promise shows the
-                    // result.
+                    // stale. A *status*, which reports how much this peer has decided, makes its promiser catch up and
+                    // compare them, and its next promise shows the result.
                     let attempt = preparing.attempt();
                     self.peers.report(peer, self.replica, self.effects);
                     self.prepare(attempt);
@@ -185,7 +186,8 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Takes a promise, and establishes a log if that was the last one missing.
     pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Need<P> {
-        // Phase 1 ends with the first quorum, so the other promises come late. Their senders need a sync all the same.
+        // Phase 1 ends with the first quorum, so the other promises come late. Their senders need a sync all the same,
+        // if their decided entries are of this leader's history, which `chain` tells.
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == theirs.ballot
             && theirs.chain == self.replica.decided_history()
@@ -195,6 +197,7 @@ impl<P: Peer> Proposer<'_, P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return Need::Nothing;
         };
+        // A `config` is an entry that names the voters from there on.
         let names_voters = theirs.entries.configs(theirs.from).next().is_some();
         let is_taken = preparing.ballot() == theirs.ballot && preparing.take(from, theirs, self.replica);
         if !is_taken {
@@ -278,7 +281,9 @@ impl<P: Peer> Proposer<'_, P> {
         };
         let attempt = preparing.attempt();
         let promises = preparing.into_promises();
-        // An ordinary leader that finds a fork in its log completes the takeover of an earlier ballot.
+        // An ordinary leader that finds a fork in its log completes the takeover of an earlier ballot. Only a group
+        // with a fixed number of voters, which is one that has `founders`, holds messages back meanwhile: see
+        // `propose`.
         let has_fixed_voters = self.peers.founders.is_some();
         self.lead.found_fork = attempt == Attempt::Ordinary && has_fixed_voters && self.replica.has_undecided_fork();
         match attempt {
@@ -314,12 +319,16 @@ impl<P: Peer> Proposer<'_, P> {
     /// It changes nothing if this peer does not lead, if the log has no room, or if the entries are not the next ones
     /// of their author.
     pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
-        // The fork may be decided elsewhere with new writes after it, which a pending old one would overwrite.
+        // `Lines` are messages, which include an application's writes. They wait while this leader completes an earlier
+        // takeover. Its fork may be decided elsewhere with new writes after it, which a pending old one would
+        // overwrite.
         let must_wait = matches!(piece, Piece::Lines(_)) && self.lead.resumes_takeover(self.replica);
         if must_wait || !self.lead.has_room(self.replica) {
             return false;
         }
-        // The deduplication table has the number of the next message in each session, which is one run of an author.
+        // The deduplication table has the number of the next message in each *session*, which lasts from one start of
+        // an author's program to its end. Only that message may come next, so that none is proposed twice or out of
+        // order.
         let Some(table) = &mut self.lead.proposed else {
             return false;
         };
