@@ -1,7 +1,8 @@
 //! What a voter must remember for Paxos: its promise, and the log that it has accepted.
 //!
-//! Suppose that b stores Ana's message for the leader a, which then tells Ana that it is *decided*, or final, and dies.
-//! The next leader may hear of that message from b alone. So b keeps two *ballots*, which number the attempts to lead:
+//! A *voter* is a member whose disk counts towards a quorum. Suppose that the voter b stores Ana's message for the
+//! leader a, which then tells Ana that it is *decided*, or final, and dies. The next leader may hear of that message
+//! from b alone. So b keeps two *ballots*, which number the attempts to lead:
 //!
 //! - It has *promised* one, and accepts nothing under a lower one. That stops a superseded leader from deciding more.
 //! - It has *accepted* its log under one. A new leader continues the greatest log, by that ballot and then by length.
@@ -13,9 +14,10 @@
 //! entries after them. If the peer learns decided entries that it never accepted, its log is *set aside*: see
 //! [`LogState`].
 //!
-//! A *configuration* is an entry that names the voters. A *history* is a log with one origin. It begins with its
-//! founding, or with a *takeover*, in which a person has declared the missing voters dead. A peer that moves to another
-//! history does drop its votes, and must confess that in later promises. Comments cite the
+//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and its id is a `Regime`.
+//! It begins with its founding, or with a *takeover*, in which a person has declared the missing voters dead. The
+//! configuration of a takeover has a *fork*, which says where it leaves the previous history. A peer that moves to
+//! another history does drop its votes, and must confess that in later promises. Comments cite the
 //! [invariants](crate::log#invariants) by number.
 
 use std::collections::BTreeMap;
@@ -158,7 +160,8 @@ impl<P: Peer> Acceptor<P> {
 
     /// Returns the last history that begins within the tail, if any does.
     pub(crate) fn begun_history(&self) -> Option<Regime<P>> {
-        // This is asked after every input, so the usual case is answered without a search.
+        // This is asked after every input, so the usual case is answered without a search. Only a configuration can
+        // begin a history.
         if self.configs.is_empty() && self.tail_start > 0 {
             return None;
         }
@@ -235,6 +238,7 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Accepts the log of the leader of `ballot`, which is the same as this one up to `start` and then has `entries`.
+    /// The caller makes sure that this log is aligned, and that `start` cuts off no decided entry.
     pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, entries: Entries<P>, effects: &mut Effects<P>) {
         if start < self.len() {
             let replaced = self.cut(start);
@@ -242,7 +246,7 @@ impl<P: Peer> Acceptor<P> {
             effects.disk.write(Op::Truncate(start));
         }
         // A voter that had dropped its log counts towards a quorum again, which can change the history that the group
-        // prefers.
+        // prefers if several compete. `review` has the log work that out anew.
         if self.accepted.is_none() {
             effects.review(Review::Preference);
         }
@@ -290,6 +294,7 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Removes the first piece of the tail, but nothing beyond the index `to`, and returns it for the caller to decide.
+    /// A `Piece` is a batch of one author's messages, or a single entry of another kind.
     pub(crate) fn pop(&mut self, to: u64) -> Option<Piece<P>> {
         let piece = self.tail.pop_front(to.saturating_sub(self.tail_start))?;
         self.tail_start += piece.count();
@@ -338,8 +343,8 @@ impl<P: Peer> Acceptor<P> {
         self.note_abandoned(ballot, effects);
     }
 
-    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail
-    /// begins.
+    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the *running hash* where the tail
+    /// begins, which covers all entries up to there.
     pub(crate) fn leads_to(&self, snapshot: &Snapshot<P>, hash: RunningHash) -> bool {
         self.is_aligned()
             && (self.tail_start..=self.len()).contains(&snapshot.index)

@@ -1,4 +1,4 @@
-//! Computes the running hash along the entries of a message, whether they are decided or not.
+//! Computes the running hash along the entries of a message, whether they are *decided* (final) or not.
 //!
 //! Ana's member sends her text to everybody, so the leader need not send it again as an entry of the log. It only
 //! *names* the text, and each follower fills it in from its own copy. To prove that this copy is the right one, the
@@ -30,12 +30,14 @@ impl<P: Peer> Replica<P> {
             let hash = prefix.hash_at(len)?;
             return Some(Chain { prefix, index: len, hash });
         }
-        // Beyond the prefix, the hash comes from the accepted entries. They must continue the prefix, and reach far
-        // enough.
+        // Beyond the prefix, the hash comes from the *tail*, the undecided entries that this peer has accepted from a
+        // leader. They must reach far enough, and be *aligned*: they do not continue the prefix if this peer has learnt
+        // other decided entries in their place.
         if !acceptor.is_aligned() || acceptor.len() < len {
             return None;
         }
-        // Starting at the last cached hash avoids going through all undecided entries for each message.
+        // Starting at the last cached hash avoids going through all undecided entries for each message. The replica
+        // empties the cache when a leader replaces the tail.
         let prefix_end = Checkpoint { index: decided, hash: prefix.hash() };
         let Checkpoint { index, hash } = prefix.lookahead.latest(len).unwrap_or(prefix_end);
         let mut chain = Chain { prefix, index, hash };

@@ -1,15 +1,15 @@
 //! Log compaction: drops old entries from memory, and lets a peer that lacks them skip ahead.
 //!
 //! A log grows for ever, and memory does not. So each peer takes *snapshots*, which summarise the *prefix*, the entries
-//! that it knows to be decided. Once host a has a snapshot at index 10,000 on disk, it may drop the entries up to there
-//! from memory. If b returns with only 500, and nobody can send it the rest, it *installs* that snapshot in their
-//! place.
+//! that it knows to be *decided*, or final. Once host a has a snapshot at index 10,000 on disk, it may drop the entries
+//! up to there from memory. If b returns with only 500, and nobody can send it the rest, it *installs* that snapshot in
+//! their place.
 //!
 //! Neither step may undo a vote. Beyond its prefix, a peer has a *tail* of entries that it has accepted under a
-//! leader's *ballot*, and the next leader relies on hearing of that log and its ballot. If the prefix goes on without
-//! the tail, the accepted log is therefore kept, and *set aside*. It is dropped only if the peer moves to another
-//! *history*, that is, a log with another origin. Comments cite the [invariants of the log](crate::log#invariants) by
-//! number.
+//! *ballot*, the number of one leader's attempt to lead, and the next leader relies on hearing of that log and its
+//! ballot. That log is *aligned* while the tail continues the prefix. If the prefix goes on without the tail, the log
+//! is kept, and *set aside*. It is dropped only if the peer moves to another *history*, that is, a log with another
+//! origin. Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 use bytes::Bytes;
 use tracing::info;
@@ -23,8 +23,8 @@ use crate::log::{LogConfig, LogEvent, Peer, Snapshot};
 use crate::{Ballot, Index};
 
 impl<P: Peer> Replica<P> {
-    /// Installs a snapshot that continues the decided entries. `leader_ballot` is the ballot of the elected leader,
-    /// which is recorded if the snapshot takes this peer into another history.
+    /// Installs a snapshot. The caller makes sure that it continues the decided entries. `leader_ballot` is the ballot
+    /// of the elected leader, which is recorded if the snapshot takes this peer into another history.
     pub(crate) fn install(
         &mut self,
         snapshot: Snapshot<P>,
@@ -37,7 +37,7 @@ impl<P: Peer> Replica<P> {
             return self.decide_to(snapshot.index, effects);
         }
         // If a log of another history were merely set aside, it would hold all later entries in memory, and this peer
-        // would try to continue it if it led.
+        // would try to continue it if it led. `lineage.regime()` is the id of the snapshot's history.
         if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
             self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
@@ -51,6 +51,7 @@ impl<P: Peer> Replica<P> {
     /// Tells the application that the log has skipped to a snapshot, and keeps that to pass on to other peers.
     pub(super) fn skip_to(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
         info!(index = snapshot.index, "installed a snapshot of the log");
+        // The snapshot may bring other voters or another history, and so change which history the group prefers.
         effects.review(Review::Preference);
         if let Some(index) = Index::new(snapshot.index) {
             effects.emit(LogEvent::Skipped { index, state: snapshot.state.clone() });
@@ -65,10 +66,10 @@ impl<P: Peer> Replica<P> {
         let droppable = self.droppable(config);
         self.snapshots.review(&self.prefix, config, effects);
 
-        // No leader may ever replace the log of a peer without a vote, so one that was set aside long ago must not hold
-        // up the trimming. That log and its ballot stay (invariant 2). But a peer that prepares has promised its log to
-        // itself and still needs it, and one whose log is of another history may yet have to cut the prefix and return
-        // to it.
+        // A peer without a vote may never get a leader's log in place of its own. So a log that is set aside must not
+        // hold up the trimming once all its indexes are due to leave memory. That log and its ballot stay (invariant
+        // 2). But a peer that *prepares*, or gathers promises in order to lead, has promised its log to itself and
+        // still needs it, and one whose log is of another history may yet have to cut the prefix and return to it.
         let is_outdated = !self.acceptor.is_aligned()
             && phase == Phase::NotPreparing
             && self.len() <= droppable
@@ -85,6 +86,7 @@ impl<P: Peer> Replica<P> {
         let by_count = self.prefix.decided().saturating_sub(config.keep_entries as u64);
         // One entry can be a thousand times as large as another, so their size is bounded too if a store has them all.
         let by_size = if config.has_store { self.prefix.base_for(MAX_CACHED_BYTES) } else { 0 };
+        // `expired` is the index up to which the application does not want entries kept, however few there are.
         let unwanted = by_count.max(by_size).max(self.snapshots.expired);
         // An entry stays until a snapshot can stand in for it.
         unwanted.min(self.snapshots.covers())

@@ -7,9 +7,11 @@
 //! back what they decided after the fork, and take the winner's entries ([`Replica::switch_history`]). `merge` says who
 //! switches, and when.
 //!
-//! A replica has a *prefix* of decided entries, and an accepted log, which is what it has voted for under a leader's
-//! *ballot*. If it learns decided entries that it never accepted, that log is *set aside*. The two are in different
-//! histories while the entry that begins a history is accepted here, but not known to be decided:
+//! A *replica* is one peer's copy of the log. It has a *prefix* of *decided*, or final, entries, and an accepted log,
+//! which is what it has voted for under a *ballot*, the number of one attempt to lead. The undecided end of that log is
+//! its *tail*. If the replica learns decided entries that it never accepted, that log is *set aside*, and otherwise
+//! *aligned*. The two are in different histories while the entry that begins a history is accepted here, but not known
+//! to be decided:
 //!
 //! | the replica | `decided_history` | `accepted_history` | `history` | `is_of` |
 //! | --- | --- | --- | --- | --- |
@@ -29,7 +31,9 @@
 //! - `is_of`: might this log continue in that history? A new leader uses it to tell whose decisions it must learn
 //!   first.
 //!
-//! The numbers refer to the [invariants of the log](crate::log#invariants).
+//! A `Config` is an entry that names the voters. Memory holds only the decided entries after the *base* of the prefix.
+//! The *lineage* lists the histories that the prefix has passed through. The numbers refer to the [invariants of the
+//! log](crate::log#invariants).
 
 use tracing::info;
 
@@ -105,8 +109,9 @@ impl<P: Peer> Replica<P> {
     /// Returns true if `founder` began this log and has accepted nothing since but notes, which a leader writes by
     /// itself.
     ///
-    /// As its only voter ever, the founder knows that nothing else can have been decided. So it can give this log up
-    /// for another history without waiting for a quorum there.
+    /// As its only voter ever, and one that has never dropped its votes for another history, the founder knows that
+    /// nothing else can have been decided. So it can give this log up for another history without waiting for a quorum
+    /// there.
     pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
         !self.is_used()
             && self.prefix.config().is_some_and(|config| config.voters == [founder])
@@ -143,7 +148,8 @@ impl<P: Peer> Replica<P> {
     /// Replaces this history with another. That is one transaction, so a crash leaves either the old log or the new
     /// one.
     ///
-    /// `leader_ballot` is the ballot of the elected leader. It goes into the record of the votes that this peer drops.
+    /// The caller has checked that the other history wins. `leader_ballot` is the ballot of the elected leader. It goes
+    /// into the record of the votes that this peer drops.
     pub(crate) fn switch_history(
         &mut self,
         replacement: Replacement<P>,
@@ -186,6 +192,7 @@ impl<P: Peer> Replica<P> {
     /// log.
     pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
         let common = self.acceptor.tail_start();
+        // Only a log that is set aside can be taken up again, and the prefix can be cut back only as far as its base.
         let is_set_aside = !self.acceptor.is_aligned();
         let is_in_memory = self.prefix.base() <= common;
         // Invariant 2: the prefix may shrink only if the decided part of that log takes it into another history.
@@ -229,6 +236,7 @@ impl<P: Peer> Replica<P> {
 
     /// Replaces the whole prefix with a snapshot, or with an empty log if there is none.
     fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
+        // No event reports each replaced entry, so whoever remembers indexes watches this count.
         self.installs += 1;
         let base = self.prefix.base();
         // The entries that both histories share keep their indexes, so no rollback is reported for those in the

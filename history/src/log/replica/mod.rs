@@ -2,7 +2,8 @@
 //!
 //! A peer must keep apart what it has voted for and what it knows to be final. Suppose that the leader a sends Ana's
 //! message to b. Then b *accepts* it under a's *ballot*, the number of a's attempt to lead. A later leader may still
-//! replace it. Once a quorum of the voters has stored it, the message is *decided*, and stays at its index for good.
+//! replace it. Once a quorum of the *voters*, the members whose disks count, has stored it, the message is *decided*,
+//! and stays at its index for good.
 //!
 //! ```text
 //! index     1 ......... base ......... decided ......... len
@@ -19,9 +20,13 @@
 //! *aligned*.
 //!
 //! The voters are named by entries of the log, called *configurations*. In a *takeover*, a person has declared the
-//! missing voters dead. Its configuration has a *fork*, which ends one *history* of the log and begins another.
-//! `histories` deals with that. Comments cite the [invariants of the log](crate::log#invariants) by number, and
-//! `validate` checks some of them.
+//! missing voters dead. Its configuration has a *fork*, which ends one *history*, a log with one origin, and begins
+//! another. The id of a history is a `Regime`, and `histories` deals with there being several.
+//!
+//! Entries come in *pieces*, each a batch of one author's messages or a single entry of another kind. In a *sync*, a
+//! leader sends its log to replace that of a follower. `effects.review` has the log work something out anew, such as
+//! who should vote or which history the group prefers. Comments cite the [invariants of the log](crate::log#invariants)
+//! by number, and `validate` checks some of them.
 
 pub(super) mod acceptor;
 pub(super) mod chain;
@@ -91,6 +96,7 @@ impl<P: Peer> Replica<P> {
     /// Returns the copy of a member that starts with the content of its disk.
     pub(crate) fn new(me: P, durable: Durable<P>, effects: &mut Effects<P>) -> Self {
         // All stored entries begin in the tail. Deciding them again rebuilds the prefix, and delivers them once more.
+        // `start` is the snapshot after which the stored entries begin, if there is one.
         let acceptor = Acceptor::new(&durable);
         let Durable { decided, fork: set_aside_at, aside, start, .. } = durable;
         let prefix = start.as_deref().map_or_else(Prefix::new, Prefix::from_snapshot);
@@ -273,7 +279,7 @@ impl<P: Peer> Replica<P> {
     pub(crate) fn remember_ballot(&mut self, history: Regime<P>, effects: &mut Effects<P>) {
         // A newcomer that is passing through earlier histories must stay free to enter the next.
         let has_reached_history = self.decided_history() == Some(history);
-        // The first configuration founds the log, without any ballot.
+        // The first configuration founds the log without any ballot, so there is none to pass on until the next.
         let have_voters_changed = self.prefix.config_index() > 1;
         if has_reached_history
             && have_voters_changed
@@ -302,6 +308,7 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Adopts the log of the leader of `ballot`, which is the same as this one up to `start` and then has `entries`.
+    /// The caller has checked that, and that no greater ballot is promised.
     ///
     /// Returns false, and changes nothing, if that would replace or cut decided entries, or if those after `start` have
     /// left memory and so cannot be compared.
@@ -392,8 +399,9 @@ impl<P: Peer> Replica<P> {
         let Some((&next_config_index, _)) = undecided.first_key_value() else {
             return in_force.quorum_index(QuorumRule::Strict, acked);
         };
-        // Messages need a majority. For a change of the voters, exactly half is enough if it includes the tie-breaker,
-        // so that a group can shrink to one member. This is dynamic-linear voting (Jajodia and Mutchler, 1990).
+        // Messages need a majority. For a change of the voters, exactly half is enough if it includes the
+        // *tie-breaker*, a voter that the configuration names, so that a group can shrink to one member. This is
+        // dynamic-linear voting (Jajodia and Mutchler, 1990).
         if in_force.quorum_index(QuorumRule::TieBroken, &acked) >= next_config_index {
             return next_config_index;
         }
@@ -427,8 +435,9 @@ impl<P: Peer> Replica<P> {
         }
     }
 
-    /// Appends entries to the prefix that another peer knows to be decided. `leader_ballot` is the ballot of the
-    /// elected leader, which is recorded if these entries take this peer into another history.
+    /// Appends entries to the prefix that another peer knows to be decided. The caller makes sure that they directly
+    /// follow it. `leader_ballot` is the ballot of the elected leader, which is recorded if these entries take this
+    /// peer into another history.
     pub(crate) fn learn(
         &mut self,
         entries: Entries<P>,

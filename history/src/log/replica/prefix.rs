@@ -1,14 +1,14 @@
-//! The *prefix*: the entries of the log that this peer knows to be decided, and all that follows from them.
+//! The *prefix*: the entries of the log that this peer knows to be *decided*, or final, and all that follows from them.
 //!
 //! A group may have decided a million entries, while host a keeps only those after index 990,000 in memory. That index
 //! is the *base*. Host a must still be able to answer for the whole log, so the prefix keeps these results up to date:
 //!
 //! - The *running hash* covers all entries up to an index. By comparing it, a and b see whether their logs agree.
-//! - The *configuration* is the latest entry that names the voters.
+//! - The *configuration* is the latest entry that names the *voters*, the members whose disks count towards a quorum.
 //! - The *deduplication table* has the number of each author's next message. If Ana's message is in the log twice, it
 //!   takes effect only once.
 //! - The *lineage* lists the *histories* that the log has passed through. Founding a group begins one, and so does each
-//!   takeover, in which some members go on without a quorum.
+//!   takeover, in which some members go on without a quorum. The id of a history is a `Regime`.
 //!
 //! Within a history the prefix only grows. It is cut back only when this peer gives up its history for another. The
 //! results cannot be computed backwards, so they are also kept as of the base, from where they can be computed again.
@@ -129,7 +129,8 @@ impl<P: Peer> Prefix<P> {
         cut
     }
 
-    /// Drops the pieces from memory that end at or before the index `up_to`. They stay decided.
+    /// Drops the pieces from memory that end at or before the index `up_to`. They stay decided. The caller makes sure
+    /// that a snapshot covers them.
     pub(crate) fn trim(&mut self, up_to: u64) {
         // This is called after every input, and usually there is nothing to drop.
         if up_to <= self.base {

@@ -1,8 +1,9 @@
 //! Takes snapshots of this peer's log, and sends them to peers that lack entries which it no longer has.
 //!
-//! A *snapshot* summarises the *prefix*, the decided part of the log, up to some index. It has the hash of those
-//! entries, the voters, the deduplication table that makes each message take effect once, and the application's own
-//! state. Suppose that host a has decided 10,000 entries since its last one:
+//! A *snapshot* summarises the *prefix*, the *decided* or final part of the log, up to some index. It has the hash of
+//! those entries, the *voters* (the members whose disks count towards a quorum), the deduplication table that makes
+//! each message take effect once, and the application's own state. Suppose that host a has decided 10,000 entries since
+//! its last one:
 //!
 //! 1. [`Snapshots::review`] summarises the prefix. If the application has a state, it is asked for that, and the
 //!    snapshot waits until [`Snapshots::keep_state`] brings the answer.
@@ -10,7 +11,7 @@
 //! 3. After [`Snapshots::written`], it *covers* its entries, which may then leave memory.
 //!
 //! If b later asks for entries that a has dropped, [`Snapshots::send`] gives it the snapshot instead, and b goes on
-//! from there.
+//! from there. A *history* is a log with one origin, such as the founding of a group, and a `Regime` is its id.
 
 use bytes::Bytes;
 
@@ -69,7 +70,8 @@ impl<P: Peer> Snapshots<P> {
         }
     }
 
-    /// Replaces the latest snapshot by that of another peer, or by none, because the log has other entries now.
+    /// Replaces the latest snapshot by that of another peer, or by none, because the log has skipped ahead or was
+    /// rolled back. A snapshot that waits for its state is of the former entries, and is given up.
     pub(crate) fn replace(&mut self, snapshot: Option<Snapshot<P>>) {
         self.latest = snapshot;
         self.due = None;
@@ -81,6 +83,7 @@ impl<P: Peer> Snapshots<P> {
     pub(crate) fn review(&mut self, prefix: &Prefix<P>, config: &LogConfig, effects: &mut Effects<P>) {
         let decided = prefix.decided();
         let new_entries = decided.saturating_sub(self.latest_index());
+        // Entries differ widely in size, so their bytes are limited as well as their number.
         let is_due = new_entries >= config.snapshot_entries || self.weight >= config.snapshot_bytes;
         // One snapshot is finished before the next begins. On a slow disk, each would otherwise be replaced before it
         // was written, and no entry would ever leave memory.
@@ -170,6 +173,8 @@ impl<P: Peer> Snapshot<P> {
                 lineage: self.lineage.clone(),
                 config: self.config.clone(),
                 config_index: self.config_index,
+                // The table forgets its oldest rows. A message without a row takes effect only if it is newer than
+                // this.
                 floor: self.applied.floor(),
                 at: first_row as u64,
                 rows: rows[first_row..].iter().take(SNAPSHOT_SESSIONS).copied().collect(),

@@ -1,16 +1,18 @@
 //! Checks after each input that a replica has kept its invariants, so that a bug stops it before it can do harm.
 //!
-//! Paxos is safe only if no voter goes back on its word. Suppose that b has promised ballot 5, which means that it will
-//! help no leader with a lower number, and that a bug resets this to 4. Then b could vote for a superseded leader, and
-//! the group could lose a message that it has confirmed.
+//! A *replica* is one peer's copy of the log. Paxos is safe only if no peer goes back on its word. Suppose that b has
+//! promised ballot 5, which means that it will help no leader with a lower number, and that a bug resets this to 4.
+//! Then b could vote for a superseded leader, and the group could lose a message that it has confirmed.
 //!
 //! So the log notes its [`Watermarks`], the values that must never fall, before and after each input. Every build
 //! compares them, which is cheap, and halts the log before anything of a faulty step reaches the disk or a peer. Debug
 //! builds also run [`Replica::validate`], which checks that the parts of the replica fit together.
 //!
-//! The *prefix* is the decided part of the log, and the *tail* has the entries that were accepted after it. The tail is
-//! *aligned* if it continues the prefix, and *set aside* if the prefix has gone on without it. A *history* is a log
-//! with one origin. The numbers refer to the [invariants of the log](crate::log#invariants).
+//! The *prefix* is the *decided*, or final, part of the log, and the *tail* has the entries that were accepted after
+//! it. The tail is *aligned* if it continues the prefix, and *set aside* if the prefix has gone on without it. A
+//! *history* is a log with one origin, and its id is a `Regime`. A *configuration* is an entry that names the *voters*,
+//! the peers whose disks count towards a quorum. The numbers refer to the [invariants of the
+//! log](crate::log#invariants).
 
 use super::Replica;
 use super::acceptor::LogState;
@@ -75,6 +77,7 @@ impl<P: Peer> Replica<P> {
         }
         // Otherwise a leader of a ballot between the two could replace the accepted log by a lesser one.
         require(acceptor.accepted() <= acceptor.promised(), "accepting a ballot promises it");
+        // `seen` is the greatest ballot that this peer has heard of, which the next leader's has to exceed.
         require(acceptor.promised() <= acceptor.seen(), "a promised ballot has been seen");
         if acceptor.state() == LogState::Aligned {
             // Deciding moves entries from the tail to the prefix, so a gap or an overlap would change their indexes.
