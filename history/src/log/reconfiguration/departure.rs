@@ -1,12 +1,13 @@
 //! How long a member that leaves has to stay, so that the others can go on without it.
 //!
-//! A leaving member tells the leader, which proposes a *configuration*, a set of voters, without it. The old voters
-//! decide that configuration, so a voter that left at once could take their quorum along. If a and b vote and a just
-//! went, b could never decide that it votes alone.
+//! The *voters* are the members whose disks count: an entry of the log is *decided*, or final, once a quorum of them
+//! has stored it. A leaving member tells the leader, which proposes a *configuration*, a set of voters, without it. The
+//! old voters decide that configuration, so a voter that left at once could take their quorum along. If a and b vote
+//! and a just went, b could never decide that it votes alone.
 //!
 //! With a fixed number of voters, a voter's *seat* is only ever given to a *spare*, a member with a working disk that
 //! does not vote. For example, a deploy starts three spares and then stops all three voters. The voters stay until the
-//! spares have their seats, which takes a few syncs of a disk. If there is no spare, the seat stays with its owner, who
+//! spares have their seats, which takes a few writes to disk. If there is no spare, the seat stays with its owner, who
 //! leaves at once.
 //!
 //! Every wait has a deadline, so that one hung member cannot block a departure. See decision 10 in `docs/decisions`.
@@ -50,13 +51,16 @@ pub(crate) struct Departure<P> {
 enum Stage {
     /// The others have been told, but this member is still stopping its work.
     Announced,
-    /// This member is ready to go. It waits until `at_least`, or until `deadline` while a change makes progress.
+    /// This member is ready to go, and does so as soon as the others do not need it. Otherwise it gives up at
+    /// `deadline`, which is `at_least` unless a change that makes progress has extended it.
     Waiting { at_least: Instant, deadline: Instant },
     /// [`LogEvent::Left`] has been emitted.
     Over,
 }
 
-/// What any member can see of a change of the voters. Each step of the change alters one of these fields.
+/// What any member can see of a change of the voters. Each step of the change alters one of these fields. They are the
+/// *ballot* (the number of the latest attempt to lead), the count of undecided configurations, and the index of the
+/// last decided one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Progress<P> {
     ballot: Option<Ballot<P>>,
@@ -118,7 +122,8 @@ impl<P: Peer> Departure<P> {
         let Stage::Waiting { at_least, .. } = self.stage else { return };
         // Once the spares are seated, a leader still has to see that they know it.
         let is_finishing = self.has_found_spare && !self.is_config_known(situation);
-        // The wait is extended only while it can succeed, and only for as long as the change keeps making progress.
+        // The wait is extended only while it can succeed, which takes a quorum and a spare that is ready or already
+        // seated. It lasts only for as long as the change keeps making progress, and never beyond `SEAT_TIMEOUT`.
         let deadline = if situation.has_quorum() && (is_spare_ready || is_finishing) {
             let stalled_at = self.last_progress_at + SEAT_STALL_TIMEOUT;
             at_least.max(stalled_at.min(self.began + SEAT_TIMEOUT))
@@ -156,17 +161,21 @@ impl<P: Peer> Departure<P> {
     fn may_go(&self, situation: &Situation<'_, P>) -> bool {
         let is_voter = situation.is_voter();
         if !situation.has_fixed_voters() {
+            // The leader simply drops a leaving voter here, so the wait is for a configuration without this member.
             return !is_voter && self.is_config_known(situation);
         }
+        // A spare is there to take the seat, and the old voters are needed to decide that.
         if situation.seats_a_leaver() && situation.spares().next().is_some() {
             return false;
         }
         if is_voter {
-            // Nobody can take the seat.
+            // Nobody can take the seat. A leader still waits until the voters know their configuration, unless too few
+            // of them are there to confirm that.
             return self.is_config_known(situation) || !situation.has_quorum();
         }
-        // The leader may have chosen this spare for a seat just before it heard that the spare leaves too. That
-        // proposal arrives within a heartbeat, and this member then waits like any other voter.
+        // The leader may have chosen this spare for a seat just before it heard that the spare leaves too. That takes a
+        // voter that is leaving, and a working disk here. The proposal arrives within a heartbeat, and this member then
+        // waits like any other voter.
         let may_be_chosen = situation.is_other_voter_leaving() && situation.peers.has_durable_state(situation.me());
         if may_be_chosen && situation.clock.now < self.began + situation.clock.heartbeat {
             return false;
@@ -177,12 +186,14 @@ impl<P: Peer> Departure<P> {
     /// Returns false if it is up to this member to tell the voters that their configuration is decided, and they have
     /// yet to confirm that. If it left now, they could wait for the votes of the previous voters for ever.
     fn is_config_known(&self, situation: &Situation<'_, P>) -> bool {
-        // A leader loses the lead along with its seat, and its last message may then arrive too late to count.
+        // A leader loses the lead along with its seat, and its last message may then arrive too late to count. So a
+        // former leader stays responsible if a spare was there to take a seat.
         let is_responsible = situation.leading.is_some() || (self.has_led && self.has_found_spare);
         !is_responsible || situation.have_voters_confirmed()
     }
 
-    /// Tells the operator what it means that this member leaves before a spare has safely taken its seat.
+    /// Tells the operator what it means that this member leaves before a spare has safely taken its seat. A *takeover*
+    /// is a person's decision to go on without the missing voters.
     fn explain_giving_up(&self, situation: &Situation<'_, P>) {
         let is_voter = situation.is_voter();
         if is_voter && situation.spares().next().is_some() {
@@ -222,6 +233,7 @@ impl<P: Peer> Situation<'_, P> {
     fn remind_others(&self, effects: &mut Effects<P>) {
         let members = self.peers.members();
         let mut others = self.replica.live_voters();
+        // Members are *ranked* in the order in which the election prefers them as leader.
         others.extend(members.ranked().iter().take(MAX_VOTERS));
         if self.has_fixed_voters() {
             others.extend(self.peers.leader());
@@ -240,10 +252,13 @@ impl<P: Peer> Situation<'_, P> {
         self.peers.me()
     }
 
+    /// Only a group with a fixed number of voters has `founders`, which are its first ones.
     fn has_fixed_voters(&self) -> bool {
         self.peers.founders.is_some()
     }
 
+    /// Returns true if this member is among the *live* voters: those in force, and those of any undecided
+    /// configuration.
     fn is_voter(&self) -> bool {
         self.replica.live_voters().contains(&self.me())
     }
@@ -265,12 +280,15 @@ impl<P: Peer> Situation<'_, P> {
         spares.filter(|spare| *spare != self.me())
     }
 
-    /// Returns true if a spare has reported at least this many decided entries of this member's history.
+    /// Returns true if a spare has reported at least this many decided entries of this member's *history*, the log with
+    /// the same origin. `regime` is the id of a history.
     fn has_spare_with(&self, decided: u64) -> bool {
         let mut statuses = self.spares().filter_map(|spare| self.peers.statuses().get(spare));
         statuses.any(|status| status.regime() == self.replica.decided_history() && status.decided >= decided)
     }
 
+    /// Returns true if a majority of the voters can vote: they are in reach, have a working disk, and agree with this
+    /// log.
     fn has_quorum(&self) -> bool {
         self.is_majority(|voter| self.peers.can_vote(voter, self.replica))
     }
@@ -290,6 +308,7 @@ impl<P: Peer> Situation<'_, P> {
     fn have_voters_confirmed(&self) -> bool {
         let Some(IndexedConfig { index, config }) = self.replica.prefix().indexed_config() else { return true };
         config.is_quorum(QuorumRule::Strict, |voter| {
+            // Only a leader gets acknowledgements, so a former one has to go by the statuses alone.
             let has_stored = self.leading.is_none_or(|leading| leading.acked(voter) >= index);
             let has_decided = self.peers.statuses().get(voter).is_some_and(|status| status.decided >= index);
             voter == self.me() || (has_stored && has_decided)

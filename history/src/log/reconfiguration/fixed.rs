@@ -1,11 +1,14 @@
 //! Chooses the voters of a group whose number of voters is fixed.
 //!
-//! Suppose that a, b and c have the three *seats*, and that c is lost. c is never just dropped, because a quorum must
-//! not get smaller. Instead the leader gives c's seat to a *spare*, a member with a working disk that does not vote. It
-//! first *nominates* the spare, which makes it send that spare its log, and proposes the next *configuration* (set of
-//! voters) once the spare has caught up. Without a spare, c keeps its seat.
+//! An entry of the log is *decided*, or final, once a majority of the *voters* has stored it. Suppose that a, b and c
+//! have the three *seats*, or places among the voters, and that c is lost. c is never just dropped, because a quorum
+//! must not get smaller. Instead the leader gives c's seat to a *spare*, a member with a working disk that does not
+//! vote. The leader first *nominates* the spare, which means that it starts to send it the log. It proposes the next
+//! *configuration* (set of voters) once the spare has caught up. Without a spare, c keeps its seat.
 //!
-//! The number of seats changes only on request. See decisions 10 and 27 in `docs/decisions`.
+//! A voter *can vote* if it is in reach, has a working disk, and agrees with this log. A member's *rank* is its place
+//! in the order in which the election prefers leaders. The number of seats changes only on request. See decisions 10
+//! and 27 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -26,7 +29,7 @@ pub(crate) enum Intent {
 /// Nominates spares for the seats of lost voters. Returns the configuration that seats those that have caught up.
 ///
 /// Several seats can change hands in one step, which matters when all voters leave together and have only seconds for
-/// it.
+/// it. The caller makes sure that `config` is in force, and that no other configuration is undecided.
 pub(crate) fn replacement<P: Peer>(
     config: &Config<P>,
     intent: Intent,
@@ -37,8 +40,9 @@ pub(crate) fn replacement<P: Peer>(
 ) -> Option<Config<P>> {
     let me = peers.me();
     let members = peers.members();
-    // `remove_at` and `add_at` choose a wait by the number of voters. Here both get a number that means the shorter
-    // wait, because a replacement loses no copy of the log, and an empty seat is urgent.
+    // `remove_at` says when an unreachable voter is overdue, and `add_at` when a member has been reachable for long
+    // enough to count as steady. They choose these waits by the number of voters. Here both get a number that means the
+    // shorter wait, because a replacement loses no copy of the log, and an empty seat is urgent.
     let is_lost = |&voter: &P| {
         if voter == me {
             return intent == Intent::Leave || peers.has_failed_disk(me);
@@ -72,7 +76,8 @@ pub(crate) fn replacement<P: Peer>(
     if has_quorum(config) && has_quorum(&next) { Some(next) } else { None }
 }
 
-/// Returns the configuration with `count` voters that should follow, once enough spares have caught up.
+/// Returns the configuration with `count` voters that should follow, once enough spares have caught up. The caller
+/// makes sure that `count` is odd and at most `MAX_VOTERS`.
 ///
 /// The number changes in one step, rather than seat by seat as in Raft, where a crash could leave it even. The old and
 /// the new majorities need not overlap, because a leader needs a quorum of each configuration that may be in force.
@@ -83,7 +88,7 @@ pub(crate) fn resized<P: Peer>(
     peers: &Peers<P>,
 ) -> Option<Config<P>> {
     let config = replica.prefix().config()?;
-    // The leader sends its log to the recruits, so that they catch up before they get a seat.
+    // The leader sends its log to the spares that it *recruits*, so that they catch up before they get a seat.
     let grows = count > config.voters.len();
     leading.recruit(if grows { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
     // No configuration is proposed while another is undecided (invariant 6 in `log/mod.rs`).
@@ -94,8 +99,9 @@ pub(crate) fn resized<P: Peer>(
         let stays = peers.can_vote(peer, replica) && !peers.members().is_leaving(peer);
         stays && peers.has_durable_state(peer) && leading.keeps_up(peer)
     };
-    // The first `count` of this list get the seats. Voters that can vote come first, among them those with a complete
-    // disk, and among those the leader. The sort is stable, so rank decides the rest. Spares follow all voters.
+    // The first `count` of this list get the seats. Voters that can vote come first, among them those whose disk has
+    // all that a voter must hold, and among those the leader. The sort is stable, so rank decides the rest. Spares
+    // follow all voters.
     let mut voters = peers.members().in_rank(&config.voters);
     voters.sort_by_key(|voter| {
         (!peers.can_vote(*voter, replica), !peers.has_durable_state(*voter), *voter != peers.me())
@@ -107,7 +113,8 @@ pub(crate) fn resized<P: Peer>(
     if has_quorum && next.is_quorum(QuorumRule::Strict, is_healthy) { Some(next) } else { None }
 }
 
-/// Returns the members that could take a voter's place, the highest-ranked first.
+/// Returns the members that could take a voter's place, the highest-ranked first. A spare needs the log on a working
+/// disk, and must not be leaving itself.
 pub(crate) fn spares<P: Peer>(config: &Config<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
     let is_spare =
         |peer: &P| !config.has(*peer) && peers.has_durable_state(*peer) && !peers.members().is_leaving(*peer);

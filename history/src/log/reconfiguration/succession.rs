@@ -1,11 +1,14 @@
 //! Moves a member's vote to its new id.
 //!
 //! A member's id is derived from its key, but the oldest data directories have random ids. Such a member gets a new id
-//! when it is upgraded, while its log still names the old one as a voter. If Ana's member is the only voter, its group
-//! would wait for the old id for ever.
+//! when it is upgraded, while its log still names the old one as a *voter*, a member whose disk counts towards a
+//! quorum. If Ana's member is the only voter, its group would wait for the old id for ever.
 //!
 //! So before it starts, the member plays a whole round of Paxos on its own disk, in which the old id decides that the
 //! new one votes. That is safe only if the old id is a quorum all by itself. See decision 11 in `docs/decisions`.
+//!
+//! A *ballot* is the number of one attempt to lead. A *history* is a log with one origin, and a *regime* is its id,
+//! which also forms the high part of a ballot. A *takeover* begins another history without a quorum.
 
 use crate::Ballot;
 use crate::log::durable::{Durable, Op};
@@ -19,22 +22,28 @@ use crate::log::replica::Replica;
 
 /// Returns the changes to its stored log by which a member with the id `from` hands its vote over to its new id `to`.
 ///
-/// The member must never use the old id again. What it promised stays on its disk and binds the new id too. If the old
-/// id can decide alone who votes, its last act is to decide that the new one does, alone. Other voters may join later.
-/// Otherwise there are no changes, and the old id counts as a dead voter.
+/// The caller stores these changes in one transaction with the new id, and must never use the old id again. What the
+/// member promised stays on its disk and binds the new id too. If the old id can decide alone who votes, its last act
+/// is to decide that the new one does, alone. Other voters may join later. Otherwise there are no changes, and the old
+/// id counts as a dead voter.
 pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let replica = Replica::new(from, durable.clone(), &mut Effects::new());
     let acceptor = replica.acceptor();
     let len = replica.len();
 
     // A leader needs a quorum of every *live* configuration: the set of voters in force, and each one proposed since.
+    // Half of the voters suffice if they include the *tie-breaker*, so the old id can be a quorum of two voters as
+    // well.
     let live = replica.live_in(len, &Entries::default());
     let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, |voter| voter == from);
     let decides_alone = !live.is_empty() && live.iter().all(is_quorum);
-    // Entries that this member has set aside, or given up for another history, may be decided. Only others know them
-    // then, and the entry below could take the index of one of them.
+    // A log is *aligned* unless the member has learnt decided entries that it never accepted, and has set its own
+    // aside. A member that has *abandoned* its log for another history lacks that log until it accepts a leader's. In
+    // both cases there may be decided entries that only others know, and the entry below could take the index of one of
+    // them.
     let knows_all = acceptor.is_aligned() && (acceptor.accepted().is_some() || acceptor.abandoned().is_none());
-    // A log with a failed takeover contradicts what was decided instead, so it must not be decided as it stands.
+    // A takeover has *failed* if another entry was decided in the place of its own. A log that still has it must not be
+    // decided as it stands.
     if !decides_alone || !knows_all || has_failed_takeover(&replica) {
         return Vec::new();
     }

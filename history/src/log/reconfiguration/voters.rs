@@ -1,17 +1,20 @@
 //! Decides who should vote as members come and go, and tells the application whether the voters have a quorum.
 //!
-//! Small groups lose members one by one, and the rest must keep confirming entries. So the leader keeps adapting the
-//! *configuration*, the set of voters. Suppose that a, b and c vote, and a leads:
+//! An entry of the log is *decided*, or confirmed, once a quorum of the *voters* has stored it. Small groups lose
+//! members one by one, and the rest must keep confirming entries. So the leader keeps adapting the *configuration*, the
+//! set of voters. Suppose that a, b and c vote, and a leads:
 //!
 //! - c stays unreachable for some seconds. a proposes a configuration without it, which a and b decide.
 //! - d joins, and stays reachable for a while. a *nominates* it, which makes a send it the log, and proposes to add it
 //!   once it has caught up. Beyond [`MAX_VOTERS`], only the leader and the members of the highest rank vote.
 //!
 //! To decide a configuration, half of the voters suffice if they include the *tie-breaker*, the one with the highest
-//! rank. So a group can shrink to a single member. This is dynamic-linear voting (Jajodia and Mutchler, 1990): see
-//! decision 6 in `docs/decisions`. A group that has *founders* has a fixed number of voters, which `fixed` chooses.
+//! *rank*, or preference in the election. So a group can shrink to a single member. This is dynamic-linear voting
+//! (Jajodia and Mutchler, 1990): see decision 6 in `docs/decisions`. A group that has *founders*, an agreed set of
+//! first voters, has a fixed number of them, which `fixed` chooses.
 //!
-//! A *takeover* is a person's decision to go on without lost voters, and begins another *history* of the log.
+//! A *takeover* is a person's decision to go on without lost voters, and begins another *history*, a log with another
+//! origin. A `Regime` is the id of a history, and a *ballot* is the number of one attempt to lead.
 
 use std::time::Instant;
 
@@ -93,8 +96,9 @@ impl<P: Peer> Voters<P> {
         self.review_at = None;
         let config = replica.prefix().config()?;
         let members = peers.members();
-        // The waits before a removal and an addition depend on the number of voters. With fixed voters, the shorter
-        // ones always apply, as in `fixed::replacement`.
+        // `remove_at` says when an unreachable voter is overdue, and `add_at` when a member has been reachable for long
+        // enough to vote. These waits depend on the number of voters. With fixed voters, the shorter ones always apply,
+        // as in `fixed::replacement`.
         let is_fixed = peers.founders.is_some();
         let count_for_removal = if is_fixed { usize::MAX } else { config.voters.len() };
         let count_for_addition = if is_fixed { 0 } else { config.voters.len() };
@@ -134,6 +138,7 @@ impl<P: Peer> Voters<P> {
             let at = members.remove_at(voter, config.voters.len(), leading.since());
             at.is_some_and(|at| at <= now)
         };
+        // A voter stays unless it is leaving or has been unreachable for too long, which the leader itself cannot be.
         let stays = |voter: &P| !wants_out(*voter) && (*voter == me || !is_overdue(*voter));
         let mut wanted: Vec<P> = config.voters.iter().copied().filter(stays).collect();
 
@@ -216,11 +221,12 @@ impl<P: Peer> Voters<P> {
         let Some(config) = replica.prefix().config().or_else(proposed) else {
             return;
         };
+        // A voter cannot vote if, for example, it is unreachable, in another history, or its disk has failed.
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
         // A voter in *doubt* may have forgotten its votes, so it counts only beside all others (invariant 8).
         let is_trusted = |voter| peers.doubts.of(voter).is_none() || !config.voters.iter().any(is_missing);
-        // A majority is not enough if an interrupted change needs other voters, if this member is suspended because it
-        // may have been removed, or if a takeover has replaced this history for good.
+        // A majority is not enough if an interrupted change needs other voters, if this member is *suspended* because a
+        // voter says that it was removed from the group, or if a takeover has replaced this history for good.
         let mut awaited = pending::awaited(replica, peers);
         let held = awaited.is_empty()
             && !peers.is_suspended
