@@ -124,8 +124,7 @@ impl Charter {
         self.ancestors().is_some()
     }
 
-    /// Returns what the group of another charter is to this one. The caller must pass a charter that differs from this
-    /// one.
+    /// Returns what the group of another charter is to this one. The result means nothing if the two are equal.
     #[doc(hidden)]
     pub fn relation_of(&self, other: &Self) -> Relation {
         if self.descends_from(other) {
