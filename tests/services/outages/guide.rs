@@ -1,4 +1,4 @@
-//! The commands of `docs/guide/outage.md`, typed as they stand.
+//! The commands of `docs/guide/outage.md` and the restore in `docs/guide/backup.md`, typed as they stand.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ fn the_guide_replaces_one_host() {
     let Some(mut servers) = found() else { return };
     servers.wipe(&["alpha"]);
     servers.until_says("beta", "doctor", "did not answer");
-    follow("One host is lost", &mut servers);
+    follow("outage.md", "One host is lost", &mut servers);
     must_have_recovered(&servers);
 }
 
@@ -22,7 +22,8 @@ fn the_guide_recovers_from_the_loss_of_most_hosts() {
     let Some(mut servers) = found() else { return };
     servers.wipe(&["alpha", "beta"]);
     servers.until_says("gamma", "doctor", "there is no quorum");
-    follow("Most hosts are lost", &mut servers);
+    follow("outage.md", "Most hosts are lost", &mut servers);
+    follow("outage.md", "Take over", &mut servers);
     must_have_recovered(&servers);
 }
 
@@ -32,7 +33,7 @@ fn the_guide_recovers_from_the_loss_of_all_hosts() {
     let Some(mut servers) = found() else { return };
     assert_eq!(servers.ask("gamma", "backup backup.db --files backup-files").code, 0);
     servers.wipe(&FOUNDERS);
-    follow("All hosts are lost", &mut servers);
+    follow("backup.md", "Restoring", &mut servers);
     must_have_recovered(&servers);
 }
 
@@ -57,8 +58,8 @@ fn found() -> Option<Servers> {
 }
 
 /// Types the `sh` blocks of a section. Each begins with a comment that names its hosts.
-fn follow(heading: &str, servers: &mut Servers) {
-    let guide = fs::read_to_string(program::root().join("docs/guide/outage.md")).unwrap();
+fn follow(page: &str, heading: &str, servers: &mut Servers) {
+    let guide = fs::read_to_string(program::root().join("docs/guide").join(page)).unwrap();
     let section = guide.split("\n## ").find(|section| section.starts_with(heading)).unwrap();
     for block in section.split("```").filter_map(|block| block.strip_prefix("sh\n# on ")) {
         let (hosts, lines) = block.split_once('\n').unwrap();
