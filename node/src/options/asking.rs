@@ -19,13 +19,36 @@ use crate::settings::place::{Place, Target};
 const ABOUT: &str = "Most commands ask a member that runs on this machine, and have the options and exit codes below. \
                      `folkmoot help COMMAND` explains one command, and `folkmoot --help` the options of a member.";
 
-const EXIT_CODES: &str = "\
+const MORE: &str = "\
+EXAMPLES:
+    folkmoot help person  explain the command `person`, with examples
+
 EXIT CODES:
     0  done; with --check, the member leads
     1  the member refuses; with --check, another one leads; doctor has findings
     2  unusable arguments, or several members run here
     3  nobody leads with a quorum
     4  no member answers";
+
+const SEND_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot send notes.txt                  send a file
+    folkmoot send - --name log.txt <app.log  send stdin under this name";
+
+const EXPORT_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot export >history.md
+    folkmoot export --format html --room db --since 2h >incident.html";
+
+const BACKUP_HELP: &str = "\
+WHAT A BACKUP HOLDS:
+    A backup has the confirmed history, and also the chat messages at this
+    member that are not confirmed yet. Other unconfirmed writes, such as those
+    to keys, are left out. Shared files are saved only with --files.
+
+EXAMPLES:
+    folkmoot backup backup.db
+    folkmoot backup backup.db --files backup-files --require-current";
 
 /// A command for a running member.
 #[derive(Debug)]
@@ -41,7 +64,7 @@ pub(crate) struct Asking {
     name = "folkmoot",
     about = ABOUT,
     setting = AppSettings::SubcommandRequiredElseHelp,
-    after_help = EXIT_CODES,
+    after_help = MORE,
     global_setting = AppSettings::AllowNegativeNumbers,
     global_settings = &SETTINGS,
     help_message = "Print this help",
@@ -96,6 +119,7 @@ pub(crate) enum TextSource {
 #[derive(StructOpt, Debug)]
 pub(crate) enum Own {
     /// Send a file of up to 100 MiB to everyone, and print its id once it is stored
+    #[structopt(after_help = SEND_EXAMPLES)]
     Send {
         /// The file, or - for stdin
         #[structopt(value_name = "PATH", parse(try_from_str = path))]
@@ -108,6 +132,7 @@ pub(crate) enum Own {
         room: Option<String>,
     },
     /// Save a file that somebody sent
+    #[structopt(after_help = "EXAMPLES:\n    folkmoot fetch 3fa9c1d2 --output notes.txt")]
     Fetch {
         /// The id of the file, which `files` lists, or its first digits
         #[structopt(value_name = "ID")]
@@ -117,8 +142,10 @@ pub(crate) enum Own {
         output: PathBuf,
     },
     /// Write the history to stdout
+    #[structopt(after_help = EXPORT_EXAMPLES)]
     Export(Export),
-    /// Copy the confirmed history to a new file, for `folkmoot restore`
+    /// Copy the history to a new file, for `folkmoot restore`
+    #[structopt(after_help = BACKUP_HELP)]
     Backup(Backup),
 }
 

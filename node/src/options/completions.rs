@@ -10,9 +10,19 @@ use super::open::OpenArguments;
 use super::run::JobArguments;
 use super::{CheckOptions, InitOptions, InviteOptions, RestoreOptions, SecretCommand, Version, asking};
 
+const EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot completions fish >~/.config/fish/completions/folkmoot.fish";
+
 /// Prints a script with which a shell completes this program's commands and options
 #[derive(StructOpt)]
-#[structopt(setting = AppSettings::DisableVersion, setting = AppSettings::StrictUtf8, help_message = "Print this help", set_term_width = HELP_WIDTH)]
+#[structopt(
+    after_help = EXAMPLES,
+    setting = AppSettings::DisableVersion,
+    setting = AppSettings::StrictUtf8,
+    help_message = "Print this help",
+    set_term_width = HELP_WIDTH,
+)]
 pub(super) struct Completions {
     /// The shell that is to read it
     #[structopt(value_name = "SHELL", possible_values = &Shell::variants())]

@@ -18,7 +18,11 @@ OPTIONS:
     --json           Speak JSON on stdin and stdout
 
 Commands such as `folkmoot lock a -- true` find it by themselves, unless another
-member or service is set up on this machine. Then give them --group dev.";
+member or service is set up on this machine. Then give them --group dev.
+
+EXAMPLES:
+    folkmoot dev                run the group until Ctrl-C
+    folkmoot dev --consul 8501  serve the Consul API on another port";
 
 /// The name of both the member and its group.
 const NAME: &str = "dev";

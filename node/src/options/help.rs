@@ -25,6 +25,10 @@ RUN A SERVICE:
     folkmoot doctor              find faults, and say how to fix them
     folkmoot restore --help      bring a group back from `folkmoot backup`
 
+RECEIVE ALERTS:
+    folkmoot hook add NAME       make a URL to which monitoring posts alerts
+    folkmoot alerts              list the open alerts, and who has taken them
+
 START A MEMBER BY HAND:
     folkmoot --name alice        start a group on port 8000
     folkmoot --name bob --port 8001 --leader localhost:8000
@@ -77,6 +81,13 @@ pub(super) fn grouped(help: &str) -> String {
     }
     grouped.pop();
     grouped
+}
+
+/// Replaces the section `EXAMPLES:` of a help with `examples`, which begin with that heading too.
+pub(super) fn with_examples(help: &str, examples: &str) -> String {
+    let Some((before, section)) = help.split_once("EXAMPLES:\n") else { return help.into() };
+    let end = section.find("\n\n").unwrap_or(section.len());
+    format!("{before}{examples}{}", &section[end..])
 }
 
 /// Returns the help of a command without its first line, which has a name that nobody can type.

@@ -13,11 +13,17 @@ const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins,
                      `folkmoot join`. It asks a running member, unless it gets --secret-file. Anybody who \
                      reads that line can join until the group changes its secret. With --once, only the first one can.";
 
+const EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot invite --once --for 2h  admit one newcomer within two hours
+    folkmoot invite --qr             admit anybody who gets the line or the code";
+
 /// The wishes for an invitation.
 #[derive(StructOpt, Debug)]
 #[structopt(
     name = "invite",
     about = ABOUT,
+    after_help = EXAMPLES,
     global_settings = &SETTINGS,
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,

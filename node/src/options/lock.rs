@@ -12,7 +12,11 @@ use super::values::{seconds, stopping_time, time_limit};
 use crate::platform::orders::Leftovers;
 use crate::settings::place::Target;
 
-const EXIT_CODES: &str = "\
+const MORE: &str = "\
+EXAMPLES:
+    folkmoot lock mail -- sync-mail            wait for the lock, then run
+    folkmoot lock mail --no-wait -- sync-mail  give up if the lock is held
+
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
     1-4  as for `folkmoot status`
@@ -42,7 +46,7 @@ pub(crate) struct Locked {
 #[derive(StructOpt)]
 #[structopt(
     usage = "folkmoot lock NAME [OPTIONS] -- CMD...",
-    after_help = EXIT_CODES,
+    after_help = MORE,
     global_settings = &SETTINGS,
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,

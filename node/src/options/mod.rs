@@ -271,9 +271,11 @@ fn parse_member(
             ErrorKind::HelpDisplayed if !wants_all && invitation.is_none() => {
                 Ok(Parsed::Told(format!("{version}\n{}", help::SUMMARY)))
             }
-            ErrorKind::HelpDisplayed if !wants_all => Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{JOIN_USAGE}"))),
+            ErrorKind::HelpDisplayed if !wants_all => {
+                Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{JOIN_USAGE}\n\n{JOIN_EXAMPLES}")))
+            }
             ErrorKind::HelpDisplayed if invitation.is_some() => {
-                let usage = grouped(&error.message);
+                let usage = help::with_examples(&grouped(&error.message), JOIN_EXAMPLES);
                 Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{}", &usage[usage.find("USAGE:").unwrap_or_default()..])))
             }
             ErrorKind::HelpDisplayed => {
@@ -406,8 +408,14 @@ USAGE:
 
 `folkmoot join --help` lists the options. `folkmoot open GROUP` needs none.";
 
+const JOIN_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot join --name bob --data-dir data --bind 192.168.1.11";
+
 /// The first line of clap's help.
 const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));
 
+#[cfg(test)]
+mod example_tests;
 #[cfg(test)]
 mod tests;

@@ -40,7 +40,11 @@ OPTIONS:
 
 The member listens on all addresses, and finds the others on the local network.
 `folkmoot --help` has the other options, which override these choices for one
-run, and the exit codes.";
+run, and the exit codes.
+
+EXAMPLES:
+    folkmoot open crew                   create, join or resume crew
+    folkmoot open crew --new --name ana  create it without any question";
 
 /// The ports that are derived from a group's name lie below those that systems use for outgoing connections.
 const FIRST_PORT: u16 = 20_000;

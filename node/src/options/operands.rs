@@ -14,7 +14,11 @@ use crate::command::level;
 /// Returns the parser of a subcommand.
 pub(super) fn parser<'a, 'b>(name: &str, subcommand: &Subcommand) -> App<'a, 'b> {
     let arguments: Vec<_> = subcommand.parameters.iter().map(argument).collect();
-    App::new(name).about(subcommand.about).args(&arguments)
+    let parser = App::new(name).about(subcommand.about).args(&arguments);
+    match subcommand.after_help {
+        Some(text) => parser.after_help(text),
+        None => parser,
+    }
 }
 
 /// Describes a parameter to clap.

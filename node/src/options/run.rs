@@ -45,6 +45,12 @@ OPTIONS:
     --signal <WHOM>   With --once, pass signals on to all of CMD's processes,
                       or only to the first: all or first [default: all]
 
+EXAMPLES:
+    folkmoot run --on-leader --restart on-failure --config ops.env -- ./job.sh
+            start this on every host, and job.sh runs on one of them at a time
+    folkmoot run --once backup-2026-12-30 -- ./backup.sh
+            run this on every host, and only one of them runs backup.sh
+
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
     0    stopped while waiting for the lead, or another member had the key

@@ -15,7 +15,11 @@ const INIT: &str = "Writes the secret and the settings for a group of services, 
 const CHECK: &str = "Reads a service's settings as systemd would, and names each mistake. Run by root, it opens the files \
                      that they name as the user folkmoot.";
 
-const CHECK_CODES: &str = "\
+const CHECK_MORE: &str = "\
+EXAMPLES:
+    folkmoot check /etc/folkmoot/oncall.env  check a service's settings
+    folkmoot check --config ops.env          check a file for --config
+
 EXIT CODES:
     0  no mistake
     1  only warnings
@@ -60,7 +64,7 @@ pub(crate) struct InitOptions {
 #[structopt(
     name = "check",
     about = CHECK,
-    after_help = CHECK_CODES,
+    after_help = CHECK_MORE,
     global_settings = &SETTINGS,
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,

@@ -22,6 +22,8 @@ pub(crate) struct Subcommand {
     pub(crate) about: &'static str,
     /// Its operands, in the order in which they are typed, and its options, in the order of the help.
     pub(crate) parameters: &'static [Parameter],
+    /// The end of `folkmoot NAME --help`. A subcommand with parameters needs a section `EXAMPLES:` here.
+    pub(crate) after_help: Option<&'static str>,
     /// Adds the fields of the request that do not follow from a single parameter.
     pub(crate) add_fields: fn(&dyn Given, &mut Value),
     pub(crate) handling: Handling,
@@ -126,6 +128,7 @@ impl Subcommand {
             parser: Parser::Generated,
             about: summary,
             parameters: &[],
+            after_help: None,
             add_fields: |_, _| {},
             handling: Handling { wait: Wait::Briefly, report: Report::Text },
         }
@@ -144,6 +147,12 @@ impl Subcommand {
 
     pub(crate) const fn takes(mut self, parameters: &'static [Parameter]) -> Self {
         self.parameters = parameters;
+        self
+    }
+
+    /// Ends the subcommand's own help with this text. `options/example_tests.rs` describes the layout of examples.
+    pub(crate) const fn after_help(mut self, text: &'static str) -> Self {
+        self.after_help = Some(text);
         self
     }
 

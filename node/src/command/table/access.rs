@@ -20,6 +20,7 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::RoomsAndPeople, 4, "Print, replace, close or open the guest URL")
                 .about("Print the guest URL, revoke it and its guests (new), or close or open it to newcomers")
                 .takes(&[WEB_ACTION])
+                .after_help(WEB_EXAMPLES)
                 .adds_fields(add_web_action),
         ),
     define("person")
@@ -31,6 +32,7 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::RoomsAndPeople, 3, "List, add, remove or renew accounts")
                 .about("List accounts and guests, add, remove or test-page an account, or renew or confirm its link")
                 .takes(PERSON_PARAMETERS)
+                .after_help(PERSON_HELP)
                 .adds_fields(add_person_action),
         ),
     define("hook")
@@ -45,6 +47,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                      restored one",
                 )
                 .takes(HOOK_PARAMETERS)
+                .after_help(HOOK_EXAMPLES)
                 .adds_fields(add_hook_action),
         ),
 ];
@@ -72,6 +75,44 @@ const HOOK_PARAMETERS: &[Parameter] = &[
     NAME.needed(Need::ForActions(&["add", "remove", "move", "confirm", "new", "revoke"])).not_sent(),
     room_option("With add or move, the room for its alerts, which may be main").needed(Need::ForActions(&["move"])),
 ];
+
+const WEB_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot web        print the guest URL
+    folkmoot web close  admit no new guests, and sign nobody out";
+
+const PERSON_HELP: &str = "\
+ACTIONS:
+    list              Show the accounts and the guests. This is the default.
+    add NAME          Create an account for somebody who chats in a browser, and
+                      print its sign-in link. The link is that person's
+                      password, and is not shown again.
+    renew NAME        Print a new link, for example after a phone was lost. The
+                      old link stops working, and all devices are signed out.
+                      The account keeps its private messages, so do not use this
+                      to give the name to somebody else.
+    confirm NAMES...  Make the existing links of these accounts work again after
+                      `web new` or a change of the group's secret. If the secret
+                      was stolen, or you have restored a backup, use renew.
+    test NAME         Send that person a test notification now, by running this
+                      member's --notify-person command.
+    remove NAME       Sign an account or a guest out for good. An account's
+                      private messages are deleted, and its public ones stay.
+                      Run `web close` first, or the person can return as a
+                      guest.
+
+EXAMPLES:
+    folkmoot person add ana --moderator
+    folkmoot person renew ana
+    folkmoot person confirm --all
+    folkmoot person test ana
+    folkmoot person remove ana";
+
+const HOOK_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot hook add grafana             print URLs to post alerts to
+    folkmoot hook move grafana --room db  show its alerts in the room db
+    folkmoot hook remove grafana          make its URLs stop working";
 
 fn web(given: &mut dyn Arguments) -> Result<Command, String> {
     Ok(match given.one_of(&["new", "close", "open"])? {

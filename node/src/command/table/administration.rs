@@ -20,7 +20,8 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_shell(
             Subcommand::new(Section::Group, 9, "Remove a member or a guest for good")
                 .about("Remove a member for good, or a guest with their files, by name or id")
-                .takes(&[NAME, IS_LOST]),
+                .takes(&[NAME, IS_LOST])
+                .after_help("EXAMPLES:\n    folkmoot remove bob"),
         ),
     define("allow")
         .read_by(allow)
@@ -29,7 +30,8 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_shell(
             Subcommand::new(Section::Group, 10, "Let a removed member back in")
                 .about("Let a removed member back in, by the id that `status` shows")
-                .takes(&[Parameter::operand("id", "ID", "The id")]),
+                .takes(&[Parameter::operand("id", "ID", "The id")])
+                .after_help("EXAMPLES:\n    folkmoot allow 01890a5d-ac96-774b-bcce-b302099a8057"),
         ),
     // A person types this in another form, which is in `console.rs`.
     define("invite").read_by(invite).in_shell(
@@ -38,8 +40,9 @@ pub(super) static COMMANDS: &[Definition] = &[
     // A person types this in another form, which is in `history.rs`.
     define("takeover").read_by(takeover).in_shell(
         Subcommand::new(Section::Group, 11, "Go on without voters that are dead for good")
-            .about("Go on without these voters, which must be dead for good; it may lose messages")
+            .about("Go on without these voters, which must be dead for good; it may lose data")
             .takes(&[Parameter::operand("lost", "NAMES", "The names of all voters that are gone").of(ValueKind::Names)])
+            .after_help(TAKEOVER_HELP)
             .waits(Wait::AtLength)
             .reports(Report::Takeover),
     ),
@@ -59,6 +62,7 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::Group, 2, "Find faults, and say how to fix them")
                 .about("Check the group and its hosts, and exit with 1 if there are findings")
                 .takes(&[Parameter::switch("cluster", "Also fail if another host has a fault, or does not answer")])
+                .after_help(DOCTOR_EXAMPLES)
                 .reports(Report::Findings),
         ),
 ];
@@ -68,6 +72,35 @@ const IS_LOST: Parameter =
     Parameter::switch("is-lost", "Also give up the vote of this absent member; what only it holds is lost")
         .written(Syntax::Long("lost"))
         .sent_as("lost");
+
+const DOCTOR_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot doctor            list the faults, each with its remedy
+    folkmoot doctor --cluster  succeed only if all hosts are sound";
+
+const TAKEOVER_HELP: &str = "\
+WHEN TO TAKE OVER:
+    Voters are the members that store a write before it counts. The group
+    confirms writes only while it has a quorum, which is more than half of them.
+    If the missing voters still have their disks, start them instead, and
+    nothing is lost. If they are only cut off, repair the network, because after
+    a takeover both sides could go on, and both could run the job.
+
+WHAT CAN BE LOST:
+    You lose everything that only the missing voters had stored, even if it was
+    confirmed:
+
+    Messages, keys  The latest messages and writes can be gone.
+    Locks           A lock can get a second holder. Stop all programs that hold
+                    locks before you take over.
+    Once-keys       A command of `run --once` can run a second time.
+    Access          Removals, renewed sign-in links, and new or revoked webhooks
+                    can be undone. Check `person list`, `hook` and `status`
+                    afterwards, and repeat the changes that are missing.
+
+EXAMPLES:
+    folkmoot status               see which voters are missing
+    folkmoot takeover alpha beta  go on without alpha and beta";
 
 fn remove(given: &mut dyn Arguments) -> Result<Command, String> {
     let name = given.name("name")?;

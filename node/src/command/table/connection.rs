@@ -34,9 +34,9 @@ pub(super) static COMMANDS: &[Definition] = &[
     // Writes a file to this connection.
     define("download").read_by(download),
     // Writes a backup to this connection.
-    define("backup").read_by(|_| Ok(Command::Streamed(Streamed::Backup))).in_shell(
-        Subcommand::new(Section::Setup, 4, "Copy the confirmed history to a new file").parsed_by(Parser::Asking),
-    ),
+    define("backup")
+        .read_by(|_| Ok(Command::Streamed(Streamed::Backup)))
+        .in_shell(Subcommand::new(Section::Setup, 4, "Copy the history to a new file").parsed_by(Parser::Asking)),
     // Leaves the group and ends the program. A person types `@exit`.
     define("leave").read_by(|_| Ok(Command::Leave)),
 ];

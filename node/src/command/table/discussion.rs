@@ -22,7 +22,8 @@ pub(super) static COMMANDS: &[Definition] = &[
                         .of(ValueKind::Text)
                         .optional(),
                     room_option("The room whose topic is meant [default: main]"),
-                ]),
+                ])
+                .after_help(TOPIC_EXAMPLES),
         ),
     define("calc")
         .read_by(|given| Ok(Command::Calc { expression: given.text("expression")? }))
@@ -46,6 +47,11 @@ pub(super) static COMMANDS: &[Definition] = &[
         &["proposals"],
     ),
 ];
+
+const TOPIC_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot topic Release on Friday  set the topic of the room main
+    folkmoot topic --room db          show the topic of the room db";
 
 fn topic(given: &mut dyn Arguments) -> Result<Command, String> {
     Ok(match given.text_if_any("text")? {

@@ -27,6 +27,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                 ROOM_FILTER,
                 Parameter::switch("full", "Do not fold alerts to their headlines in a terminal").not_sent(),
             ])
+            .after_help(HISTORY_EXAMPLES)
             .reports(Report::History { folds_alerts: true }),
     ),
     define("search")
@@ -40,6 +41,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                     Parameter::operand("query", "WORDS", "The words to look for").of(ValueKind::Text),
                     ROOM_FILTER,
                 ])
+                .after_help(SEARCH_EXAMPLES)
                 .adds_fields(add_plain_words)
                 .reports(Report::Matches),
         ),
@@ -54,6 +56,17 @@ pub(super) static COMMANDS: &[Definition] = &[
 
 const LAST: Parameter =
     Parameter::operand("last", "N", "The number of messages").of(ValueKind::MessageCount).optional();
+
+const HISTORY_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot history 50         show the last 50 messages
+    folkmoot history --room db  show the last 20 of the room db";
+
+const SEARCH_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot search disk from:bob        find what bob wrote about a disk
+    folkmoot search '\"disk full\"'        find these words side by side
+    folkmoot search 'backup*' --room db  find words that begin with backup";
 
 /// Repeats the query in the field `words`, because a member of version 0.1.1 searches only for that.
 fn add_plain_words(given: &dyn Given, fields: &mut Value) {

@@ -26,11 +26,9 @@ pub(super) static COMMANDS: &[Definition] = &[
         .typed("", "who leads, since when, in which epoch, and why that member")
         .in_terminal_help(Topic::Leader, 1, &["leader"])
         .in_shell(
-            Subcommand::new(Section::Group, 4, "Show who leads, and why").takes(&[Parameter::switch(
-                "check",
-                "Print nothing, and end with 0 if this member leads",
-            )
-            .not_sent()]),
+            Subcommand::new(Section::Group, 4, "Show who leads, and why")
+                .takes(&[Parameter::switch("check", "Print nothing, and end with 0 if this member leads").not_sent()])
+                .after_help(LEADER_EXAMPLES),
         ),
     define("leaders")
         .read_by(|_| Ok(Command::Leaders))
@@ -45,18 +43,21 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::Group, 6, "Hand the lead over")
                 .about("Hand the lead over, to NAME or to the next that can work")
                 .takes(&[NAME.optional()])
+                .after_help(STEP_DOWN_EXAMPLES)
                 .waits(Wait::AtLength),
         ),
     define("upgrade").read_by(upgrade).in_shell(
         Subcommand::new(Section::Group, 8, "Raise the group's level, for good")
             .about("Raise the group's level; there is no way back to earlier versions")
             .takes(&[GOAL])
+            .after_help(UPGRADE_EXAMPLES)
             .waits(Wait::AtLength),
     ),
     define("voters").read_by(voters).in_shell(
         Subcommand::new(Section::Group, 7, "Change the number of voters")
             .about("Change the number of voters to 1, 3, 5 or 7")
             .takes(&[Parameter::operand("count", "N", "The number of voters").of(ValueKind::VoterCount)])
+            .after_help("EXAMPLES:\n    folkmoot voters 5")
             .waits(Wait::AtLength),
     ),
     define("locks").read_by(|_| Ok(Command::Locks)).in_shell(Subcommand::new(
@@ -67,7 +68,8 @@ pub(super) static COMMANDS: &[Definition] = &[
     define("unlock").read_by(|given| Ok(Command::Unlock(given.text("name")?))).in_shell(
         Subcommand::new(Section::JobsAndLocks, 5, "Revoke the holder of a named lock")
             .about("Revoke the holder of a named lock, which stops its command")
-            .takes(&[NAME]),
+            .takes(&[NAME])
+            .after_help("EXAMPLES:\n    folkmoot unlock mail"),
     ),
     define("runs").read_by(|_| Ok(Command::Runs)).in_shell(
         Subcommand::new(Section::JobsAndLocks, 2, "List the once-keys and their outcomes")
@@ -81,6 +83,21 @@ const GOAL: Parameter =
         .written(Syntax::Long("to"))
         .of(ValueKind::Level)
         .sent_as("to");
+
+const LEADER_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot leader          show who leads
+    folkmoot leader --check  test in a script whether this member leads";
+
+const STEP_DOWN_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot step-down        let the next member lead
+    folkmoot step-down carol  let carol lead";
+
+const UPGRADE_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot upgrade         raise the level once all members are updated
+    folkmoot upgrade --to 2  go no further than level 2";
 
 fn upgrade(given: &mut dyn Arguments) -> Result<Command, String> {
     let goal = match given.number("to")? {

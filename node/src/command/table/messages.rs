@@ -16,13 +16,16 @@ use crate::command::definition::{
 pub(super) static COMMANDS: &[Definition] = &[
     // A person types the text without any command.
     define("say").read_by(say).in_shell(
-        Subcommand::new(Section::Messages, 1, "Send a message to everyone").about("Say a text to everyone").takes(&[
-            TEXT,
-            STDIN,
-            Parameter::option("reply-to", "MESSAGE", "Reply to the message with this id, number or handle")
-                .sent_as("reply_to"),
-            room_option("Say it in this room [default: main, or that of --reply-to]"),
-        ]),
+        Subcommand::new(Section::Messages, 1, "Send a message to everyone")
+            .about("Say a text to everyone")
+            .takes(&[
+                TEXT,
+                STDIN,
+                Parameter::option("reply-to", "MESSAGE", "Reply to the message with this id, number or handle")
+                    .sent_as("reply_to"),
+                room_option("Say it in this room [default: main, or that of --reply-to]"),
+            ])
+            .after_help(SAY_EXAMPLES),
     ),
     define("msg")
         .read_by(msg)
@@ -36,6 +39,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                     STDIN,
                     Parameter::switch("keep", "Let the message wait at this member if its recipient is away"),
                 ])
+                .after_help(MSG_EXAMPLES)
                 .reports(Report::Delivery),
         ),
     define("waiting")
@@ -55,7 +59,8 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_shell(
             Subcommand::new(Section::Messages, 5, "Take back a message")
                 .about("Take back a message of this member or a guest, by id, number or handle")
-                .takes(&[MESSAGE]),
+                .takes(&[MESSAGE])
+                .after_help(RETRACT_EXAMPLES),
         ),
     define("edit")
         .read_by(|given| Ok(Command::Edit { message: given.message("message")?, text: given.text("text")? }))
@@ -66,6 +71,7 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::Messages, 4, "Correct a message")
                 .about("Correct a message of this member, by its id, number or handle")
                 .takes(&[MESSAGE, TEXT, STDIN])
+                .after_help(EDIT_EXAMPLES)
                 .waits(Wait::AtLength),
         ),
     define("react")
@@ -73,13 +79,21 @@ pub(super) static COMMANDS: &[Definition] = &[
         .typed("MESSAGE EMOJI", "reacts with one emoji, +1 or -1, and calls nobody")
         .yields_to_person()
         .in_terminal_help(Topic::Respond, 2, &["react #12 +1"])
-        .in_shell(Subcommand::new(Section::Messages, 6, "React to a message with one emoji").takes(&[MESSAGE, EMOJI])),
+        .in_shell(
+            Subcommand::new(Section::Messages, 6, "React to a message with one emoji")
+                .takes(&[MESSAGE, EMOJI])
+                .after_help(REACT_EXAMPLES),
+        ),
     define("unreact")
         .read_by(|given| react(given, false))
         .typed("MESSAGE EMOJI", "withdraws your reaction, or your `ack`")
         .yields_to_person()
         .in_terminal_help(Topic::Respond, 3, &["unreact #12 +1"])
-        .in_shell(Subcommand::new(Section::Messages, 7, "Withdraw a reaction, or an ack").takes(&[MESSAGE, EMOJI])),
+        .in_shell(
+            Subcommand::new(Section::Messages, 7, "Withdraw a reaction, or an ack")
+                .takes(&[MESSAGE, EMOJI])
+                .after_help(UNREACT_EXAMPLES),
+        ),
     define("ack")
         .read_by(ack)
         .typed("[MESSAGE]", "tells everyone that you have taken an alert, by default the latest")
@@ -92,6 +106,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                     Parameter::operand("alert", "MESSAGE", MESSAGE.help).optional().sent_as("message"),
                     room_option("Take the latest alert of this room").conflicts_with("alert"),
                 ])
+                .after_help(ACK_EXAMPLES)
                 .reports(Report::Taken),
         ),
     define("alerts")
@@ -107,6 +122,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                     Parameter::operand("name", "ID", "The id of the alert, or its first digits").optional().not_sent(),
                     ROOM_FILTER.conflicts_with(Parameter::ACTION),
                 ])
+                .after_help(ALERTS_EXAMPLES)
                 .adds_fields(add_alerts_action),
         ),
 ];
@@ -121,6 +137,45 @@ const TEXT: Parameter =
 const STDIN: Parameter = Parameter::switch(Parameter::STDIN, "Take the text from stdin, as one message").not_sent();
 
 const EMOJI: Parameter = Parameter::operand("with", "EMOJI", "One emoji, +1, -1 or ack");
+
+const SAY_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot say --room db 'Backup done'  write to the room db
+    folkmoot say --reply-to 12 'I agree'  reply to message #12
+    folkmoot say --stdin <report.txt      send a file's text as one message";
+
+const MSG_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot msg bob 'Are you free?'   write to bob alone
+    folkmoot msg bob --keep 'Call me'  deliver it later if bob is away";
+
+const RETRACT_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot retract 12  take back message #12";
+
+const EDIT_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot edit 12 'See you at six'  replace the text of message #12";
+
+const REACT_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot react 12 +1  agree with message #12";
+
+const UNREACT_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot unreact 12 +1   withdraw your +1 from message #12
+    folkmoot unreact 12 ack  withdraw your ack of the alert in message #12";
+
+const ACK_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot ack 12         take the alert in message #12
+    folkmoot ack --room db  take the latest alert of the room db";
+
+const ALERTS_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot alerts                 list the open alerts, with their ids
+    folkmoot alerts take 7c1e90ab   tell everyone that you handle this one
+    folkmoot alerts close 7c1e90ab  close it by hand";
 
 fn say(given: &mut dyn Arguments) -> Result<Command, String> {
     let text = given.text("text")?;

@@ -29,6 +29,7 @@ pub(super) static COMMANDS: &[Definition] = &[
                     NAME.needed(Need::ForActions(&["add", "archive", "reopen", "new"])).not_sent(),
                     Parameter::operand("topic", "TOPIC", "The topic of a new room").of(ValueKind::Text).optional(),
                 ])
+                .after_help(ROOM_EXAMPLES)
                 .adds_fields(add_room_action),
         ),
     define("send")
@@ -46,7 +47,9 @@ pub(super) static COMMANDS: &[Definition] = &[
         .yields_to_person()
         .in_terminal_help(Topic::Files, 3, &["files", "files #db"])
         .in_shell(
-            Subcommand::new(Section::Files, 3, "List the files that take this member's space").takes(&[ROOM_FILTER]),
+            Subcommand::new(Section::Files, 3, "List the files that take this member's space")
+                .takes(&[ROOM_FILTER])
+                .after_help("EXAMPLES:\n    folkmoot files --room db"),
         ),
     define("discard")
         .read_by(|given| Ok(Command::Discard(given.name("file")?)))
@@ -55,9 +58,16 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_shell(
             Subcommand::new(Section::Files, 4, "Delete this member's copy of a file")
                 .about("Delete this member's copy of a file, by the id that `files` shows")
-                .takes(&[Parameter::operand("file", "ID", "The id of the file, or its first digits")]),
+                .takes(&[Parameter::operand("file", "ID", "The id of the file, or its first digits")])
+                .after_help("EXAMPLES:\n    folkmoot discard 3fa9c1d2"),
         ),
 ];
+
+const ROOM_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot room                         list the rooms
+    folkmoot room add db 'Our databases'  create the room db, with a topic
+    folkmoot room archive db              archive it";
 
 fn room(given: &mut dyn Arguments) -> Result<Command, String> {
     let new = given.keyword("new")?;
