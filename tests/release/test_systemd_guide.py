@@ -1,4 +1,7 @@
-"""The on-call guide, word for word, on hosts with real systemd."""
+"""The on-call guide, word for word, on hosts with real systemd.
+
+For a backup and its restore, the guide links to other guides, so those commands come from there.
+"""
 
 import re
 import shutil
@@ -6,6 +9,8 @@ import shutil
 from hosts import RELEASED, ROOT, SERVERS, HostsCase, eventually, package, released_package
 
 GUIDE = "docs/guide/on-call.md"
+# This section needs neither hosts nor systemd. `tests/web/trial.rs` types it.
+TRIAL = "Try it on one machine"
 UNIT = "folkmoot@oncall"
 FIRST, SECOND = "db1 is out of disk", "alpha is down, I am on it"
 UNSAVED = "this came after the backup"
@@ -15,11 +20,38 @@ def read_guide(path):
     """Returns the blocks of each section, as the names of their hosts and their script."""
     sections = {}
     for section in path.read_text().split("\n## ")[1:]:
+        title = section.partition("\n")[0]
+        if title == TRIAL:
+            continue
         blocks = re.findall(r"```sh\n# on (.*?)\n(.*?)```", section, re.DOTALL)
         assert len(blocks) == section.count("```sh"), "every block says where it runs"
         places = [(SERVERS if place == "every host" else place.split(" and "), script) for place, script in blocks]
-        sections[section.partition("\n")[0]] = places
+        sections[title] = places
     return sections
+
+
+def first_block(page, command):
+    """Returns the first shell block of another guide that has this command."""
+    blocks = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/guide" / page).read_text(), re.DOTALL)
+    return next(block for block in blocks if command in block)
+
+
+def backup_script():
+    """Returns the command of the guide to backups, for the files that `restore_script` reads."""
+    return "sudo " + re.sub(r"\bbackup(?=\.db|-files)", "oncall", first_block("backup.md", "folkmoot backup"))
+
+
+def restore_script():
+    """Returns the recipe for systemd, for this group."""
+    return first_block("systemd.md", "folkmoot restore").replace("trial", "oncall")
+
+
+def upgrade_script():
+    """Returns the command that first installed the package, with which the guide says to upgrade too."""
+    _, script = read_guide(ROOT / GUIDE)["Start the members"][0]
+    (install,) = [line for line in script.splitlines() if "apt-get install" in line]
+    # The member must answer as soon as the package has restarted it.
+    return f"{install}\nsudo folkmoot status\n"
 
 
 class OnCallGuide(HostsCase):
@@ -37,10 +69,11 @@ class OnCallGuide(HostsCase):
         self.invite_a_colleague()
         file_id = self.share_a_file()
         self.lose_a_host()
-        self.follow("Back up")
+        self.back_up()
         self.restore()
         self.hosts["alpha"].run(f"sudo folkmoot fetch {file_id} --output - | cmp - dump")
-        self.follow("Upgrade")
+        for host in self.servers:
+            host.run(upgrade_script())
         self.provide_names_and_ntfy()
         tokens = self.sign_in_five_people()
         self.try_a_phone()
@@ -60,7 +93,7 @@ class OnCallGuide(HostsCase):
         with self.open_on(laptop, "--name carol") as type_line:
             type_line(SECOND)
             self.until_confirmed(self.servers, SECOND)
-            self.follow("Back up")
+            self.back_up()
             type_line(UNSAVED)
             self.until_confirmed(self.servers, UNSAVED)
 
@@ -105,10 +138,9 @@ class OnCallGuide(HostsCase):
         ids = [host.status("oncall")["id"] for host in self.servers]
 
         self.guide = current
-        ((_, upgrade),) = self.guide["Upgrade"]
         for host in self.servers:
             host.receive(package())
-            host.run(upgrade)
+            host.run(upgrade_script())
             self.until_quorum(self.servers, "oncall")
         version = alpha.run("folkmoot --version").split()[1]
         self.assertNotEqual(version, "0.1.1")
@@ -154,10 +186,10 @@ class OnCallGuide(HostsCase):
         return self.console(laptop, f"folkmoot open oncall --invite-file invitation {options}")
 
     def share_a_file(self):
-        file_id = re.search(r"[0-9a-f]{64}", self.step("Share a file"))[0]
         alpha, _, gamma = self.servers
+        file_id = re.search(r"[0-9a-f]{64}", alpha.run("df -h | sudo folkmoot send - --name disks.txt"))[0]
         eventually("gamma hears of it", lambda: file_id in gamma.run("sudo folkmoot history"))
-        self.step("Share a file", file_id)
+        gamma.run(f"sudo folkmoot fetch {file_id} --output - >disks.txt")
         self.assertRegex(gamma.run("cat disks.txt"), r"(?s)^Filesystem .* /run\n")
 
         # The member's sandbox hides both of these folders.
@@ -188,16 +220,25 @@ class OnCallGuide(HostsCase):
         self.until_confirmed([alpha], SECOND)
         self.until_quorum(self.servers, "oncall")
 
+    def back_up(self):
+        self.hosts["beta"].run(backup_script())
+
     def restore(self):
-        self.step("Restore")
+        """Loses the history on all hosts, restores it on beta, and follows the steps that `restore` prints."""
+        alpha, beta, gamma = self.servers
+        for host in self.servers:
+            host.run(f"sudo systemctl stop {UNIT}; sudo systemctl clean --what=state {UNIT}")
         for host in self.servers:
             self.assertEqual(host.run("sudo find /var/lib/folkmoot -type f"), "")
-        for _ in range(3):
-            self.step("Restore")
+        takeover = re.search("`(folkmoot takeover [^`]*)`", beta.run(restore_script()))[1]
+        self.assertCountEqual(takeover.split()[2:], SERVERS)
+        for host in alpha, gamma:
+            host.run(f"sudo systemctl start {UNIT}")
+        beta.run(f"sudo {takeover}")
         self.until_quorum(self.servers, "oncall")
         self.until_confirmed(self.servers, SECOND)
-        self.assertRegex(self.step("Restore"), f"(?s){FIRST}.*{SECOND}")
-        self.hosts["alpha"].run("sudo folkmoot say restored")
+        self.assertRegex(gamma.run("sudo folkmoot history"), f"(?s){FIRST}.*{SECOND}")
+        alpha.run("sudo folkmoot say restored")
         self.until_confirmed(self.servers, "restored")
 
     def provide_names_and_ntfy(self):
@@ -264,10 +305,10 @@ class OnCallGuide(HostsCase):
             self.assertEqual(left.split(), [f"/etc/folkmoot/{name}" for name in settings])
             host.run("sudo test -s /var/lib/folkmoot/oncall/history.db")
 
-    def step(self, title, file_id="ID"):
+    def step(self, title):
         """Runs the next block of a section on its hosts, and returns what they print."""
         names, script = self.guide[title].pop(0)
-        return "".join(self.hosts[name].run(script.replace(" ID ", f" {file_id} ")) for name in names)
+        return "".join(self.hosts[name].run(script) for name in names)
 
     def follow(self, title):
         while self.guide[title]:

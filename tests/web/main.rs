@@ -50,6 +50,7 @@ mod staying_signed_in;
 mod streaming;
 mod taking;
 mod taking_part;
+mod trial;
 mod unsent;
 mod webkit;
 mod without_quorum;

@@ -149,7 +149,7 @@ fn page(topics: &str, person: &str, event: &Value) -> Outcome {
     Outcome::of("page.sh", command.current_dir(&home).env("FOLKMOOT_PERSON", person).env("no_proxy", "*"))
 }
 
-fn has_programs() -> bool {
+pub(crate) fn has_programs() -> bool {
     if Command::new("ntfy").arg("--help").output().is_err() {
         testkit::skip("ntfy is missing (.ci/run installs it from conda-forge)");
         return false;
@@ -170,13 +170,13 @@ fn start(settings: &str) -> Option<(Cluster, Ntfy)> {
     })
 }
 
-struct Ntfy {
+pub(crate) struct Ntfy {
     port: u16,
     _process: Process,
 }
 
 impl Ntfy {
-    fn start(config: &Path, settings: &str) -> Self {
+    pub(crate) fn start(config: &Path, settings: &str) -> Self {
         let port = ports::free();
         fs::write(config, format!("listen-http: 127.0.0.1:{port}\n{settings}")).unwrap();
         // The machine's own settings might name an upstream server.
@@ -190,7 +190,7 @@ impl Ntfy {
         Self { port, _process: process }
     }
 
-    fn url(&self, topic: &str) -> String {
+    pub(crate) fn url(&self, topic: &str) -> String {
         format!("http://127.0.0.1:{}/{topic}", self.port)
     }
 
@@ -200,7 +200,7 @@ impl Ntfy {
     }
 
     /// Waits until a topic has so many messages, and returns their texts, sorted.
-    fn until_pushed(&self, topic: &str, count: usize) -> Vec<String> {
+    pub(crate) fn until_pushed(&self, topic: &str, count: usize) -> Vec<String> {
         eventually_within(3 * PATIENCE, "the pages arrive", || self.pushed(topic).len() >= count);
         let mut texts = Vec::new();
         for pushed in self.pushed(topic) {
