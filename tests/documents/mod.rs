@@ -32,10 +32,21 @@ fn every_relative_link_leads_to_a_file_and_a_heading_that_exist() {
 }
 
 #[test]
-fn the_guide_shows_the_very_script_that_is_tested_with_ntfy() {
-    let [guide, script] =
-        ["docs/guide/paging.md", "examples/ntfy/page.sh"].map(|path| Document::read(program::root().join(path)).text);
-    assert!(guide.contains(&format!("```sh\n{script}```")), "copy examples/ntfy/page.sh into docs/guide/paging.md");
+fn the_guides_use_the_very_script_that_is_tested_with_ntfy() {
+    const SCRIPT: &str = "examples/ntfy/page.sh";
+    let [paging, on_call, script] = ["docs/guide/paging.md", "docs/guide/on-call.md", SCRIPT]
+        .map(|path| Document::read(program::root().join(path)).text);
+    assert!(paging.lines().flat_map(links).any(|link| link == format!("../../{SCRIPT}")), "link paging.md to {SCRIPT}");
+    assert!(on_call.contains(&format!("install /usr/share/doc/folkmoot/{SCRIPT} ")), "on-call.md installs {SCRIPT}");
+
+    let purpose = script.lines().nth(1).expect("the script begins with a comment");
+    for document in documents() {
+        assert!(
+            !document.text.contains(purpose),
+            "{}: link to {SCRIPT} instead of copying it",
+            document.path.display()
+        );
+    }
 }
 
 /// Returns the targets of the links in a line of Markdown, code aside.
