@@ -12,8 +12,8 @@
 //!
 //! To remember who was paged about which outage, each page also closes a *receipt*, which is a special call id.
 
-use chat::alerting::{Description, Report, Reported};
-use chat::{AlertState, Chat, Person};
+use chat::alerting::{Report, Reported};
+use chat::{AlertState, Person};
 use history::MessageId;
 
 use super::calls::Calls;
@@ -167,8 +167,8 @@ impl<'a> NewsFilter<'a> {
             Some(row) => self.also_closed(row, update),
             None => Vec::new(),
         };
-        let description = description_to_show(alert, row, self.view.chat);
-        Some(NewsItem { update, alert: Alert { state: alert.state, description }, round: None, closes })
+        let shown = Alert { state: alert.state, description: &alert.description };
+        Some(NewsItem { update, alert: shown, round: None, closes })
     }
 
     /// Returns the reminder of an alert, unless it is over, is taken, or has paged the person in this round.
@@ -237,20 +237,6 @@ impl<'a> NewsFilter<'a> {
     /// Returns true if the person's call for a message is closed, under any id that their account has had.
     fn is_closed(&self, message: MessageId) -> bool {
         self.calls.is_closed_for(message, &self.view.chat.guests().identities(self.person))
-    }
-}
-
-/// Returns the text for an alert in a page. That is its own, unless it is a resolution that says next to nothing.
-fn description_to_show<'a>(alert: &'a Reported, row: Option<&'a Row>, chat: &Chat) -> &'a Description {
-    let own = &alert.description;
-    // A script's resolution may consist of the alert's key, which means little to a person. The row says what
-    // has ended.
-    let is_bare_resolution = !alert.is_open() && own.detail.is_empty() && own.calls.is_empty();
-    match row {
-        Some(row) if is_bare_resolution && row.has_visible_text(chat) && !row.description.headline.is_empty() => {
-            &row.description
-        }
-        _ => own,
     }
 }
 

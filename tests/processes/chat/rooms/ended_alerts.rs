@@ -54,8 +54,8 @@ fn a_late_ack_does_not_show_a_retracted_alert() {
 }
 
 #[test]
-fn the_page_about_a_resolution_does_not_repeat_a_retracted_alert() {
-    for is_retracted in [false, true] {
+fn the_page_about_a_recovery_has_its_own_text_or_its_key_and_never_the_text_of_the_failure() {
+    for (recovery, summary) in [("The backup works", "[RESOLVED] The backup works"), ("", "[RESOLVED] backup")] {
         let (mesh, hook) = alone(REPEATS);
         let alice = mesh.peer("alice");
         post_with(alice, &hook, "key=backup&state=firing", "mysqldump -phunter2 @alice");
@@ -63,14 +63,13 @@ fn the_page_about_a_resolution_does_not_repeat_a_retracted_alert() {
         // Only somebody whose page has succeeded hears of the end. Her next page shows that the member knows of that.
         post(alice, &hook, "@alice good morning");
         eventually("alice is paged twice", || pages(&mesh, "alice").len() > 1);
-        if is_retracted {
-            done(alice, json!({"do": "retract", "message": pages(&mesh, "alice")[0]["id"]}));
-        }
 
-        post_with(alice, &hook, "key=backup&state=resolved", "");
+        post_with(alice, &hook, "key=backup&state=resolved", recovery);
         let resolution = || pages(&mesh, "alice").into_iter().find(|page| page["resolved"] == true);
         eventually("alice hears of the end", || resolution().is_some());
-        let page = resolution().unwrap().to_string();
-        assert_eq!(page.contains("hunter2"), !is_retracted, "{page}");
+        let page = resolution().unwrap();
+        assert_eq!(page["summary"], summary);
+        // The failure may have been retracted, because it has a password.
+        assert!(!page.to_string().contains("hunter2"), "{page}");
     }
 }
