@@ -256,7 +256,13 @@ fn take_label(labels: &mut Vec<String>, name: &str) -> Option<String> {
 }
 
 /// Returns the first line that tells a person what is wrong, or an empty text.
-fn first_prose<'a>(lines: &'a [Line<'_>]) -> &'a str {
+fn first_prose<'a>(mut lines: &'a [Line<'_>]) -> &'a str {
+    // The hook's notes are about the post, and not about the alert. They come last, unlike a sender's own "Note: ".
+    while let [above @ .., last] = lines
+        && last.raw.starts_with(layout::NOTE)
+    {
+        lines = above;
+    }
     for line in lines {
         // The line with the start of the outage is one mark without any text, so `has_only_mentions` covers it too.
         if !line.is_code && !line.has_only_mentions() && !is_list_of_links(&line.text) {

@@ -26,6 +26,10 @@ pub const LEFT_OUT: &str = "The sender has left out";
 /// Begins the line which says that each header has the alert's text behind it, on the same line.
 pub const SHORTENED: &str = "Shortened to the first line of each alert.";
 
+/// Begins each line that the hook adds at the end of a message, to say what was wrong with the post.
+#[doc(hidden)]
+pub const NOTE: &str = "Note: ";
+
 /// Makes a line ordinary text if it stands at its start, even if the rest looks like a header or a count.
 pub const QUOTE: &str = "> ";
 

@@ -144,12 +144,26 @@ pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
     let mut lost = BTreeSet::new();
     for word in find_calls(whole).filter(|word| !kept.contains(word)) {
         let is_personal = !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|all| word.starts_with(all));
-        lost.insert((is_personal, word));
+        lost.insert((is_personal, without_closing_parenthesis(&word).to_owned()));
         if lost.len() > MAX_REPEATED_CALLS {
             lost.pop_last();
         }
     }
     lost.iter().map(|(_, word)| format!(" {}", word.replace('`', ""))).collect()
+}
+
+/// Turns the `@bob).` of `(ask @bob).` into `@bob`. Names such as `bob(2)` and `bob:)` keep their parenthesis.
+fn without_closing_parenthesis(word: &str) -> &str {
+    for (at, _) in word.match_indices(')') {
+        let (before, rest) = word.split_at(at);
+        let is_unmatched = before.matches('(').count() <= before.matches(')').count();
+        let follows_name = before.ends_with(|last: char| last.is_alphanumeric() || last == ')');
+        let ends_word = !rest.contains(char::is_alphanumeric);
+        if is_unmatched && follows_name && ends_word {
+            return before;
+        }
+    }
+    word
 }
 
 /// Returns true if a text has a word or a mention that another lacks.

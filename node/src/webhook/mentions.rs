@@ -48,17 +48,18 @@ impl Mentions {
 
     /// Returns what the sender should correct, if anything.
     pub(super) fn complaint(&self) -> Option<String> {
+        let mut complaints = Vec::new();
         if let Some(word) = &self.rejected {
             let word = quote(word).replace('`', " ");
-            return Some(format!(
-                "`{word}` is not called: `mention` takes up to {MAX_NAMES} names, with commas between"
-            ));
+            complaints
+                .push(format!("`{word}` is not called: `mention` takes up to {MAX_NAMES} names, with commas between"));
         }
-        if self.unknown.is_empty() {
-            return None;
+        if !self.unknown.is_empty() {
+            let names: Vec<_> = self.unknown.iter().map(|name| format!("`{name}`")).collect();
+            let names = names.join(" or ");
+            complaints.push(format!("nobody in the chat has the name {names}: correct `mention` in the URL"));
         }
-        let names: Vec<_> = self.unknown.iter().map(|name| format!("`{name}`")).collect();
-        Some(format!("nobody in the chat has the name {}: correct `mention` in the URL", names.join(" or ")))
+        if complaints.is_empty() { None } else { Some(complaints.join("; ")) }
     }
 }
 

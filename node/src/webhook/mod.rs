@@ -18,7 +18,7 @@ mod round_trip;
 mod slack;
 mod tree;
 
-use chat::alerting::layout::is_header;
+use chat::alerting::layout::{NOTE, is_header};
 use serde_json::Value;
 use thiserror::Error;
 
@@ -104,7 +104,7 @@ pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Ren
         notes.extend(hints.mentions.complaint());
     }
     for note in notes {
-        text += &format!("\nNote: {note}");
+        text += &format!("\n{NOTE}{note}");
     }
 
     let complaints: Vec<_> = hints.complaint().into_iter().chain(hints.mentions.complaint()).collect();

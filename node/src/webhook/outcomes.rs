@@ -56,6 +56,36 @@ fn a_mention_that_cannot_be_used_gives_a_complaint_and_keeps_the_others() {
 }
 
 #[test]
+fn one_complaint_about_the_mentions_does_not_hide_another() {
+    let mut hints = mentioning("a`b,bne");
+    hints.mentions.unknown = hints.mentions.names.clone();
+    let complaint = post(hints, "[FIRING] Backup").complaint.unwrap();
+    assert!(complaint.contains("`a b` is not called") && complaint.contains("the name `bne`"), "{complaint}");
+}
+
+#[test]
+fn a_hooks_note_is_no_summary_but_a_senders_is() {
+    for summary in ["", "Note: the disk is slow"] {
+        let mut body = group("firing", &["db1"]);
+        body["alerts"][0]["annotations"]["summary"] = summary.into();
+        let rendered = post(mentioning("a`b"), &body.to_string());
+        assert!(rendered.text.contains("\nNote: `a b` is not called"), "{rendered:?}");
+        assert_eq!(report(&rendered).alerts.remove(0).description.gist.unwrap().summary, summary);
+    }
+}
+
+#[test]
+fn a_mention_is_repeated_without_the_parenthesis_that_closes_its_sentence() {
+    for (field, repeated) in [("(ask @ben)", "@ben"), ("(ask @ben).", "@ben"), ("@ben(2)", "@ben(2)"), ("@b:)", "@b:)")]
+    {
+        let mut body = group("firing", &["db1", "db2"]);
+        body["routeLabels"] = json!({"oncall": field});
+        let text = post(Hints::default(), &body.to_string()).text;
+        assert_eq!(text.lines().nth(1), Some(repeated), "{text}");
+    }
+}
+
+#[test]
 fn only_a_post_with_a_group_key_says_when_its_outages_began() {
     let mut body = group("firing", &["db1"]);
     let alert = report(&post(Hints::default(), &body.to_string())).alerts.remove(0);
