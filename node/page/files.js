@@ -32,7 +32,7 @@ async function offer(files) {
   toEnd();
   if (isPrivate(tab.draft)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
   if (whyClosed(room)) return answer(`Nothing was sent: ${whyClosed(room)}`, true);
-  if (large) return answer(`Nothing was sent: ${large.name} has ${bytes(large.size)}, and a file has at most ${bytes(MAX_BYTES)}.`, true);
+  if (large) return answer(`Nothing was sent: ${large.name} is ${bytes(large.size - MAX_BYTES)} too large. A file has at most ${bytes(MAX_BYTES)}.`, true);
   const prepared = [];
   for (const file of files) {
     try {

@@ -15,7 +15,11 @@ use thiserror::Error;
 #[non_exhaustive]
 pub enum FileError {
     /// The file has more than [`MAX_FILE_BYTES`].
-    #[error("a file of {} is too large: at most {} can be sent", size(*.0), size(MAX_FILE_BYTES))]
+    // Rounded sizes would be equal for a file that is only a little too large.
+    #[error(
+        "a file of {0} bytes is too large: at most {MAX_FILE_BYTES} bytes ({rounded}) can be sent",
+        rounded = size(MAX_FILE_BYTES)
+    )]
     TooLarge(u64),
     /// The file does not fit into what is left of this member's quota.
     #[error(

@@ -383,5 +383,10 @@ mod tests {
         blobs.remove(manifest.id(), false);
         blobs.check(charge(1)).unwrap();
         assert!(matches!(blobs.check(MAX_FILE_BYTES + 1), Err(FileError::TooLarge(_))));
+        let complaint = blobs.check(MAX_FILE_BYTES + 1).unwrap_err().to_string();
+        assert_eq!(
+            complaint,
+            "a file of 104857601 bytes is too large: at most 104857600 bytes (100.0 MiB) can be sent"
+        );
     }
 }
