@@ -113,6 +113,23 @@ impl Search {
         Ok(search)
     }
 
+    /// Goes on searching, however long it takes, and returns the address of a member. Returns `None` if the network is
+    /// gone.
+    pub(crate) async fn until_found(&mut self, config: &Config) -> Option<Address> {
+        loop {
+            if let Some(outcome) = timeout(LOOK_AGAIN, self.first(config)).await {
+                let found = outcome?;
+                diagnostics::tell(&found.to_string());
+                return Some(found.address);
+            }
+            // A neighbour that did not answer, for example because of a firewall, is not announced a second time.
+            let instances: Vec<_> = self.0.known.keys().cloned().collect();
+            for instance in instances {
+                self.0.ask(&instance, config);
+            }
+        }
+    }
+
     /// Returns the first member that answers.
     async fn first(&mut self, config: &Config) -> Option<Found> {
         loop {

@@ -39,6 +39,10 @@ const LOG_TARGET: &str = "node::cli::start";
 /// The answer to a service manager's SIGHUP. A file that is not usable gets a warning of its own.
 const RELOADING: &str = "reading the secret, the allow list and the certificate again; other settings need a restart";
 
+/// Why a member waits that has `--discover`, may not found a group, and has found none.
+const SEARCHING: &str = "searching the local network until a member of the group answers; if the network blocks \
+                         multicast, use --leader HOST:PORT";
+
 /// Starts a member. One that names no group of its own may join the mesh of `spawn_mesh.sh`.
 pub(crate) async fn start(mut wanted: Wanted) -> Result<Member, Failure> {
     if matches!(wanted.origin, Origin::Default) {
@@ -83,14 +87,16 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     if let Admission::Invitation(guest) = &admission {
         guest.enter(config).await?;
     }
-    let search = match wanted.discovery {
+    let has_asked_to_search = wanted.discovery.as_ref().is_some_and(|settings| !settings.is_implied);
+    let mut search = match wanted.discovery {
         Some(settings) => Search::run(&settings, config, !builder.extras.never_founds()).await?,
         None => None,
     };
     // During the start a hangup must not end the process either.
     let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
     let config = config.clone();
-    let started = while_explaining(builder, |why| async {
+    let patient_search = if has_asked_to_search { search.as_mut() } else { None };
+    let started = while_explaining(builder, patient_search, |why| async {
         let why = move || why.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let on_page = OptionFuture::from(page.as_ref().map(|page| page.explain_wait(why.clone())));
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
@@ -203,9 +209,12 @@ fn follow_files(
     Ok(())
 }
 
-/// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.
+/// Starts a member. If it has to wait for its group, `explain` runs meanwhile with the latest reason.
+///
+/// A member that may not found a group, and knows none, goes on with its `search` if it has one.
 async fn while_explaining<F>(
     mut builder: Builder,
+    search: Option<&mut Search>,
     explain: impl FnOnce(Arc<Mutex<String>>) -> F,
 ) -> Result<(Node, Events), BuildError>
 where
@@ -214,19 +223,34 @@ where
     let why = Arc::<Mutex<String>>::default();
     let (tell, told) = async_channel::bounded(1);
     let latest = why.clone();
-    builder.extras.on_obstacle = Some(Listener(Arc::new(move |_, description| {
+    let set_reason = move |description: &str| {
         *latest.lock().unwrap_or_else(PoisonError::into_inner) = description.into();
-        // The other founders may take days, which is no failure of this start.
+        // The other members may take days, which is no failure of this start.
         report_ready(&escape(description));
         let _ = tell.try_send(());
-    })));
+    };
+    let on_obstacle = set_reason.clone();
+    builder.extras.on_obstacle = Some(Listener(Arc::new(move |_, description| on_obstacle(description))));
+    let starting = async {
+        let Some(search) = search else { return builder.start().await };
+        // Only a start can tell whether the data directory knows a group.
+        let refusal = match builder.clone().start().await {
+            Err(refusal @ (BuildError::NothingToJoin | BuildError::NothingToObserve)) => refusal,
+            outcome => return outcome,
+        };
+        diagnostics::tell(SEARCHING);
+        set_reason(SEARCHING);
+        let address = search.until_found(&builder.config).await.ok_or(refusal)?;
+        builder.config.leaders.push(address);
+        builder.start().await
+    };
     let explaining = async {
         if told.recv().await.is_ok() {
             join(explain(why), watchdog::feed(None)).await;
         }
         pending().await
     };
-    select(pin!(builder.start()), pin!(explaining)).await.factor_first().0
+    select(pin!(starting), pin!(explaining)).await.factor_first().0
 }
 
 /// Takes the outcome of a start, and reports the port if nobody could expect it.

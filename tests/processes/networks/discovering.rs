@@ -92,6 +92,18 @@ fn members_that_start_at_once_are_one_group_in_the_end() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn a_member_that_only_joins_searches_until_the_group_appears() {
+    let Some(network) = Network::of(["alice", "bob"]) else { return };
+    let mut mesh = Cluster::empty();
+    let bob = mesh.start(searching(&network, &mesh, "bob").switch("--join-only"));
+    told(bob, "searching the local network until a member of the group answers");
+    mesh.start(searching(&network, &mesh, "alice")).ready();
+    mesh.peer("bob").ready();
+    mesh.agree();
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn where_multicast_is_blocked_a_founder_names_the_remedy() {
     let Some(network) = Network::of(["alice", "bob"]) else { return };
     network.block_multicast();
