@@ -5,7 +5,8 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Launch, Process, ports, program};
+use mesh_tests::{Launch, PATIENCE, Process, ports, program};
+use rexpect::session::spawn_command;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -54,6 +55,21 @@ fn founders_wait_for_all_and_say_for_whom() {
     trio.until_leads(0);
     assert!(get(web, "/leader").starts_with("HTTP/1.1 200"));
     assert_eq!(trio.json(0, "status")["fixed_voters"], 3);
+}
+
+#[test]
+fn founders_say_that_they_wait_for_a_member_that_only_joins() {
+    let trio = Trio::new();
+    let _founders = [0, 1].map(|at| trio.start(at, &["--voters", "3"]));
+    let carol = trio.start(2, &["--voters", "3", "--join-only"]);
+    let waiting = format!("waiting for 127.0.0.1:{} to agree to found the group", trio.ports[2]);
+    eventually("`status` says for whom alice waits, and why", || {
+        let reason = trio.ask(0, &["status"]).stderr.concat();
+        reason.contains(&waiting) && reason.contains("--join-only")
+    });
+    drop(carol);
+    let _carol = trio.start(2, &["--voters", "3"]);
+    trio.until_leads(0);
 }
 
 #[test]
@@ -169,6 +185,30 @@ fn another_history_is_refused_and_both_stay_whole() {
 }
 
 #[test]
+fn a_person_takes_over_from_the_terminal_of_a_member_that_does_not_lead() {
+    let trio = Trio::new();
+    let [_alice, bob, carol] = trio.found(&[]);
+    let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
+    let mut command = spare.with("--data-dir", trio.path("dave").display()).command();
+    command.env("TERM", "xterm").arg("--control").arg(trio.path("dave.sock"));
+    let mut dave = spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal can be had");
+    dave.exp_string("dave> ").unwrap();
+    dave.send_line("before").unwrap();
+    eventually("the group confirms", || has_line(&trio, 0, "before"));
+    drop((bob, carol));
+    let missing = || trio.home.query("dave", "status")["missing"].as_array().map_or(0, Vec::len);
+    eventually("dave misses both", || missing() == 2);
+    dave.send_line("@takeover").unwrap();
+    dave.exp_string("Take over only if you know").unwrap();
+    dave.send_line("@takeover yes").unwrap();
+    dave.exp_string("going on without").unwrap();
+    dave.send_line("after").unwrap();
+    eventually("the group confirms again", || has_line(&trio, 0, "after"));
+    dave.send_line("@exit").unwrap();
+    dave.exp_eof().unwrap();
+}
+
+#[test]
 fn a_takeover_needs_a_majority_of_disks() {
     let trio = Trio::new();
     let [alice, bob, carol] = trio.found(&[]);
@@ -177,6 +217,8 @@ fn a_takeover_needs_a_majority_of_disks() {
     let takeover = b"{\"do\":\"takeover\",\"lost\":[\"bob\",\"carol\"]}\n";
     alice.write(takeover);
     assert_eq!(event(&alice, "error")["code"], "too_few_disks");
+    let misspelt = trio.ask(0, &["takeover", "bob", "carl"]).stderr.concat();
+    assert!(misspelt.contains("name exactly the voters") && misspelt.contains("carol"), "{misspelt}");
     let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
     let dave = Process::spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");

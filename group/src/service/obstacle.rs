@@ -10,7 +10,7 @@
 //! `LEADER` is the setting with the addresses to join through, which need not be those of the leader.
 
 use overlay::Address;
-use overlay::wording::{DATA_DIR, JOIN_ONLY, LEADER, SET_VOTERS, VOTERS};
+use overlay::wording::{DATA_DIR, JOIN_ONLY, LEADER, OBSERVER, SET_VOTERS, VOTERS};
 use thiserror::Error;
 
 /// The reasons why a member is not in its group yet.
@@ -80,6 +80,13 @@ pub enum Obstacle {
     /// This member may only join a group, and none has answered at these addresses.
     #[error("waiting for a member of the group at {}, because {JOIN_ONLY} forbids founding one", list(.0))]
     NoGroup(Vec<Address>),
+    /// This member has stored the charter. The founders at these addresses are up, but have not stored it.
+    #[error(
+        "waiting for {} to agree to found the group: if a founder runs with {JOIN_ONLY} or {OBSERVER}, restart it \
+         without that",
+        list(.0)
+    )]
+    Unpledged(Vec<Address>),
 }
 
 /// An obstacle, with the judgement whether the member should keep waiting for it to go away.

@@ -51,15 +51,19 @@ impl Unchecked {
         if log.is_superseded() || group.voter_view().refused_by().is_some() {
             return Err(GiveUpError::LeftBehind);
         }
-        if log.disks_lacking() > 0 {
-            return Err(GiveUpError::TooFewDisks(log.disks_lacking()));
-        }
         let missing = group.missing_voters();
         let mut expected: Vec<_> = missing.iter().map(|name| Name::key_of(name.as_str())).collect();
         let mut given: Vec<_> = self.names.iter().map(|name| Name::key_of(name)).collect();
         expected.sort_unstable();
         given.sort_unstable();
-        if given != expected {
+        let are_names_right = given == expected;
+        // A wrong name is reported first, so that nobody starts more members only to hear of it then. But a member that
+        // has not learnt who the voters are cannot list the right names.
+        let knows_voters = log.config().is_some();
+        if log.disks_lacking() > 0 && (are_names_right || !knows_voters) {
+            return Err(GiveUpError::TooFewDisks(log.disks_lacking()));
+        }
+        if !are_names_right {
             return Err(GiveUpError::Refused(TakeoverError::Others(missing)));
         }
 

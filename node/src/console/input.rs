@@ -202,10 +202,13 @@ impl Console {
 
     async fn ask_for_takeover(&mut self) {
         let awaited = self.node.voters().awaited().await.ok().flatten();
-        // Through pipes, only the leader takes over.
-        let awaited = if self.attendant.is_some() { awaited } else { None };
+        let route = match awaited {
+            _ if self.attendant.is_none() => takeover::Route::AtLeader,
+            Some(awaited) => takeover::Route::GiveUp(awaited.voters),
+            None => takeover::Route::Forward,
+        };
         match self.node.status().await {
-            Ok(status) => match takeover::ask(&status, awaited.map(|awaited| awaited.voters), Instant::now()) {
+            Ok(status) => match takeover::ask(&status, route, Instant::now()) {
                 Ok((asked, question)) => {
                     self.asked = Some(asked);
                     self.printer.answer(question);

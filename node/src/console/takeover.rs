@@ -20,30 +20,42 @@ pub(super) struct Asked {
     until: Instant,
 }
 
-/// Handles the first command. Returns the question for the person. With the `awaited` voters, it works at any member.
+/// Where the command was typed, which decides how the takeover is carried out.
+#[derive(Debug)]
+pub(super) enum Route {
+    /// A script has written it to a pipe. Only the leader takes over then.
+    AtLeader,
+    /// A person has typed it in a group with fixed voters. Any member passes it on, as the shell's `takeover` does.
+    Forward,
+    /// A person has typed it in another group, which waits for these voters. Any member can give them up.
+    GiveUp(Vec<AwaitedVoter>),
+}
+
+/// Handles the first command. Returns the question for the person.
 ///
 /// # Errors
 ///
 /// The group has a quorum, no voter is missing, or this member would have to lead.
-pub(super) fn ask(
-    status: &Status,
-    awaited: Option<Vec<AwaitedVoter>>,
-    now: Instant,
-) -> Result<(Asked, String), String> {
+pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked, String), String> {
     if status.quorum {
         return Err("there is nothing to take over: messages can be confirmed".into());
     }
-    match &status.leader {
-        _ if awaited.is_some() => {}
-        Some(leader) if leader.me => {}
-        Some(leader) => return Err(format!("only the leader can take over: ask {}", leader.name)),
-        None => return Err("only a leader can take over, and nobody leads at the moment: try again".into()),
+    if let Route::AtLeader = route {
+        match &status.leader {
+            Some(leader) if leader.me => {}
+            Some(leader) => return Err(format!("only the leader can take over: ask {}", leader.name)),
+            None => return Err("only a leader can take over, and nobody leads at the moment: try again".into()),
+        }
     }
-    if status.missing.is_empty() || awaited.as_ref().is_some_and(Vec::is_empty) {
+    let awaited = match &route {
+        Route::GiveUp(voters) => Some(voters.as_slice()),
+        Route::AtLeader | Route::Forward => None,
+    };
+    if status.missing.is_empty() || awaited.is_some_and(<[_]>::is_empty) {
         return Err("nobody is missing: a quorum is being found, wait a little".into());
     }
-    let missing = awaited.as_deref().map_or_else(|| list(&status.missing), list);
-    let may_confuse = awaited.as_ref().is_none_or(|voters| voters.iter().any(|voter| voter.is_reachable));
+    let missing = awaited.map_or_else(|| list(&status.missing), list);
+    let may_confuse = awaited.is_none_or(|voters| voters.iter().any(|voter| voter.is_reachable));
     let namesakes = if may_confuse && status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
         " (a member here that has such a name has a new data directory, a failed disk or another history, and cannot vote)"
     } else {
@@ -62,9 +74,11 @@ pub(super) fn ask(
          Type `@takeover yes` within {} s to go on without them; anything else leaves it.",
         VALID.as_secs()
     );
-    let command = match awaited {
-        Some(voters) => Command::GiveUp(voters),
-        None => Command::Takeover { lost: names(&status.missing).map(str::to_owned).collect() },
+    let lost = names(&status.missing).map(str::to_owned).collect();
+    let command = match route {
+        Route::AtLeader => Command::Takeover { lost },
+        Route::Forward => Command::ForwardTakeover { lost },
+        Route::GiveUp(voters) => Command::GiveUp(voters),
     };
     Ok((Asked { missing: status.missing.clone(), command, until: now + VALID }, question))
 }
@@ -137,12 +151,12 @@ mod tests {
     }
 
     fn asked(now: Instant) -> Option<Asked> {
-        Some(ask(&status(false, Some(("Al", true))), None, now).unwrap().0)
+        Some(ask(&status(false, Some(("Al", true))), Route::AtLeader, now).unwrap().0)
     }
 
     #[test]
     fn who_asks_reads_who_is_missing_and_what_may_be_lost() {
-        let (_, question) = ask(&status(false, Some(("Al", true))), None, Instant::now()).unwrap();
+        let (_, question) = ask(&status(false, Some(("Al", true))), Route::AtLeader, Instant::now()).unwrap();
         for part in ["Bob, Carol", "the 2 messages that wait here", "lost", "removals", "`@takeover yes`", "60 s"] {
             assert!(question.contains(part), "{part}: {question}");
         }
@@ -151,11 +165,13 @@ mod tests {
     #[test]
     fn there_is_nothing_to_ask_with_a_quorum_or_away_from_the_leader() {
         let now = Instant::now();
-        assert!(ask(&status(true, Some(("Al", true))), None, now).unwrap_err().contains("nothing to take over"));
-        assert!(ask(&status(false, Some(("Dan", false))), None, now).unwrap_err().contains("ask Dan"));
-        assert!(ask(&status(false, None), None, now).unwrap_err().contains("nobody leads"));
+        assert!(
+            ask(&status(true, Some(("Al", true))), Route::AtLeader, now).unwrap_err().contains("nothing to take over")
+        );
+        assert!(ask(&status(false, Some(("Dan", false))), Route::AtLeader, now).unwrap_err().contains("ask Dan"));
+        assert!(ask(&status(false, None), Route::AtLeader, now).unwrap_err().contains("nobody leads"));
         let nobody = Status { missing: Vec::new(), ..status(false, Some(("Al", true))) };
-        assert!(ask(&nobody, None, now).unwrap_err().contains("nobody is missing"));
+        assert!(ask(&nobody, Route::AtLeader, now).unwrap_err().contains("nobody is missing"));
     }
 
     #[test]

@@ -82,7 +82,17 @@ impl Bootstrap {
             return Some(Diagnosis::worth_waiting(Obstacle::Interrupted(conflicting)));
         }
         let absent = self.addresses_where(|seed| seed.peer.is_none_or(|peer| !self.reports.contains_key(&peer)));
-        if absent.is_empty() { None } else { Some(Diagnosis::worth_waiting(Obstacle::Absent(absent))) }
+        if !absent.is_empty() {
+            return Some(Diagnosis::worth_waiting(Obstacle::Absent(absent)));
+        }
+        // All founders are in reach, so their pledges should follow at once. One that may only join never pledges, but
+        // its stance does not tell it from a founder with a slow disk.
+        let is_blank = |peer| matches!(self.reports.get(&peer), Some(Stance::Blank(_)));
+        let unpledged = self.addresses_where(|seed| seed.peer.is_some_and(is_blank));
+        if has_pledged && !unpledged.is_empty() {
+            return Some(Diagnosis::worth_waiting(Obstacle::Unpledged(unpledged)));
+        }
+        None
     }
 
     /// Returns the addresses at which a member that may only join waits for its group, unless a group with fixed voters
