@@ -21,7 +21,8 @@
 //! - **Its way back:** `reader` decrypts it, `connection` delivers or forwards it, and `events` hands it to the
 //!   application. `relay` has the header of a message that travels through other peers.
 //! - **Heartbeats and their timeout:** `supervisor` pings the links and takes down the silent ones. `heartbeat` works
-//!   out the interval and the timeout, from the defaults in `config`. `overlay::Liveness` judges the answers.
+//!   out the interval and the timeout, which `config` sets to 250 ms and 1 s by default. `overlay::Liveness` judges the
+//!   answers.
 //! - **Making a link:** `dial` or `accept`, then `handshake`, which sends the messages of `control` over a `wire`. Then
 //!   `shared` starts the link. `knock` makes a handshake without a link.
 //! - **Who gets in:** `door` checks the secret, `tickets` the one-time invitations, `versions` the release, and `local`
