@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Launch, Outcome, Process, program};
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, Process, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -219,9 +219,9 @@ fn assert_both_report_the_refusal(released: &Process, current: &Process) {
 }
 
 fn until_it_warns_of_the_release(current: &Process) {
-    current.complaint("with the remedy", |line| {
-        line.contains("version 0.1.2 or older") && line.contains("level 3: upgrade it")
-    });
+    let has_remedy = |line: &String| line.contains("version 0.1.2 or older") && line.contains("level 3: upgrade it");
+    // The member first waits 7 s for the release to dial again.
+    eventually_within(2 * PATIENCE, "it warns of the release", || current.stderr().iter().any(has_remedy));
 }
 
 fn recommends_the_upgrade(trio: &Trio, name: &str) -> bool {
