@@ -3,7 +3,7 @@
 use std::io::Cursor;
 use std::time::Duration;
 
-use folkmoot::{Config, Event, Node, Update, runtime};
+use folkmoot::{Config, Event, Index, Node, Query, Update, runtime};
 use futures::{StreamExt as _, TryStreamExt as _};
 
 #[test]
@@ -32,4 +32,37 @@ fn a_bot_replies_with_a_file_that_another_member_reads_and_then_retracts_it() {
         assert!(alice.archive().fetch(sent.file.id).await.is_err());
     });
     runtime::block_on(all).expect("it ends in time");
+}
+
+#[test]
+fn a_program_that_wants_every_message_can_ask_for_the_largest_number() {
+    const ALL: usize = usize::MAX;
+    let directory = tempfile::tempdir().unwrap();
+    for data_dir in [None, Some(directory.path().to_owned())] {
+        let all = runtime::timeout(Duration::from_secs(30), async {
+            let mut config = Config::new("alice".parse().unwrap());
+            config.data_dir.clone_from(&data_dir);
+            let (alice, mut events) = Node::start(config).await.unwrap();
+            let said = [alice.say("pizza today").await.unwrap(), alice.say("pizza tomorrow").await.unwrap()];
+            while !matches!(events.next().await.unwrap(), Event::Confirmed { id, .. } if id == said[1]) {}
+
+            for query in [
+                Query::Last(ALL),
+                Query::From(Index::FIRST, ALL),
+                Query::Before(Index::new(u64::MAX).unwrap(), ALL),
+                Query::Search("pizza".into(), ALL, None),
+                Query::Matching("piz*".into(), ALL, None),
+            ] {
+                let of_all_rooms = alice.archive().posts(query.clone()).await.unwrap();
+                let of_one_room = alice.rooms().posts("main", query.clone()).await.unwrap();
+                for page in [of_all_rooms, of_one_room] {
+                    let found: Vec<_> = page.posts.iter().map(|post| post.line.message.id).collect();
+                    assert_eq!(found, said, "{query:?} with the data directory {data_dir:?}");
+                    assert!(!page.is_partial(), "{query:?} with the data directory {data_dir:?}");
+                }
+            }
+            alice.leave().await;
+        });
+        runtime::block_on(all).expect("it ends in time");
+    }
 }

@@ -210,31 +210,16 @@ impl<'a> Lookup<'a> {
     /// Returns the last `most` messages. The unconfirmed ones are the latest, and confirmed ones fill the remaining
     /// room.
     fn last_lines(self, most: usize) -> Page {
-        let unconfirmed = self.unconfirmed();
-        let room = most.saturating_sub(unconfirmed.len());
-        let latest_first =
-            self.confirmed_from(Index::FIRST).rev().filter_map(|(index, say)| line_of(Some(index), &say));
-        // One message beyond the page shows whether there are more.
-        let mut lines: Vec<_> = latest_first.take(room + 1).collect();
-        let more = lines.len() > room || unconfirmed.len() > most;
-        lines.truncate(room);
-        lines.reverse();
-        let excess = unconfirmed.len().saturating_sub(most);
-        lines.extend(unconfirmed.into_iter().skip(excess));
-        Page { lines, more }
+        let confirmed = self.confirmed_from(Index::FIRST).filter_map(|(index, say)| line_of(Some(index), &say));
+        last_page(confirmed.chain(self.unconfirmed()), most)
     }
 
     /// Returns the messages from an index on, and then the unconfirmed ones, at most `most` in all.
     fn lines_from(self, from: Index, most: usize) -> Page {
         let confirmed = self.confirmed_from(from).filter_map(|(index, say)| line_of(Some(index), &say));
-        // One message beyond the page shows whether there are more.
-        let mut lines: Vec<_> = confirmed.take(most + 1).collect();
-        if lines.len() <= most {
-            lines.extend(self.unconfirmed());
-        }
-        let more = lines.len() > most;
-        lines.truncate(most);
-        Page { lines, more }
+        // There can be thousands of unconfirmed messages, so they are collected only for a page that reaches them.
+        let unconfirmed = std::iter::once_with(|| self.unconfirmed()).flatten();
+        first_page(confirmed.chain(unconfirmed), most)
     }
 
     /// Returns the confirmed entries of authors from an index on, up to the end of the log.
