@@ -23,13 +23,13 @@ use futures::{AsyncReadExt, AsyncWriteExt};
 use overlay::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
 use secure::{
     ANSWER_BYTES, Certificate, Cipher, Dialler, FirstFlight, HandshakeError, PREAMBLE_BYTES, PlainRefusal, Preamble,
-    PreambleError, Secret, Secrets, last_flight_length,
+    PreambleError, Secret, SecretId, Secrets, last_flight_length,
 };
 
 use crate::control::{Control, HandedSecret, Hello};
 use crate::door::{Door, Stranger};
 use crate::frame::{Kind, push_frame};
-use crate::local::LocalPeer;
+use crate::local::{LocalPeer, ids};
 use crate::lock::lock;
 use crate::runtime::{self, TcpStream};
 use crate::wire::{Wire, broken, close_politely, read};
@@ -40,6 +40,8 @@ pub(crate) struct Handshaken {
     pub(crate) wire: Wire,
     pub(crate) certificate: Certificate,
     pub(crate) hello: Hello,
+    /// The secrets that this peer has listed in its own hello. An acceptor lists none until it consents.
+    pub(crate) announced: Vec<SecretId>,
 }
 
 /// The reason why an accepted connection got no further than the dialler's hello.
@@ -121,7 +123,7 @@ pub(crate) async fn answer(stream: TcpStream, first: FirstFlight, local: &LocalP
         return Err(DialError::Refused(Refusal::Malformed).into());
     };
     match local.judge(&hello, wire.channel.run_key) {
-        Ok(certificate) => Ok(Handshaken { wire, certificate, hello }),
+        Ok(certificate) => Ok(Handshaken { wire, certificate, hello, announced: Vec::new() }),
         Err(refusal) => {
             // If the dialler is an earlier process with this peer's identity, this peer's certificate proves that.
             refuse(wire, local, refusal, Some(&local.certificate)).await;
@@ -140,6 +142,7 @@ pub(crate) async fn consent(
     local: &LocalPeer,
     secrets: &Secrets,
 ) -> Result<Handshaken, DialError> {
+    handshaken.announced = ids(secrets);
     let wire = &mut handshaken.wire;
     wire.send(&Control::Hello(local.hello(None, secrets))).await?;
     match wire.receive().await? {
@@ -176,7 +179,7 @@ pub(crate) async fn introduce(
     let run_key = wire.channel.run_key;
     match wire.receive().await.map_err(|error| (error, None))? {
         Control::Hello(hello) => match local.judge(&hello, run_key) {
-            Ok(certificate) => Ok(Handshaken { wire, certificate, hello }),
+            Ok(certificate) => Ok(Handshaken { wire, certificate, hello, announced: ids(secrets) }),
             Err(refusal) => {
                 refuse(wire, local, refusal, Some(&local.certificate)).await;
                 // A peer that sends a malformed hello has not proved its id.

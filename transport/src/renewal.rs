@@ -11,7 +11,6 @@ use std::time::Duration;
 use overlay::Unreachable;
 use secure::Secrets;
 
-use crate::control::Control;
 use crate::link::Link;
 use crate::local::ids;
 use crate::lock::lock;
@@ -24,12 +23,11 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Replaces the secrets of a running mesh, and informs all neighbours.
 pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
     let kept = ids(&secrets);
-    let accepts = Control::Accepts(kept.clone()).to_bytes();
     lock(&shared.door).replace(secrets);
     // One-time invitations end with the secret that they give, and that must be saved.
     shared.tickets_changed.give();
     for link in &shared.connections() {
-        link.send_control(&accepts);
+        shared.announce_secrets(link);
     }
     for link in outdated(shared) {
         shared.update_peering(|peering, now| peering.renew(&link.peer, now));

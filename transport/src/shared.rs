@@ -32,13 +32,14 @@ use crate::addresses::Addresses;
 use crate::certificates::Certificates;
 use crate::config::Config;
 use crate::congestion::Congestion;
+use crate::control::Control;
 use crate::door::Door;
 use crate::event::Event;
 use crate::events::EventSender;
 use crate::handshake::Handshaken;
 use crate::heartbeat::Heartbeat;
 use crate::link::{Common, Link, Neighbour};
-use crate::local::LocalPeer;
+use crate::local::{LocalPeer, ids};
 use crate::lock::lock;
 use crate::meter::Meter;
 use crate::runtime::{self, TcpStream};
@@ -335,6 +336,13 @@ impl Shared {
         }
     }
 
+    /// Tells the peer of a link which secrets this peer accepts.
+    pub(crate) fn announce_secrets(&self, link: &Link) {
+        // The lock is held while sending, so that an older list cannot overtake a newer one.
+        let door = lock(&self.door);
+        link.send_control(&Control::Accepts(ids(door.secrets())).to_bytes());
+    }
+
     /// Makes a connection the link to its peer, in place of any older one. The link has `patience` to prove itself for
     /// the first time.
     ///
@@ -347,7 +355,7 @@ impl Shared {
         role: Role,
         patience: Duration,
     ) {
-        let Handshaken { wire: Wire { stream, channel }, certificate, hello } = handshaken;
+        let Handshaken { wire: Wire { stream, channel }, certificate, hello, announced } = handshaken;
         let Channel { sealer, opener, secret, .. } = *channel;
         lock(&self.certificates).insert(certificate);
         let now = Instant::now();
@@ -374,6 +382,11 @@ impl Shared {
         // The overlay's lock, which the next line takes, must not be taken under this one.
         drop(registry);
         link.ping(self.with_overlay(Overlay::table_hash), now);
+        // If the secrets have changed during the handshake, there was no link yet on which to announce that.
+        let accepted = ids(lock(&self.door).secrets());
+        if accepted != announced {
+            self.announce_secrets(&link);
+        }
         // The writer starts at once, because the other end waits for the decision however busy the application is.
         let writer = link.clone();
         runtime::spawn_on_event_loop(async move { writer.write().await });

@@ -8,6 +8,8 @@ use overlay::{DialError, Unreachable};
 use secure::{Secret, SecretId, Secrets};
 use transport::{Config, Event};
 
+use crate::harness::raw::{Raw, RawListener, consents};
+use crate::harness::wire::{self, Hello};
 use crate::harness::{Member, config, eventually, exchange, id, link};
 
 fn start(n: u128, secrets: &Secrets) -> Member {
@@ -76,4 +78,39 @@ fn a_peer_without_the_new_secret_loses_its_link_but_no_sooner_for_an_earlier_cha
     assert_eq!(a.until_unreachable(b.id()), Unreachable::Revoked);
     assert!(dropped_at.elapsed() >= Duration::from_secs(5));
     b.until_unreachable(a.id());
+}
+
+#[test]
+fn a_dialler_learns_of_secrets_that_have_changed_during_its_handshake() {
+    let mut secrets = Secrets::new(Secret::random());
+    let member = start(1, &secrets);
+    let mut dialler = Raw::greet(&member.address(), &Hello { secrets: secrets.clone(), ..Hello::new(2) });
+    assert_eq!(consents(&dialler.frame()), member.id());
+
+    secrets.add(Secret::random()).unwrap();
+    member.mesh.set_secrets(secrets.clone());
+    dialler.write(&wire::up());
+    until_told(&mut dialler, &secrets);
+}
+
+#[test]
+fn an_acceptor_learns_of_secrets_that_have_changed_during_its_handshake() {
+    let mut secrets = Secrets::new(Secret::random());
+    let member = start(1, &secrets);
+    let listener = RawListener::new();
+    let hello = Hello { secrets: secrets.clone(), ..Hello::new(2).at(&listener.address()) };
+    member.mesh.add_seed(listener.address());
+    let (mut acceptor, _) = listener.accept(&hello);
+
+    secrets.add(Secret::random()).unwrap();
+    member.mesh.set_secrets(secrets.clone());
+    acceptor.write(&hello.to_frame());
+    until_told(&mut acceptor, &secrets);
+}
+
+/// Reads frames until the member says that it accepts these secrets. The peer answers no ping, so a member that never
+/// says so closes the link, and reading fails.
+fn until_told(peer: &mut Raw, secrets: &Secrets) {
+    let expected = (wire::CONTROL, wire::accepts(secrets));
+    while peer.frame() != expected {}
 }

@@ -188,6 +188,13 @@ pub fn bye() -> Vec<u8> {
     frame(CONTROL, &[[0, 0, 0, 4, 0, 0, 0, 0].as_slice(), &9u64.to_be_bytes()].concat())
 }
 
+/// Returns the body of the control frame that lists the secrets which its sender accepts.
+pub fn accepts(secrets: &Secrets) -> Vec<u8> {
+    let mut body = 6_u32.to_be_bytes().to_vec();
+    ids(&mut body, secrets);
+    body
+}
+
 /// Returns the part of one state in the hash of a table: FNV-1a of its id, incarnation and version.
 pub fn state_hash(hello: &Hello, version: u64) -> u64 {
     let numbers = [hello.incarnation, version].map(u64::to_be_bytes).concat();
