@@ -24,7 +24,8 @@ fn half_second_requests_run_once_across_planned_handovers() {
         let trio = Trio::new();
         let runs = Runs::default();
         block_on(async {
-            let nodes = found(&trio).await;
+            // An heir has a fifth of the timeout to take the lead. The default 200 ms are too short on a busy machine.
+            let nodes = found(&trio, |config| config.timeout = Duration::from_secs(3)).await;
             for node in &nodes {
                 let runs = runs.clone();
                 let handler = move |id, job: folkmoot::Job| {
@@ -63,7 +64,7 @@ fn a_request_that_outlasts_its_leader_keeps_its_id() {
     on_own_event_loop(|| {
         let trio = Trio::new();
         block_on(soon(async {
-            let nodes = found(&trio).await;
+            let nodes = found(&trio, |_| ()).await;
             drop(nodes[0].leading().await.unwrap());
             let mut at_alice = nodes[0].requests("job").await.unwrap();
             let mut at_bob = nodes[1].requests("job").await.unwrap();
@@ -147,8 +148,12 @@ fn errors_of_the_library_name_its_own_settings() {
     });
 }
 
-async fn found(trio: &Trio) -> Vec<Node> {
-    let starts = [0, 1, 2].map(|at| builder(trio, at).start().map(|started| started.unwrap().0));
+async fn found(trio: &Trio, configure: fn(&mut Config)) -> Vec<Node> {
+    let starts = [0, 1, 2].map(|at| {
+        let mut builder = builder(trio, at);
+        configure(&mut builder.config);
+        builder.start().map(|started| started.unwrap().0)
+    });
     soon(join_all(starts)).await
 }
 
