@@ -69,7 +69,13 @@ fn two_dead_hosts_are_started_and_nothing_is_lost() {
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn right_after_a_takeover_the_advice_for_the_stalled_job_is_to_wait() {
-    let Some(mut servers) = Servers::with_job() else { return };
+    let Some(mut servers) = Servers::new() else { return };
+    // The job must run on a host that is lost. If it ran on gamma, gamma would have nobody to wait for after the takeover.
+    servers.start_with(&["alpha"], "--priority 10");
+    servers.start(&["beta", "gamma"]);
+    servers.until("alpha runs the job", || FOUNDERS.iter().all(|host| servers.status(host)["work"]["at"] == "alpha"));
+    servers.run_once(&FOUNDERS, "first");
+
     servers.switch_off(&MAJORITY);
     servers.start(&["spare"]);
     servers.until_says("gamma", "doctor", "no job or other work has run for over");
