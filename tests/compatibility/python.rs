@@ -13,11 +13,19 @@ use crate::release::{Release, V0_1_1, V0_1_3, V0_1_4, V0_1_5};
 ///
 /// The released tests pick ephemeral ports, which any other process may be given before a member listens there. So they
 /// get ports from outside that range.
+///
+/// One released test keeps a member away while it posts 2,000 messages. On a busy machine, that takes longer than the
+/// 15 s for which the client waits for a member. The test is not about that limit, so its client waits longer.
 const RUN_TESTS: &str = r#"
-import os, unittest, test_client
+import os, sys, unittest, unittest.mock, test_client
 ports = os.environ["FREE_PORTS"].split()
 test_client.free_port = lambda: int(ports.pop())
 del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
+if "test_resuming" in sys.argv:
+    from test_resuming import ResumingTest
+    name = "test_no_missed_message_is_skipped_while_the_member_is_still_catching_up"
+    patiently = unittest.mock.patch("folkmoot._restarts.RESTART_SECONDS", 3600)
+    setattr(ResumingTest, name, patiently(getattr(ResumingTest, name)))
 unittest.main(module=None, verbosity=2)
 "#;
 

@@ -7,7 +7,7 @@ import signal
 from unittest import mock
 
 from service import Service
-from test_restarts import AttachedCase
+from test_restarts import HOUR, AttachedCase
 
 import folkmoot
 
@@ -91,8 +91,8 @@ class ResumingTest(GroupCase):
         self.assertEqual([event for event in log.events if event.get("earlier")] + log.of("bye") + log.of("error"), [])
 
     async def test_no_missed_message_is_skipped_while_the_member_is_still_catching_up(self):
-        # The program asks again at once, so that it reaches the member before that has caught up.
-        self.enterContext(mock.patch("folkmoot._restarts.RETRY_SECONDS", 0.001))
+        # The member stays away while Alice talks, which on a busy machine takes longer than the client would wait.
+        self.enterContext(mock.patch("folkmoot._restarts.RESTART_SECONDS", HOUR))
         log = await self.listen()
         await log.confirms(await self.alice.say("live"))
         # A returning member gets the latest messages at once. These are so long that the older ones take a while.
@@ -100,6 +100,8 @@ class ResumingTest(GroupCase):
         async with self.away(signal.SIGTERM):
             for text in missed:
                 await self.alice.say(text)
+            # The program asks again at once, so that it reaches the member before that has caught up.
+            self.enterContext(mock.patch("folkmoot._restarts.RETRY_SECONDS", 0.001))
         await log.confirms(await self.alice.say("the end"))
         self.assertEqual(len(log.texts()), len(missed) + 2)
         self.assertEqual(log.texts(), ["live", *missed, "the end"])
