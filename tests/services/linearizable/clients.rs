@@ -8,10 +8,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use mesh_tests::places::eventually_within;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::checker::{Exchange, is_linearizable};
+use crate::faults::RECOVERY;
 
 /// The time after which a client gives up on a request, whose outcome is then unknown.
 const CLIENT_TIMEOUT: Duration = Duration::from_millis(700);
@@ -56,7 +58,8 @@ impl<'a> Clients<'a> {
         Self { ask: Box::new(ask), thinking: THINKING, began: Instant::now(), requests, history, is_over }
     }
 
-    /// Runs a client at each host while `story` is told. They read with the request `read`.
+    /// Runs a client at each host until `story` has been told and they have had each kind of answer. They read with the
+    /// request `read`.
     pub(crate) fn run(&self, hosts: &[&str], read: &str, mut dice: SmallRng, story: impl FnOnce()) {
         struct End<'a>(&'a AtomicBool);
         impl Drop for End<'_> {
@@ -70,6 +73,8 @@ impl<'a> Clients<'a> {
                 scope.spawn(move || self.be_client(host, read, dice));
             }
             story();
+            // On a busy machine, most requests outlast the clients' timeout, so a short story may yield few answers.
+            eventually_within(RECOVERY, "the clients have had each kind of answer", || self.is_varied());
         });
     }
 
@@ -79,7 +84,7 @@ impl<'a> Clients<'a> {
     }
 
     /// Returns true if the history has each kind of answer, without which it would prove little.
-    pub(crate) fn is_varied(&self) -> bool {
+    fn is_varied(&self) -> bool {
         let history = self.history.lock().unwrap();
         let answers = || history.iter().filter_map(|exchange| exchange.answer.as_ref());
         ["ok", "mismatch", "value"].iter().all(|kind| answers().any(|answer| answer.starts_with(kind)))

@@ -59,10 +59,7 @@ fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_
     println!("SERVICE_SEED={}", seed.number());
     let (store, mut dice) = (&Store { site, clients: Clients::new(|host| connect(site, host)) }, seed.generator());
     let mut fleet = Fleet::start(site, store, SmallRng::from_rng(&mut dice));
-    store.clients.run(site.hosts, read, dice, || {
-        eventually("the clients have had each kind of answer", || store.clients.is_varied());
-        story(&mut fleet, store);
-    });
+    store.clients.run(site.hosts, read, dice, || story(&mut fleet, store));
     for key in store.clients.keys() {
         site.hosts.iter().for_each(|host| drop(store.clients.record(host, &format!("get {key}"))));
     }

@@ -147,10 +147,7 @@ fn objection(story: impl FnOnce(&mut Rack, &Clients<'_>, &mut SmallRng)) -> Opti
     let mut clients = Clients::new(|host| TcpStream::connect(&addresses[host]));
     // Most of the time goes by in restarts, so eager clients would cost much and show little more.
     clients.thinking *= 5;
-    clients.run(&["a", "c", "e"], "get", SmallRng::from_rng(&mut dice), || {
-        story(&mut rack, &clients, &mut dice);
-        rack.until("the clients have had each kind of answer", || clients.is_varied());
-    });
+    clients.run(&["a", "c", "e"], "get", SmallRng::from_rng(&mut dice), || story(&mut rack, &clients, &mut dice));
     for (key, host) in clients.keys().iter().zip(rack.hosts.iter().cycle()) {
         rack.until("each key is read", || clients.record(host, &format!("get {key}")).is_some());
     }
