@@ -28,6 +28,11 @@ Fact = tuple[str, str]
 # Stable Rust cannot name these, so no program depends on them.
 UNSTABLE_TRAITS = {"Freeze", "UnsafeUnpin", "TrivialClone"}
 
+# The crates that the manual shows to users. Items of the others count only where one of these exports them.
+PUBLIC_CRATES = {"election", "folkmoot", "node"}
+# `node` exports this whole internal crate, under a path that the manual does not show.
+UNDOCUMENTED = "node::group::"
+
 
 @dataclass
 class Item:
@@ -199,12 +204,16 @@ def names(items: list[Item]) -> list[str]:
     return sorted(item.data["name"] for item in items)
 
 
+def is_promised(path: str) -> bool:
+    return path.partition("::")[0] in PUBLIC_CRATES and not path.startswith(UNDOCUMENTED)
+
+
 def main(released_folder: str, current_folder: str) -> int:
     crates = load(Path(released_folder))
     released = Api(crates)
-    facts = released.facts()
+    facts = {(path, fact) for path, fact in released.facts() if is_promised(path)}
     broken = sorted(facts - Api(load(Path(current_folder)), released).facts())
-    print(f"{len(broken)} of {len(facts)} facts about {len(released.exports)} paths in {len(crates)} crates are broken")
+    print(f"{len(broken)} of {len(facts)} facts about {', '.join(sorted(PUBLIC_CRATES))} are broken")
     for path, fact in broken:
         print(f"{path} is no longer: {fact}")
     return 1 if broken else 0
