@@ -20,8 +20,9 @@ export function resetProposals(reply) {
 export function updateProposal(proposal) {
   const { id, from, number, text, state, reason } = proposal, before = proposals.get(id);
   proposals.set(id, proposal);
-  if (!before) announce(make('b', {}, from), ` proposes #${number}: ${visible(text)} `, mayVote(proposal) ? wayToVote(id) : '');
-  else if (before.state !== state) announce(`Proposal #${number} ${state === 'failed' ? 'has' : 'is'} ${state}${reason ? `: ${visible(reason)}` : ''}`);
+  const about = before ? '' : ` (${visible(text)})`;
+  if (!before && state === 'open') announce(make('b', {}, from), ` proposes #${number}: ${visible(text)} `, mayVote(proposal) ? wayToVote(id) : '');
+  else if (before?.state !== state) announce(`Proposal #${number}${about} ${state === 'failed' ? 'has' : 'is'} ${state}${reason ? `: ${visible(reason)}` : ''}`);
   if (state !== 'open') document.getElementById(`vote ${id}`)?.remove();
   display();
 }

@@ -67,6 +67,8 @@ pub(crate) enum Motion {
     Id(MessageId),
     /// Its number, for people.
     Number(u64),
+    /// The only one that is open.
+    OnlyOpen,
 }
 
 /// A message that a command concerns.

@@ -47,6 +47,10 @@ pub(crate) enum CommandError {
     Unanswered,
     #[error("there is no proposal #{0}")]
     NoProposal(u64),
+    #[error("no proposal is open")]
+    NoOpenProposal,
+    #[error("{0} proposals are open, so give the number of one")]
+    SeveralOpenProposals(usize),
     #[error("{0}: `folkmoot history` (@history in the chat) shows the messages with their numbers")]
     NoMessage(String),
     #[error("{0}: `alerts` lists them")]

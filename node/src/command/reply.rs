@@ -348,7 +348,9 @@ fn failure(error: &CommandError, wording: Wording) -> String {
     match error {
         // This has escaped the alerts' names itself, and may have several lines.
         CommandError::NothingToTake(reason) if wording == Wording::ForPeople => reason.text(wording),
-        CommandError::NoProposal(_) => format!("{error}: @proposals lists them"),
+        CommandError::NoProposal(_) | CommandError::SeveralOpenProposals(_) => {
+            format!("{error}: @proposals lists them")
+        }
         CommandError::Takeover(_)
         | CommandError::TooFewDisks(_)
         | CommandError::BesideForeigners(..)

@@ -31,6 +31,15 @@ pub(super) async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
                 Proposal { state, .. } => return Ok(Reply::Decided { state, number }),
             }
         }
+        Motion::OnlyOpen => {
+            let mut open = node.proposals().await?;
+            open.retain(|proposal| proposal.state == ProposalState::Open);
+            match open.as_slice() {
+                [] => return Err(CommandError::NoOpenProposal),
+                [only] => only.id,
+                several => return Err(CommandError::SeveralOpenProposals(several.len())),
+            }
+        }
     };
     Ok(Reply::Voted { state: node.vote(id, consent).await? })
 }

@@ -330,7 +330,10 @@ impl Arguments for Words<'_> {
     }
 
     fn proposal(&mut self, _: &str) -> Result<Motion, String> {
-        self.next().trim_start_matches('#').parse().map(Motion::Number).map_err(|_| self.usage())
+        match self.next() {
+            "" => Ok(Motion::OnlyOpen),
+            number => number.trim_start_matches('#').parse().map(Motion::Number).map_err(|_| self.usage()),
+        }
     }
 }
 

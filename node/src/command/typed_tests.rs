@@ -147,6 +147,7 @@ fn each_command_is_known() {
         ("@Propose tea at five?", Command::Propose { text: "tea at five?".into() }),
         ("@propose tea at five?", Command::Propose { text: "tea at five?".into() }),
         ("@consent 3", Command::Vote { on: Motion::Number(3), consent: true }),
+        ("@consent", Command::Vote { on: Motion::OnlyOpen, consent: true }),
         ("@reject #3 ", Command::Vote { on: Motion::Number(3), consent: false }),
         ("@proposals", Command::Proposals),
         ("@remove Bob", Command::Remove { name: "Bob".into() }),
@@ -207,7 +208,7 @@ fn an_unknown_command_is_answered_with_the_nearest_one() {
 #[test]
 fn a_vote_is_on_a_number_and_nothing_is_proposed_without_words() {
     for bad in
-        ["@consent", "@consent x", "@reject -1", "@reject 1 2", "@propose", "@propose  ", "@calc", "@proposals 1"]
+        ["@consent #", "@consent x", "@reject -1", "@reject 1 2", "@propose", "@propose  ", "@calc", "@proposals 1"]
     {
         is_refused_with_usage(bad);
     }

@@ -65,6 +65,8 @@ pub(super) struct Voting {
     early: Vec<EarlyVote>,
     /// The outcomes that the application knows, the latest at the end.
     notified: VecDeque<Notified>,
+    /// The open proposals whose announcements wait, each until the entries up to this index have been applied.
+    deferred: BTreeMap<MessageId, u64>,
     notes: Notes,
 }
 
@@ -93,7 +95,14 @@ struct Notified {
 
 impl Voting {
     pub(super) fn new(fold: Fold) -> Self {
-        Self { fold, awaited: BTreeMap::new(), early: Vec::new(), notified: VecDeque::new(), notes: Notes::default() }
+        Self {
+            fold,
+            awaited: BTreeMap::new(),
+            early: Vec::new(),
+            notified: VecDeque::new(),
+            deferred: BTreeMap::new(),
+            notes: Notes::default(),
+        }
     }
 
     /// Returns the open proposals and the last decided ones, by their numbers.
@@ -210,6 +219,7 @@ impl Voting {
         let Decided { index, piece, applies, .. } = decided;
         let changed = self.fold.decide(*index, piece, *applies);
         self.announce(changed, Some(*index), members, cx);
+        self.announce_deferred(decided.last().number(), &mut cx.outbox);
         // A newcomer has been silent about the history from before it joined. At its end, it announces what is still
         // open.
         if cx.timeline.is_last_earlier(decided.last()) {
@@ -245,12 +255,15 @@ impl Voting {
     pub(super) fn handle_skipped(&mut self, index: Index, state: &[u8], members: &Members, cx: &mut Context) {
         let changed = self.fold.restore(index.number(), state);
         self.announce(changed, Some(index), members, cx);
+        self.announce_deferred(index.number(), &mut cx.outbox);
     }
 
     /// Announces what has changed because the log took entries back.
     pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
         let changed = self.fold.refold();
         self.announce(changed, None, members, cx);
+        // The entries that they waited for may never come now.
+        self.announce_deferred(u64::MAX, &mut cx.outbox);
     }
 
     // The leader's notes.
@@ -286,12 +299,18 @@ impl Voting {
         }
         self.notes.handle_proposals(self.fold.proposals(), cx.now.instant);
         let is_before_joining = at.is_some_and(|index| cx.timeline.is_earlier(index));
+        let decided = cx.timeline.history().log().decided();
+        let is_catching_up = at.is_some_and(|index| index.number() < decided);
         for id in changed {
-            if !is_before_joining {
-                self.announce_one(id, &mut cx.outbox);
-            } else if let Some(proposal) = self.fold.proposals().view(id) {
+            let Some(proposal) = self.fold.proposals().view(id) else { continue };
+            if is_before_joining {
                 // An old outcome is no news. But the application can look it up, and must hear if it is taken back.
                 self.note_notified(&proposal);
+            } else if is_catching_up && proposal.state == ProposalState::Open {
+                // The entries that follow may have decided it long ago, and then nobody should be asked for a vote.
+                self.deferred.entry(id).or_insert(decided);
+            } else {
+                self.announce_one(id, &mut cx.outbox);
             }
         }
         let proposals = self.fold.proposals();
@@ -301,8 +320,17 @@ impl Voting {
         }
     }
 
+    /// Announces the proposals that are still open now that the entries up to `applied` have been applied.
+    fn announce_deferred(&mut self, applied: u64, outbox: &mut Outbox) {
+        let due: Vec<_> = self.deferred.iter().filter(|(_, until)| **until <= applied).map(|(id, _)| *id).collect();
+        for id in due {
+            self.announce_one(id, outbox);
+        }
+    }
+
     /// Tells the application how a proposal stands.
     fn announce_one(&mut self, id: MessageId, outbox: &mut Outbox) {
+        self.deferred.remove(&id);
         let proposals = self.fold.proposals();
         // Until the leader has noted the electors, nobody knows who has to vote. That note announces the proposal.
         if proposals.open_ones().iter().find(|open| open.id() == id).is_some_and(|open| !open.is_put()) {

@@ -63,7 +63,7 @@ impl CommandError {
             Self::Keep(error) => keep_code(error),
             Self::Full(_) => "quota",
             Self::Propose(error) => propose_code(error),
-            Self::NoProposal(_) => "unknown_proposal",
+            Self::NoProposal(_) | Self::NoOpenProposal | Self::SeveralOpenProposals(_) => "unknown_proposal",
             Self::History(error) => history_code(error),
             Self::NeededVoter(_) | Self::BarsMajority(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",

@@ -35,12 +35,12 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_terminal_help(Topic::Decide, 1, &["propose tea at five"]),
     define("consent")
         .read_by(|given| Ok(Command::Vote { on: given.proposal("proposal")?, consent: true }))
-        .typed("N", "consents to proposal number N, which is accepted when all do")
-        .in_terminal_help(Topic::Decide, 2, &["consent 3"]),
+        .typed("[N]", "consents to the open proposal, or to number N; it is accepted when all do")
+        .in_terminal_help(Topic::Decide, 2, &["consent", "consent 3"]),
     define("reject")
         .read_by(|given| Ok(Command::Vote { on: given.proposal("proposal")?, consent: false }))
-        .typed("N", "rejects proposal number N, for all")
-        .in_terminal_help(Topic::Decide, 3, &["reject 3"]),
+        .typed("[N]", "rejects the open proposal, or number N, for all")
+        .in_terminal_help(Topic::Decide, 3, &["reject", "reject 3"]),
     define("proposals").read_by(|_| Ok(Command::Proposals)).typed("", "open and decided proposals").in_terminal_help(
         Topic::Decide,
         4,

@@ -27,6 +27,8 @@ impl Read {
                 was.as_str()
             )
         });
+        // Somebody who was away hears only the outcome, and has to be told what it was about.
+        let about = if self.0.contains(id) { String::new() } else { format!(" ({text})") };
         let line = match state {
             ProposalState::Open => {
                 let how = if consents.len() == 1 { String::new() } else { format!("{}; ", so_far(consents, waiting)) };
@@ -37,8 +39,8 @@ impl Read {
                 }
             }
             ProposalState::Accepted => format!("**proposal #{number} is accepted: {text}**"),
-            ProposalState::Rejected => format!("**proposal #{number} is rejected: {}**", reason(proposal)),
-            ProposalState::Failed => format!("**proposal #{number} has failed: {}**", reason(proposal)),
+            ProposalState::Rejected => format!("**proposal #{number}{about} is rejected: {}**", reason(proposal)),
+            ProposalState::Failed => format!("**proposal #{number}{about} has failed: {}**", reason(proposal)),
         };
         taken_back.unwrap_or_default() + &line
     }
