@@ -409,6 +409,7 @@ handle_event() {
     joined) handle_joined "$@" ;;
     left) handle_left "$@" ;;
     leader) handle_leader "$@" ;;
+    healed) handle_healed "$@" ;;
   esac
 }
 
@@ -454,6 +455,10 @@ handle_left() {
   else
     report "$REPLY is lost: it cannot be reached"
   fi
+}
+
+handle_healed() {
+  if is_reporter "$1"; then report 'the group goes on without the votes of those that have ended'; fi
 }
 
 handle_leader() {

@@ -13,6 +13,7 @@ pub use crate::node::unnumbered::Pooled;
 pub use crate::node::upload::{Offer, Stored};
 pub use crate::node::visitor::Visitor;
 pub use crate::platform::{free_space, other_owner, set_mode};
+pub use crate::presence::RuntimeDirectories;
 pub use crate::services::checks::{Check, Checks};
 pub use crate::services::term::Term;
 pub use crate::settings::error::outcomes;

@@ -135,6 +135,7 @@ mod messaging;
 mod node;
 mod notice;
 mod platform;
+mod presence;
 mod services;
 mod settings;
 mod status;
@@ -205,7 +206,7 @@ pub mod fuzz {
     pub use crate::gateway::fuzz::gateway;
 
     /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, as a
-    /// request for a takeover, as a host's report, and as a tag.
+    /// request for a takeover, as a presence file, as a host's report, and as a tag.
     ///
     /// # Panics
     ///
@@ -217,6 +218,7 @@ pub mod fuzz {
         member::reports::fuzz(bytes);
         member::fuzz_miss(bytes);
         member::takeovers::fuzz(bytes);
+        member::healing::fuzz(bytes);
         let mut tags = crate::Tags::default();
         let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));
         assert!(!tags.to_string().contains(char::is_control));

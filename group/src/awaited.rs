@@ -19,12 +19,14 @@ pub struct AwaitedVoter {
     pub is_removed: bool,
     /// True if a present member has its name, as after a restart without a data directory.
     pub has_namesake: bool,
+    /// True if it has a data directory. Without one, its vote ends with its process.
+    pub has_disk: bool,
 }
 
 impl AwaitedVoter {
-    /// Returns true if nothing suggests that it is gone for good.
-    fn may_return(&self) -> bool {
-        !self.is_reachable && !self.is_removed && !self.has_namesake
+    /// Returns true if it can come back with its vote, and nothing suggests that it is gone for good.
+    pub fn may_return(&self) -> bool {
+        self.has_disk && !self.is_reachable && !self.is_removed && !self.has_namesake
     }
 }
 
@@ -81,6 +83,9 @@ mod tests {
             ("ben removed", 1, Some("ben is")),
             ("ben removed", 2, None),
             ("restarted", 1, None),
+            ("diskless", 1, None),
+            ("ben diskless", 1, Some("ben is")),
+            ("ben diskless", 2, None),
         ] {
             let awaited = Awaited { voters: names.split(' ').map(voter).collect(), needed };
             let expected = who.map(|who| format!("chat works; messages get their numbers when {who} back"));
@@ -95,6 +100,7 @@ mod tests {
             is_reachable: false,
             is_removed: name == "removed",
             has_namesake: name == "restarted",
+            has_disk: name != "diskless",
         }
     }
 }

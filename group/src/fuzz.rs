@@ -43,6 +43,7 @@ fn founder(me: PeerInfo) -> Settings {
         name: me.name.parse().expect("this is a name"),
         me,
         seeds: Vec::new(),
+        fallbacks: Vec::new(),
         join_timeout: Duration::from_secs(10),
         heartbeat: Duration::from_millis(250),
         timeout: Duration::from_secs(1),

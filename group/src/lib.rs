@@ -65,6 +65,7 @@
 //!         name: me.name.parse().unwrap(),
 //!         me,
 //!         seeds,
+//!         fallbacks: Vec::new(),
 //!         join_timeout: Duration::from_secs(10),
 //!         heartbeat: Duration::from_millis(250),
 //!         timeout: Duration::from_secs(1),

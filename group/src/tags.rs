@@ -54,3 +54,9 @@ pub const TAG_INQUIRY: u16 = 270;
 /// A request to answer once the receiver's disk has the facts so far.
 #[doc(hidden)]
 pub const TAG_FLUSH: u16 = 271;
+
+/// A leader's roll call, before it takes over by itself.
+pub const TAG_ROLL_CALL: u16 = 272;
+
+/// The voters that a leader has given up by itself.
+pub const TAG_HEALED: u16 = 273;

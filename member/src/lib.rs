@@ -24,6 +24,7 @@
 //!   stored.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
+//! - **Lost majorities:** `healing` takes over without a person, where the machine proves that the voters have ended.
 //! - **Between members:** `envelope` sends and reads the parts' tagged messages, and `rpc` pairs requests with their
 //!   answers. `catch_up` proves that a member has all that was confirmed.
 
@@ -46,6 +47,7 @@ mod files;
 mod fixed_voters;
 mod group_commit;
 mod guards;
+pub mod healing;
 mod holdback;
 mod identity;
 mod incidents;

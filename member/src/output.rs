@@ -14,6 +14,7 @@ use overlay::PeerId;
 use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
+use crate::healing::PresenceFile;
 use crate::lost::{GiveUpError, TakenOver};
 use crate::reports::{ClockOffsets, FileCount, HostAnswer, PassedOver, Settlement};
 use crate::response::{LockError, LockEvent, Response};
@@ -144,6 +145,14 @@ pub enum Output {
     /// This leader has begun a takeover for either command. The driver need not do anything.
     #[doc(hidden)]
     TakeoverBegun,
+    /// The new content of this member's presence file.
+    WritePresence(Box<PresenceFile>),
+    /// A request for the presence files: see [`Member::handle_presence`](crate::Member::handle_presence).
+    ReadPresence,
+    /// This leader has begun a takeover by itself. The driver need not do anything.
+    HealingBegun,
+    /// The group goes on without these voters, which have ended.
+    Healed(Vec<Name>),
     /// A message with a file to look up: see `FileCopies::handle_description`.
     #[doc(hidden)]
     DescribeFile(MessageId),

@@ -6,6 +6,7 @@ use group::service::{Machine, Service};
 
 use crate::call::PagingSetup;
 use crate::chat_layer::Reading;
+use crate::healing::PresenceFile;
 use crate::retention::Limit;
 use crate::task::{Image, Snapshot};
 use crate::work::WorkSetup;
@@ -61,6 +62,8 @@ pub struct Setup {
     /// Whom else it pages, and how often.
     #[doc(hidden)]
     pub paging: PagingSetup,
+    /// The presence file that the driver has written and locked, if it keeps one.
+    pub presence: Option<PresenceFile>,
 }
 
 impl Setup {

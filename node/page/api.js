@@ -37,7 +37,10 @@ import { parseJson } from './storage.js';
  * @typedef {{ at: string | null, since: string | null, expected: boolean, stalled: boolean, why: string | null,
  *   members: MemberWork[] }} Work
  */
-/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[], fixed_voters?: number }} Status */
+/**
+ * @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[], fixed_voters?: number,
+ *   voters_with_disks?: string[] }} Status
+ */
 /**
  * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
  *   waiting: string[], reason?: string | null }} Proposal

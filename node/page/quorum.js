@@ -1,6 +1,7 @@
 // What the page says while messages cannot be confirmed. That is routine among laptops, and a fault with fixed voters.
 
 /** @import { Status } from './api.js' */
+import { act } from './api.js';
 import { $, ask, button, make, warn } from './dom.js';
 import { leader, me, memberCalled, onPeople } from './group.js';
 import { attempt, refresh } from './log.js';
@@ -15,10 +16,15 @@ let awaited = [];
 /** @type {boolean | undefined} Unknown until the end of the first stream's opening. */
 let hasFixedVoters;
 
+/** @type {string[]} The voters that can come back with their votes. */
+let withDisks = [];
+
 /** @param {{ held: boolean, missing: string[] }} event */
 export function noteQuorum({ held, missing }) {
   // The group may number the waiting messages in another order than they arrived in.
   if (held && !hasQuorum) refresh();
+  // The voters may have changed since the stream opened. If there is no answer, the next stream brings one.
+  if (!held && hasFixedVoters === false) act({ do: 'status' }).then(noteVoters, () => {});
   hasQuorum = held;
   awaited = missing;
   display();
@@ -27,6 +33,7 @@ export function noteQuorum({ held, missing }) {
 /** @param {Status} status */
 export function noteVoters(status) {
   hasFixedVoters = Boolean(status.fixed_voters);
+  withDisks = status.voters_with_disks ?? [];
   display();
 }
 
@@ -38,17 +45,20 @@ function display() {
   const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
   warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: messages are shown but not confirmed${votes}`, way] : []));
   $('#awaited').hidden = !isRoutine;
-  $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, present().length ? way : ''] : []));
+  $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, present().length || !mayAllReturn() ? way : ''] : []));
   document.body.classList.toggle('awaiting', isRoutine);
 }
 
 /** Returns the awaited voters whose names are here, as after a restart without a data directory. */
 const present = () => awaited.filter(name => memberCalled(name)?.via === 'peer');
 
+const mayAllReturn = () => awaited.every(name => withDisks.includes(name));
+
 /** Says whom the messages wait for. Nobody should wait for the return of somebody who seems to be here. */
 function outlook() {
   const here = present();
   if (here.length) return `chat works; messages get no numbers yet, because ${subject(here)} here without their earlier vote`;
+  if (!mayAllReturn()) return `chat works; messages get no numbers without ${list(awaited)}`;
   return `chat works; messages get their numbers when ${subject(awaited)} back`;
 }
 

@@ -70,6 +70,7 @@ async fn measure(group: String, member: Address, asked: &Receiver<()>, answer: &
         me: mesh.me().clone(),
         name: "observer".parse().expect("it is a name"),
         seeds: vec![member.clone()],
+        fallbacks: Vec::new(),
         join_timeout: Duration::from_secs(10),
         heartbeat,
         timeout,

@@ -148,6 +148,11 @@ impl Chat {
         self.facts.hooks().was_restored_between(earlier, later)
     }
 
+    /// Returns the time at which a backup was last restored in this group.
+    pub fn last_restore(&self) -> Option<Timestamp> {
+        self.guests().accounts.last_restore
+    }
+
     /// Returns the time of the latest takeover or restored backup. Either may have lost the resolutions of alerts.
     #[doc(hidden)]
     pub fn last_recovery(&self) -> Option<Timestamp> {

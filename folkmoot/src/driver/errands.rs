@@ -58,6 +58,11 @@ pub(super) fn run(output: Output, mut cx: Context<'_>, inputs: &mut Inputs) {
         Output::FindLacking(request, shared) => {
             cx.member.file_copies().handle_lacking(request, &files.lacking(shared), files.has_small_quota());
         }
+        Output::ReadPresence => {
+            if let Some(presence) = cx.outputs.layers.presence.clone() {
+                inputs.add(presence.read_all().map(Input::Presence));
+            }
+        }
         Output::ExamineHost => inputs.add(Examination::begin_for_peer(&mut cx).map(Input::Examined)),
         _ => {}
     }

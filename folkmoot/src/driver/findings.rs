@@ -51,7 +51,7 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
     let old_level = if can_upgrade { Some(group.level()) } else { None };
     findings.extend(work::diagnose(&member.work(now.instant), old_level));
-    outage::explain(&mut findings, group);
+    outage::explain(&mut findings, member);
     outage::explain_stall_after_takeover(&mut findings, group, now.wall);
 
     findings.extend(voters::diagnose(group, now.instant));

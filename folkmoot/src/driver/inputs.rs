@@ -75,6 +75,8 @@ pub(super) enum Input {
     Audited(StateAudit),
     /// The facts about this host that another member has asked for.
     Examined(Examination),
+    /// The presence files on this machine, if they could be read.
+    Presence(Option<Vec<member::healing::Found>>),
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The application has dropped every clone of its `Node`, so the member leaves.

@@ -15,6 +15,7 @@ use chat::{Guests, RoomList};
 use group::extension::Extension;
 use member::Output;
 
+use crate::presence::Presence;
 use crate::services::checks::Checks;
 use crate::services::leading::Guards;
 use crate::services::lock::Locks;
@@ -65,6 +66,8 @@ pub(crate) struct Layers {
     pub(crate) concerns: Option<Concerns>,
     /// The way to the thread of the replicated state machine, if there is one.
     pub(crate) machine: Option<machine::Link>,
+    /// This member's presence file, if it keeps one.
+    pub(crate) presence: Option<Presence>,
 }
 
 impl Layers {
@@ -87,6 +90,7 @@ impl Layers {
             Output::Page(call) => _ = self.pager.as_ref()?.try_send(PagerTask::Page(call)),
             Output::CallsMissed => _ = self.pager.as_ref()?.try_send(PagerTask::ReportLoss),
             Output::OwnCall(news) => _ = self.pager.as_ref()?.try_send(PagerTask::Note(news)),
+            Output::WritePresence(file) => self.presence.as_ref()?.update(*file),
             Output::Guard(lease) => self.guards.issue(lease),
             Output::Lock(request, event) => self.locks.handle_event(request, event),
             Output::State(task) => self.machine.as_ref()?.run(task),

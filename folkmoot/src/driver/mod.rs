@@ -252,6 +252,7 @@ impl Driver {
                 let report = examination.report(monitor, member, outputs, now);
                 member.reports().handle_host_report(report);
             }
+            Input::Presence(found) => member.handle_presence(found, now),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}
         }

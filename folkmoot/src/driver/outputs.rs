@@ -128,6 +128,7 @@ impl Outputs {
             Output::Notice(Notice::Topic(topic)) => self.readers.push(Update::Topic(topic)),
             Output::Notice(Notice::Room(room)) => self.readers.push(Update::Room(room)),
             Output::Notice(Notice::Edited(id, replaced)) => self.readers.push(Update::Edited(id, replaced)),
+            Output::Healed(voters) => self.readers.push(Update::Healed(voters)),
             Output::Omitted(count) => self.readers.push(Update::Omitted(count)),
             Output::Notice(Notice::Guests) => self.readers.push(Update::Guests),
             Output::Notice(Notice::Authors) => self.readers.push(Update::Authors),
@@ -166,7 +167,7 @@ impl Outputs {
 
             Output::Replicating(upload, bytes) => self.replies.handle_replicating(upload, bytes),
             Output::Replicated(upload, copies) => self.replies.handle_replicated(upload, copies),
-            Output::TakeoverBegun => {}
+            Output::TakeoverBegun | Output::HealingBegun => {}
             other => return Some(other),
         }
         None
@@ -178,6 +179,7 @@ impl Outputs {
         match output {
             Output::Send(to, message) => self.send(to, &message),
             Output::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
+            Output::Seek(peer, address) => self.mesh.remember(peer, address),
             Output::Bar(peers) => self.mesh.set_barred(peers.into_iter().collect()),
             Output::News(news) => {
                 self.replies.handle_entries(news.entries());

@@ -56,6 +56,9 @@ pub(super) fn details(member: &member::Member, storage: Option<&Storage>, now: N
     let replaced = log.missing_voters().into_iter().filter(has_namesake).collect();
     let removed = log.missing_voters().into_iter().filter(|voter| group.register().is_barred(*voter)).collect();
 
+    let mut with_disks = if group.charter().is_none() { log.voters() } else { Vec::new() };
+    with_disks.retain(|voter| group.voter_view().has_disk(*voter));
+
     let voter_goal = match group.voter_goal() {
         Some((goal, is_reached)) if !is_reached => Some(goal.get()),
         _ => None,
@@ -68,6 +71,7 @@ pub(super) fn details(member: &member::Member, storage: Option<&Storage>, now: N
         // Only a group with fixed voters has a charter, and only such a group has a level.
         level: if group.charter().is_some() { Some(group.level()) } else { None },
         voter_names: sorted_names(log.voters(), group),
+        voters_with_disks: sorted_names(with_disks, group),
         observer: group.is_observer(group.me().id) || group.voter_view().is_seated_observer(),
         is_seated_observer: group.voter_view().is_seated_observer(),
         failed_voters: sorted_names(log.failed_voters(), group),

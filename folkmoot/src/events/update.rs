@@ -60,6 +60,9 @@ pub enum Update {
     /// The history has brought the names of people who are away.
     #[doc(hidden)]
     Authors,
+    /// The group goes on without these voters. They have ended and had no data directories, so the leader has taken
+    /// over by itself.
+    Healed(Vec<Name>),
 }
 
 /// The progress of a file, which comes a few times a second.

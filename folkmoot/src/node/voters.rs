@@ -32,6 +32,12 @@ impl Voters<'_> {
             .await
     }
 
+    /// Returns the members that have to answer before a group without a quorum goes on by itself. Returns `None` if it
+    /// cannot do that.
+    pub async fn healing_awaits(self) -> Result<Option<Vec<Name>>, Ended> {
+        self.node.call(|cx| cx.member.healing_awaits().map(<[Name]>::to_vec)).await
+    }
+
     /// Returns true for the member of `folkmoot open` in a group without fixed voters.
     pub async fn is_among_laptops(self) -> Result<bool, Ended> {
         self.node.call(|cx| cx.member.group().voter_view().is_among_laptops()).await

@@ -23,6 +23,11 @@ pub fn other_owner(found: &Metadata) -> Option<u32> {
     Some(found.uid()).filter(|owner| *owner != geteuid().as_raw())
 }
 
+/// Returns true if an open file has been deleted or replaced.
+pub(crate) fn is_unlinked(found: &Metadata) -> bool {
+    found.nlink() == 0
+}
+
 pub(crate) fn mode(found: &Metadata) -> u32 {
     found.mode()
 }

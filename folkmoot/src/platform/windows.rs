@@ -17,6 +17,11 @@ pub fn other_owner(_: &Metadata) -> Option<u32> {
     None
 }
 
+/// Returns false, because only presence files are asked about, and Windows has no runtime directory for them.
+pub(crate) fn is_unlinked(_: &Metadata) -> bool {
+    false
+}
+
 pub(crate) fn mode(_: &Metadata) -> u32 {
     0o600
 }

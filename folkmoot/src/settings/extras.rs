@@ -11,6 +11,7 @@ use member::{Limit, Reading, Setup};
 use overlay::wording::OBSERVER;
 use store::Keep;
 
+use crate::presence::RuntimeDirectories;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
@@ -68,6 +69,10 @@ pub struct Extras {
     pub on_obstacle: Option<Listener>,
     /// Adds to the findings about this host.
     pub concerns: Option<Concerns>,
+    /// Where presence files are kept. Without them, the member neither finds nor heals its group by itself.
+    pub runtime_directories: Option<RuntimeDirectories>,
+    /// True if nobody has chosen `Config::bind`, so that the member may listen where its group can reach it.
+    pub has_default_bind: bool,
 }
 
 /// Returns what is wrong with the program around the member of this name. It must not block.

@@ -87,7 +87,7 @@ fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     let present = names(hosts.values().filter(|host| voters.contains(&host.name)));
     if !present.is_empty() {
         problem += &format!(
-            " ({}: in reach, but with a new data directory, a failed disk or another history)",
+            " ({}: in reach, but with a new data directory or none, a failed disk or another history)",
             list(&present)
         );
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use group::{Group, Name, Timestamp};
 use history::Split;
+use member::Member;
 use overlay::PeerId;
 
 use super::finding::{Finding, FindingKind, list};
@@ -18,6 +19,17 @@ const MAYBE_CUT_OFF_AND_TOO_FEW: &str = "to find out, run `folkmoot status` on t
     the network, and if they are down, start them; only if they are gone for good, start new members with empty data \
     directories and run `folkmoot takeover` with the missing names, which loses the writes that only they had, and can \
     run a job or a once-key twice";
+
+/// A group without fixed voters has no jobs, and its missing members may have no data directories to come back with.
+const MAYBE_ENDED: &str = "if the missing members still run, resume them or repair the network, and start those again \
+    that have data directories; only if they are gone for good, run `folkmoot takeover` with their names, which loses \
+    the messages that only they had";
+
+const RESTARTED: &str = "if the earlier members of these names are gone for good, run `folkmoot takeover` with their \
+    names, which loses the messages that only they had";
+
+const HEALING: &str = "the group goes on by itself once every member that still runs has answered, so resume or end \
+    any that is paused, and start those again that have data directories";
 
 const REPLACED: &str = "if the old data directories of the missing voters are gone for good, run `folkmoot takeover` \
     with these names, which loses the writes that only they had, and can run a job or a once-key twice";
@@ -40,7 +52,8 @@ const AT_OBSERVER: &str = "run `folkmoot doctor` on the voters' hosts, and repai
 const JOB_START_AFTER_TAKEOVER: Duration = Duration::from_secs(30);
 
 /// Makes the findings of a member without a quorum say why it has none, and what to do.
-pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
+pub(crate) fn explain(findings: &mut Vec<Finding>, member: &Member) {
+    let group = member.group();
     // Laptops are often closed, and have advice of their own.
     if group.has_quorum() || group.voter_view().is_among_laptops() {
         return;
@@ -52,7 +65,7 @@ pub(crate) fn explain(findings: &mut Vec<Finding>, group: &Group) {
     for found in findings {
         match found.kind {
             // Another remedy means that a cause is known, such as a changed secret.
-            FindingKind::NoQuorum if found.remedy == found.kind.remedy() => explain_absence(found, group),
+            FindingKind::NoQuorum if found.remedy == found.kind.remedy() => explain_absence(found, member),
             FindingKind::WorkStalled => found.remedy = "get the quorum back first",
             _ => {}
         }
@@ -75,7 +88,8 @@ pub(crate) fn explain_stall_after_takeover(findings: &mut [Finding], group: &Gro
     }
 }
 
-fn explain_absence(found: &mut Finding, group: &Group) {
+fn explain_absence(found: &mut Finding, member: &Member) {
+    let group = member.group();
     let mut absent = group.voter_view().awaited().voters;
     absent.retain(|voter| !voter.is_reachable);
     if absent.is_empty() {
@@ -86,14 +100,28 @@ fn explain_absence(found: &mut Finding, group: &Group) {
         found.remedy = AT_OBSERVER;
         return;
     }
+    if let Some(awaited) = member.healing_awaits().filter(|_| !absent.iter().any(|voter| voter.has_disk)) {
+        if !awaited.is_empty() {
+            found.problem += &format!(", and the group waits for an answer from {}", list(awaited));
+        }
+        found.remedy = HEALING;
+        return;
+    }
+    let has_fixed_voters = group.charter().is_some();
     // If new members have all their names, the hosts are in reach, and only their old data directories are missing.
     if absent.iter().all(|voter| voter.has_namesake) {
-        found.remedy = REPLACED;
+        found.remedy = if has_fixed_voters { REPLACED } else { RESTARTED };
         return;
     }
     found.problem += ", but this host may be the one that is cut off";
     found.problem += &removed_voters(group);
-    found.remedy = if group.history().log().disks_lacking() > 0 { MAYBE_CUT_OFF_AND_TOO_FEW } else { MAYBE_CUT_OFF };
+    found.remedy = if !has_fixed_voters {
+        MAYBE_ENDED
+    } else if group.history().log().disks_lacking() > 0 {
+        MAYBE_CUT_OFF_AND_TOO_FEW
+    } else {
+        MAYBE_CUT_OFF
+    };
 }
 
 /// Returns the addition to a finding about missing voters if some were removed. Starting those would not help.

@@ -67,6 +67,9 @@ pub struct Details {
     pub level: Option<Level>,
     /// The names of the voters, missing ones included.
     pub voter_names: Vec<Name>,
+    /// Those of them that have data directories, and so can come back with their votes. Fixed voters are not listed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub voters_with_disks: Vec<Name>,
     /// True if this member was started as an observer among fixed voters. It may still be one of the `voter_names`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub observer: bool,

@@ -65,6 +65,11 @@ impl Saved {
             log_base: first,
         })
     }
+
+    /// Returns the last addresses of all other members that this one remembers, present or not.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
+        self.peers.iter().chain(&self.recovered.absent).map(|(_, address)| address)
+    }
 }
 
 async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index, Say)> {

@@ -98,7 +98,8 @@ impl Engine {
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
         let gate = Gate::new(&settings, service.as_ref());
         let joins_only = gate.bootstrap.joins_only();
-        let wants_to_found = settings.seeds.is_empty() && !gate.is_closed() && !joins_only;
+        let knows_nobody = settings.seeds.is_empty() && settings.fallbacks.is_empty();
+        let wants_to_found = knows_nobody && !gate.is_closed() && !joins_only;
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, joins_only, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());

@@ -46,6 +46,8 @@ pub enum Output {
         /// True if this peer dials at once, instead of leaving it to the other.
         eager: bool,
     },
+    /// A peer to dial at once, for this id only. If a stranger has taken its address, a link would merge two groups.
+    Seek(PeerId, Address),
     /// The group has admitted this peer, and has these members. Events follow from here on.
     Admitted(Vec<Member>),
     /// The leader has refused this peer's name for this reason, which ends the attempt to join.

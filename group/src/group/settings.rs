@@ -24,8 +24,12 @@ pub struct Settings {
     pub me: PeerInfo,
     /// The name that the peer asks for.
     pub name: Name,
-    /// The addresses of members to join through, which the driver dials. A peer without any founds a group.
+    /// The addresses of members to join through, which the driver dials. A peer without any founds a group, unless one
+    /// of the `fallbacks` lets it join.
     pub seeds: Vec<Address>,
+    /// Members of the group that this peer, or the member at a seed, was in before. The peer has them dialled once
+    /// every seed has failed, each for its id only.
+    pub fallbacks: Vec<(PeerId, Address)>,
     /// The longest time that the peer tries to become a member.
     pub join_timeout: Duration,
     /// The interval at which a leader proves that it lives.

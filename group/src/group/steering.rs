@@ -67,6 +67,12 @@ impl Group {
         is_news
     }
 
+    /// Yields the lead at once to a member whose log is ahead. Unlike a handover, this waits for no work, so it is only
+    /// for a leader without a quorum.
+    pub fn yield_to(&mut self, peer: PeerId, now: Now) {
+        self.step(now, |engine| engine.members.election_mut().hand_over(peer, now.instant));
+    }
+
     /// Returns true if this member is leaving, or if a handover has begun and the leader's work has stopped.
     pub fn is_handing_over(&self) -> bool {
         // The application holds a *guard* of the lease for as long as it works.

@@ -87,7 +87,14 @@ impl VoterView<'_> {
             is_reachable: is_here(id),
             is_removed: self.group.register().is_barred(id),
             has_namesake,
+            has_disk: self.has_disk(id),
         }
+    }
+
+    /// Returns true if a voter is known to have a data directory, even if it is away.
+    pub fn has_disk(self, voter: PeerId) -> bool {
+        // The register keeps a name for a member that can return, and also for one that was removed.
+        self.group.register().is_last_holder(voter) && !self.group.register().is_barred(voter)
     }
 
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.

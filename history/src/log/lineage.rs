@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::entry::Peer;
 use crate::Regime;
 
-/// The most regimes that a lineage names. Takeovers need a person, so there are few. Beyond the bound, the lineage
-/// drops the oldest regime but the first. Two logs then seem to part earlier than they do.
+/// The most regimes that a lineage names. Beyond the bound, the lineage drops the oldest regime but the first. Two
+/// logs then seem to part earlier than they do.
 const MAX_REGIMES: usize = 64;
 
 /// The regimes of a log, each with the index where it began: a foundation, then one takeover after the other.
@@ -31,6 +31,11 @@ impl<P: Peer> Lineage<P> {
     /// Returns the regime at the end of the log, or `None` if the log has not begun.
     pub fn regime(&self) -> Option<Regime<P>> {
         self.0.last().map(|(_, regime)| *regime)
+    }
+
+    /// Returns the peer that began the first history, or `None` if the log has not begun. Takeovers do not change it.
+    pub fn founder(&self) -> Option<P> {
+        self.0.first().map(|(_, regime)| regime.by.0)
     }
 
     /// Returns the regime at an index, if it is known.

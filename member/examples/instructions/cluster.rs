@@ -133,6 +133,7 @@ fn settings(me: &PeerInfo, peers: &[PeerInfo], kind: Kind) -> Settings {
         me: me.clone(),
         name: me.name.parse().expect("this is a name"),
         seeds: founders.iter().filter(|peer| peer.id != me.id).map(|peer| peer.address.clone()).collect(),
+        fallbacks: Vec::new(),
         join_timeout: Duration::from_secs(10),
         heartbeat: Duration::from_millis(250),
         timeout: Duration::from_secs(1),

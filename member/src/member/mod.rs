@@ -33,6 +33,7 @@ use crate::edits::Edits;
 use crate::embargo::Embargo;
 use crate::files::Files;
 use crate::guards::{Guards, LeaseState};
+use crate::healing::Healing;
 use crate::holdback;
 use crate::identity::{self, Removable};
 use crate::incidents::{Incidents, RunCounts};
@@ -78,6 +79,7 @@ pub struct Member {
     edits: Edits,
     operations: Operations,
     takeovers: Takeovers,
+    healing: Healing,
     files: Files,
     durability: Durability,
     inquiries: Inquiries,
@@ -140,6 +142,7 @@ impl Member {
             edits: Edits::new(has_disk, seed),
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
+            healing: Healing::new(setup.presence, seed),
             files,
             durability: Durability::new(has_disk, seed),
             inquiries: Inquiries::new(seed),

@@ -25,6 +25,7 @@ use crate::durability::Durability;
 use crate::edits::Edits;
 use crate::files::Files;
 use crate::guards::Guards;
+use crate::healing::Healing;
 use crate::incidents::Incidents;
 use crate::inquiries::Inquiries;
 use crate::locks::Locks;
@@ -57,6 +58,7 @@ macro_rules! for_each_part {
             crate::edits::Edits,
             crate::operations::Operations,
             crate::takeovers::Takeovers,
+            crate::healing::Healing,
             crate::files::Files,
             crate::board::Board,
             crate::people::People,
@@ -295,7 +297,8 @@ impl Part for Takeovers {
     }
 
     fn poll(member: &mut Member, now: Now) -> bool {
-        member.takeovers.poll(member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+        let given_up = member.healing.given_up();
+        member.takeovers.poll(given_up, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
     }
 
     fn poll_timeout(member: &Member) -> Option<Instant> {
@@ -304,6 +307,25 @@ impl Part for Takeovers {
 
     fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
         member.takeovers.handle_extension(extension, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    }
+}
+
+/// The leader goes on without voters that have provably ended.
+impl Part for Healing {
+    fn is_idle(member: &Member) -> bool {
+        member.healing.is_idle(member.chat.get(), &member.group)
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.healing.poll(member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.healing.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+        member.healing.handle_extension(extension, &member.group, &mut member.outbox)
     }
 }
 

@@ -107,6 +107,7 @@ impl Member {
             group::Output::News(news) => {
                 if let Some(event) = news.event() {
                     self.inquiries.handle_event(event, now.instant);
+                    self.healing.handle_event(event);
                 }
             }
             _ => {}

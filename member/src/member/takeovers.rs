@@ -1,16 +1,18 @@
-//! The commands that give up lost voters.
+//! The commands that give up lost voters, and the input by which a leader does so without a command.
 
 use chat::Chat;
-use group::{Group, Now, TakeoverError};
+use group::{Group, Name, Now, TakeoverError};
 use overlay::PeerId;
 
 use super::Member;
+use crate::healing::{Found, GivenUp};
 use crate::takeovers::{self, LostMember, NotLost, Takeovers};
 
 /// The commands of one member that let the group go on without lost voters.
 #[derive(Debug)]
 pub struct LostVoters<'a> {
     takeovers: &'a mut Takeovers,
+    given_up: &'a GivenUp,
     chat: &'a mut Chat,
     group: &'a mut Group,
 }
@@ -25,13 +27,30 @@ impl Member {
     /// Returns the commands that give up lost voters.
     #[doc(hidden)]
     pub fn lost_voters(&mut self) -> LostVoters<'_> {
-        LostVoters { takeovers: &mut self.takeovers, chat: self.chat.get_mut(), group: &mut self.group }
+        let given_up = self.healing.given_up();
+        LostVoters { takeovers: &mut self.takeovers, given_up, chat: self.chat.get_mut(), group: &mut self.group }
+    }
+
+    /// Takes the answer to [`Output::ReadPresence`](crate::Output::ReadPresence): the presence files of all members
+    /// with this group's name, or `None` if any could not be read.
+    pub fn handle_presence(&mut self, found: Option<Vec<Found>>, now: Now) {
+        self.healing.handle_files(found, &self.group, &mut self.outbox, now.instant);
+    }
+
+    /// Returns the members for which a group without a quorum waits before it goes on by itself. Returns `None` if it
+    /// cannot do that.
+    pub fn healing_awaits(&self) -> Option<&[Name]> {
+        self.healing.absent()
     }
 }
 
 impl LostVoters<'_> {
-    /// Begins a takeover at the leader, as [`group::Group::takeover`] does, and tells the chat.
+    /// Begins a takeover at the leader, as [`group::Group::takeover`] does, and tells the chat. At any member, it
+    /// succeeds if the group has given up these voters by itself.
     pub fn takeover(&mut self, lost: &[String], now: Now) -> Result<(), TakeoverError> {
+        if self.given_up.kept_without(lost, self.group).is_some() {
+            return Ok(());
+        }
         self.group.takeover(lost, now)?;
         self.chat.handle_takeover(now);
         Ok(())

@@ -37,6 +37,7 @@ use self::serving::Server;
 pub use self::target::LostMember;
 pub(crate) use self::target::find_lost;
 use crate::envelope::TAG_TAKEOVER;
+use crate::healing::GivenUp;
 pub use crate::lost::{GiveUpError, NotLost, TakenOver};
 use crate::output::{Outbox, Output};
 use crate::rpc::{Requester, Rpc};
@@ -111,8 +112,15 @@ impl Takeovers {
     }
 
     /// Advances one command. Returns true if there was any work.
-    pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        if self.check_names(group, outbox, now.instant) {
+    pub(crate) fn poll(
+        &mut self,
+        given_up: &GivenUp,
+        chat: &mut Chat,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
+        if self.check_names(given_up, group, outbox, now) {
             return true;
         }
         while let Some(ended) = self.rpc.poll(now.instant) {
@@ -155,16 +163,22 @@ impl Takeovers {
     }
 
     /// Begins or refuses one of the shell's commands. Returns false if none is due.
-    fn check_names(&mut self, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
-        let Some((&number, command)) = self.unchecked.iter().find(|(_, command)| command.is_due(group, now)) else {
+    fn check_names(&mut self, given_up: &GivenUp, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        let Some((&number, command)) = self.unchecked.iter().find(|(_, command)| command.is_due(group, now.instant))
+        else {
             return false;
         };
-        match command.check(group) {
-            Ok(lost) => {
-                self.before.insert(number, Before::new(group));
-                self.give_up(number, lost, now);
+        if let Some(kept_through) = given_up.kept_without(&command.names, group) {
+            let last_write = named::last_write(kept_through, group, now.wall);
+            outbox.push_back(Output::TakenOver(number, Ok(TakenOver { has_quorum: true, kept_through, last_write })));
+        } else {
+            match command.check(group) {
+                Ok(lost) => {
+                    self.before.insert(number, Before::new(group));
+                    self.give_up(number, lost, now.instant);
+                }
+                Err(refusal) => outbox.push_back(Output::TakenOver(number, Err(refusal))),
             }
-            Err(refusal) => outbox.push_back(Output::TakenOver(number, Err(refusal))),
         }
         self.unchecked.remove(&number);
         true

@@ -14,7 +14,7 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(5);
 /// A command whose names have not been checked yet.
 #[derive(Clone, Debug)]
 pub(super) struct Unchecked {
-    names: Vec<String>,
+    pub(super) names: Vec<String>,
     pub(super) check_by: Instant,
 }
 
@@ -98,11 +98,15 @@ impl Before {
             return Err(wait.err().unwrap_or(GiveUpError::Refused(TakeoverError::Held)));
         }
         let kept_through = log.lineage().shared(&self.lineage).min(log.decided());
-        let upper_bound = log.last_write_millis(kept_through).map(Timestamp::from_millis);
-        // That the last write is no later than some time in the future tells nobody anything.
-        let last_write = upper_bound.filter(|bound| *bound <= now);
-        Ok(TakenOver { has_quorum: wait.is_ok(), kept_through, last_write })
+        Ok(TakenOver { has_quorum: wait.is_ok(), kept_through, last_write: last_write(kept_through, group, now) })
     }
+}
+
+/// Returns a time by which everything up to an index had been written, if one is known.
+pub(super) fn last_write(through: u64, group: &Group, now: Timestamp) -> Option<Timestamp> {
+    let upper_bound = group.history().log().last_write_millis(through).map(Timestamp::from_millis);
+    // That the last write is no later than some time in the future tells nobody anything.
+    upper_bound.filter(|bound| *bound <= now)
 }
 
 /// Counts the takeovers that this member has heard of, finished or not. Each raises the regime of the ballots.

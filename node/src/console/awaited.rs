@@ -1,6 +1,6 @@
 //! What a terminal says while a group without fixed voters lacks its quorum. Pipes have [their own words](super::quorum).
 
-use folkmoot::{Event, Node, runtime};
+use folkmoot::{Event, Name, Node, runtime};
 use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
 use group::{Awaited, AwaitedVoter};
@@ -13,7 +13,7 @@ use crate::command::text::shown::Shown;
 pub(super) struct AwaitedNotices {
     node: Node,
     /// The next look, while there is no quorum.
-    look: Option<LocalBoxFuture<'static, Option<Awaited>>>,
+    look: Option<LocalBoxFuture<'static, Option<String>>>,
     /// The last notice since the quorum was lost.
     told: Option<String>,
 }
@@ -41,7 +41,7 @@ impl AwaitedNotices {
     /// Waits until there is something else to say. Cancelling this loses nothing.
     pub(super) async fn next(&mut self) -> Vec<Shown> {
         while let Some(look) = &mut self.look {
-            let notice = look.await.map(|awaited| notice(&awaited));
+            let notice = look.await;
             self.schedule_look();
             if let Some(notice) = notice.filter(|notice| self.told.as_ref() != Some(notice)) {
                 let shown = Shown::News(format!("**{notice}**"));
@@ -56,15 +56,25 @@ impl AwaitedNotices {
         let node = self.node.clone();
         let look = async move {
             runtime::sleep(DELAYED_AFTER).await;
-            node.voters().awaited().await.ok()?.filter(|awaited| awaited.needed > 0)
+            let awaited = node.voters().awaited().await.ok()?.filter(|awaited| awaited.needed > 0)?;
+            let healing_awaits = node.voters().healing_awaits().await.ok()?;
+            Some(notice(&awaited, healing_awaits.as_deref()))
         };
         self.look = Some(look.boxed_local());
     }
 }
 
-fn notice(awaited: &Awaited) -> String {
+/// `healing_awaits` has the members that must answer before the group goes on by itself, if it can do that.
+fn notice(awaited: &Awaited, healing_awaits: Option<&[Name]>) -> String {
     if awaited.voters.is_empty() {
         return "chat works; messages get their numbers later, and @doctor says why".into();
+    }
+    if let Some(absent) = healing_awaits.filter(|_| awaited.outlook().is_none()) {
+        return match absent {
+            [] => "chat works; messages get their numbers in a moment".into(),
+            [one] => format!("chat works; messages get their numbers when {one} answers"),
+            several => format!("chat works; messages get their numbers when {} answer", list(several)),
+        };
     }
     let outlook = awaited
         .outlook()
@@ -79,8 +89,10 @@ fn notice(awaited: &Awaited) -> String {
         return format!("{outlook}; {who} come back without their history{advice}");
     }
     match awaited.voters.iter().find(|voter| voter.is_removed) {
-        Some(removed) if awaited.outlook().is_none() => format!("{outlook}; {removed} is removed{advice}"),
-        _ => outlook,
+        _ if awaited.outlook().is_some() => outlook,
+        Some(removed) => format!("{outlook}; {removed} is removed{advice}"),
+        // Nobody here can tell a voter that has ended from one that is cut off, but the person may know.
+        None => format!("{outlook}; if they have ended, @takeover goes on from here"),
     }
 }
 
@@ -104,6 +116,7 @@ mod tests {
             is_reachable: false,
             is_removed,
             has_namesake,
+            has_disk: true,
         }
     }
 
@@ -111,11 +124,23 @@ mod tests {
     fn a_takeover_is_advised_only_if_no_awaited_voter_is_merely_away() {
         for gone in [voter("ben", true, false), voter("ben", false, true)] {
             let alone = Awaited { voters: vec![gone.clone()], needed: 1 };
-            assert!(notice(&alone).contains("@takeover"), "{}", notice(&alone));
+            assert!(notice(&alone, None).contains("@takeover"), "{}", notice(&alone, None));
             for needed in [1, 2] {
                 let with_cy = Awaited { voters: vec![gone.clone(), voter("cy", false, false)], needed };
-                assert!(!notice(&with_cy).contains("@takeover"), "{}", notice(&with_cy));
+                assert!(!notice(&with_cy, None).contains("@takeover"), "{}", notice(&with_cy, None));
             }
         }
+    }
+
+    #[test]
+    fn the_return_of_a_voter_without_a_disk_is_never_promised() {
+        let diskless = |name| AwaitedVoter { has_disk: false, ..voter(name, false, false) };
+        let awaited = Awaited { voters: vec![diskless("ben"), diskless("cy")], needed: 1 };
+        assert_eq!(
+            notice(&awaited, None),
+            "chat works; messages get no numbers without ben, cy; if they have ended, @takeover goes on from here"
+        );
+        let paused = ["dee".parse().unwrap()];
+        assert_eq!(notice(&awaited, Some(&paused)), "chat works; messages get their numbers when dee answers");
     }
 }

@@ -7,7 +7,7 @@ use folkmoot::{Name, RoomError, text};
 use super::answers::{self, Next};
 use super::attendant::Refusal;
 use super::habits::{self, Habit, Local};
-use super::question::{Question, means_guest};
+use super::question::{Question, means_guest, yes_or_no};
 use super::{Console, help, lost, shorthand, takeover};
 use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
@@ -31,8 +31,8 @@ impl Console {
             }
             return None;
         }
-        // A terminal's other questions take a plain `yes`, so people type it here too.
-        if asked.is_some() && self.attendant.is_some() && draft.trim().eq_ignore_ascii_case("yes") {
+        // In a pipe the line may be a script's message, but a person who types it means the question.
+        if asked.is_some() && self.is_typed && yes_or_no(&draft).is_some() {
             self.obey(Typed::Command(Command::Takeover { lost: vec![draft] }), asked, tasks).await;
             return None;
         }

@@ -36,12 +36,23 @@ impl Question {
 
     /// Returns the command that a line confirms, or why it confirms none. Returns `None` if the line is no answer.
     pub(super) fn answer(self, line: &str, now: Instant) -> Option<Result<Command, String>> {
-        match line.trim().to_lowercase().as_str() {
-            "yes" | "y" if now < self.until => Some(Ok(self.command)),
-            "yes" | "y" => Some(Err(format!("{}: the answer came too late, so repeat the command", self.declined))),
-            "no" | "n" | "" => Some(Err(self.declined.into())),
-            _ => None,
+        let is_yes = if line.trim().is_empty() { false } else { yes_or_no(line)? };
+        if !is_yes {
+            Some(Err(self.declined.into()))
+        } else if now < self.until {
+            Some(Ok(self.command))
+        } else {
+            Some(Err(format!("{}: the answer came too late, so repeat the command", self.declined)))
         }
+    }
+}
+
+/// Returns true if a line says yes, false if it says no, and `None` if it says anything else.
+pub(super) fn yes_or_no(line: &str) -> Option<bool> {
+    match line.trim().to_lowercase().as_str() {
+        "yes" | "y" => Some(true),
+        "no" | "n" => Some(false),
+        _ => None,
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use folkmoot::{Name, Status};
 use group::AwaitedVoter;
 
+use super::question::yes_or_no;
 use crate::command::Command;
 use crate::command::text::phrases::{count, list};
 
@@ -57,7 +58,7 @@ pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked,
     let missing = awaited.map_or_else(|| list(&status.missing), list);
     let may_confuse = awaited.is_none_or(|voters| voters.iter().any(|voter| voter.is_reachable));
     let namesakes = if may_confuse && status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
-        " (a member here that has such a name has a new data directory, a failed disk or another history, and cannot vote)"
+        " (a member here that has such a name has a new data directory or none, a failed disk or another history, and cannot vote)"
     } else {
         ""
     };
@@ -66,12 +67,13 @@ pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked,
         1 => ", and the message that waits here is confirmed".into(),
         lines => format!(", and the {} that wait here are confirmed", count(lines as u64)),
     };
+    let yes = if let Route::AtLeader = route { "@takeover yes" } else { "yes" };
     let question = format!(
         "{missing} cannot be reached{namesakes}. Take over only if you know that they are dead:\n\
-         - if they are, the group goes on without them{waiting}; what only they had is lost, even lines that they saw confirmed\n\
+         - if they are, the group goes on without them{waiting}; what only they had is lost, even messages that they saw confirmed\n\
          - removals and revocations that only they knew are undone, so repeat those afterwards\n\
-         - if they live, one of the two histories gives way when they are back: its lines are kept, and get other places\n\
-         Type `@takeover yes` within {} s to go on without them; anything else leaves it.",
+         - if they live, one of the two histories gives way when they are back: its messages are kept, and get other numbers\n\
+         Type `{yes}` within {} s to go on without them; anything else leaves it.",
         VALID.as_secs()
     );
     let lost = names(&status.missing).map(str::to_owned).collect();
@@ -92,11 +94,14 @@ pub(super) fn answer(asked: Option<Asked>, typed: &str, now: Instant) -> Result<
     let Some(Asked { missing, command, until }) = asked else {
         return Err("nothing was taken over: type @takeover alone first, and read what may be lost".into());
     };
+    if yes_or_no(typed) == Some(false) {
+        return Err("nothing was taken over".into());
+    }
     if now >= until {
         let seconds = VALID.as_secs();
         return Err(format!("nothing was taken over: more than {seconds} s have passed, type @takeover again"));
     }
-    if typed.trim().eq_ignore_ascii_case("yes") || folded(typed.split([' ', '\t', ','])) == folded(names(&missing)) {
+    if yes_or_no(typed) == Some(true) || folded(typed.split([' ', '\t', ','])) == folded(names(&missing)) {
         return Ok(command);
     }
     Err("nothing was taken over: type `@takeover`, then `@takeover yes`".into())
@@ -178,10 +183,10 @@ mod tests {
     fn yes_or_the_names_are_an_answer_for_a_minute() {
         let now = Instant::now();
         let takeover = Command::Takeover { lost: vec!["Bob".into(), "Carol".into()] };
-        for typed in ["yes", "YES ", "bob carol", "Carol, BOB"] {
+        for typed in ["yes", "YES ", "y", "bob carol", "Carol, BOB"] {
             assert_eq!(answer(asked(now), typed, now + Duration::from_secs(59)).unwrap(), takeover, "{typed}");
         }
-        for typed in ["no", "bob", "bob carol dan", "bob bob carol", "yes bob"] {
+        for typed in ["no", "n", "bob", "bob carol dan", "bob bob carol", "yes bob"] {
             assert!(answer(asked(now), typed, now).unwrap_err().contains("nothing was taken over"), "{typed}");
         }
         assert!(answer(asked(now), "yes", now + VALID).unwrap_err().contains("60 s"));

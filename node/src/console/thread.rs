@@ -38,6 +38,7 @@ impl Thread {
             }
             Update::Event(event) | Update::Moving(event) => (None, self.pass(event)),
             Update::Topic(topic) => (Some(Shown::News(notices::new_topic(&topic))), None),
+            Update::Healed(voters) => (Some(Shown::News(format!("**{}**", notices::healed(&voters)))), None),
             Update::Omitted(count) => (Some(Shown::Complaint(notices::omitted(count))), None),
             Update::Kept(kept) => (Some(notices::kept(kept.to.as_str(), kept.state)), None),
             Update::Transfer(transfer) if self.is_for_a_person && self.next_progress <= Some(now) => {

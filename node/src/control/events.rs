@@ -67,6 +67,7 @@ fn shown_line(update: &Update, reporter: &mut Reporter) -> Option<String> {
         Update::Topic(topic) => notices::new_topic(topic),
         Update::Room(room) => format!("**room {}**", rooms::describe(room)),
         Update::Edited(_, replaced) => format!("**the message {} is edited**", replaced.last()?),
+        Update::Healed(voters) => format!("**{}**", notices::healed(voters)),
         Update::Omitted(count) => format!("**{}**", notices::omitted(*count)),
         Update::Retracted(id) => format!("**the message {id} is retracted**"),
         update => {

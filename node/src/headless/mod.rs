@@ -79,6 +79,7 @@ impl FrontEnd for Silent {
     fn show(&mut self, update: Update) {
         match update {
             Update::Report(report) => tracing::warn!(target: LOG_TARGET, "{report}"),
+            Update::Healed(voters) => tracing::warn!(target: LOG_TARGET, "{}", notices::healed(&voters)),
             Update::Event(Event::Disk { trouble: Some(trouble) }) => {
                 tracing::warn!(target: LOG_TARGET, "{}", notices::disk_trouble(&trouble));
             }

@@ -173,6 +173,7 @@ impl Arguments {
         // The settings are checked before the member's own name is known.
         let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
         let joins_only = self.network.join_only;
+        let has_default_bind = self.network.bind.is_none();
         let discovery = self.network.apply(&mut config)?;
         let tls = self.page.tls(self.consul.needs_certificate())?;
         let page = self.page.settings(tls.clone(), config.advertise.as_ref(), config.data_dir.as_deref())?;
@@ -200,6 +201,7 @@ impl Arguments {
         };
         self.paging.apply(&mut wanted)?;
         wanted.builder.extras.is_headless = self.headless;
+        wanted.builder.extras.has_default_bind = has_default_bind;
         if mode == Mode::Headless {
             wanted.leave_unattended();
         }

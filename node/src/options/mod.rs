@@ -404,13 +404,13 @@ With --data-dir, the member needs no invitation the next time.";
 
 const JOIN_USAGE: &str = "\
 USAGE:
-    folkmoot join --name NAME [--data-dir PATH] [--bind IP] [OPTIONS]
+    folkmoot join --name NAME [--data-dir PATH] [OPTIONS]
 
 `folkmoot join --help` lists the options. `folkmoot open GROUP` needs none.";
 
 const JOIN_EXAMPLES: &str = "\
 EXAMPLES:
-    folkmoot join --name bob --data-dir data --bind 192.168.1.11";
+    folkmoot join --name bob --data-dir data";
 
 /// The first line of clap's help.
 const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));

@@ -44,7 +44,8 @@ pub(super) struct NetworkOptions {
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     pub(super) port: Option<u16>,
 
-    /// The address to listen on. Anything but loopback needs a secret, or --insecure [default: 127.0.0.1]
+    /// The address to listen on. Anything but loopback needs a secret, or --insecure [default: 127.0.0.1, but 0.0.0.0
+    /// for a member that has a secret and joins another machine]
     #[structopt(long, value_name = "IP", parse(try_from_str = zoned))]
     pub(super) bind: Option<(IpAddr, u32)>,
 

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use folkmoot::internal::RuntimeDirectories;
+
 use super::place;
 use crate::platform::{files, socket};
 use crate::process::exit::Failure;
@@ -52,8 +54,20 @@ pub(crate) fn create_runtime() -> io::Result<PathBuf> {
 
 /// Returns the runtime directories that exist. There can be several, because terminals differ in their environments.
 pub(crate) fn runtimes() -> impl Iterator<Item = PathBuf> {
+    possible_runtimes().filter(|path| socket::is_own(path))
+}
+
+/// Returns the runtime directories for presence files, unless this user can have none.
+pub(crate) fn for_presence() -> Option<RuntimeDirectories> {
+    let own = create_runtime().ok()?;
+    // These need not exist yet, because a member in another terminal may create one later.
+    let others = possible_runtimes().filter(|path| *path != own && (socket::is_own(path) || !path.exists())).collect();
+    Some(RuntimeDirectories { own, others })
+}
+
+fn possible_runtimes() -> impl Iterator<Item = PathBuf> {
     let usual = place::directory().or_else(|| Some(socket::login_directory()?.join("folkmoot")));
-    [usual, socket::fallback_directory()].into_iter().flatten().filter(|path| socket::is_own(path))
+    [usual, socket::fallback_directory()].into_iter().flatten()
 }
 
 /// Lists a directory. One that cannot be read counts as empty.

@@ -30,7 +30,7 @@ use crate::process::exit::Failure;
 use crate::session::Member;
 use crate::settings::place::{self, Place};
 use crate::settings::saved::SecretChange;
-use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, host};
+use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, directories, host};
 use crate::web::Page;
 use crate::web::consul::Consul;
 
@@ -66,6 +66,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(wanted.checks, &builder.config, &place)?;
     builder.extras.concerns = Some(concerns::findings);
+    if builder.extras.voters.is_none() {
+        builder.extras.runtime_directories = directories::for_presence();
+    }
     if let Origin::Saved(_, profile) = &origin {
         builder.extras.paging.original_name = profile.original_of(&builder.config.name);
     }

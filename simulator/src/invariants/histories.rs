@@ -1,5 +1,6 @@
-//! There are no more histories than foundations and takeovers: each is begun by its founder, or by a person's
-//! word, and by nothing else. That one of them is left in the end is for [`convergence`](super::convergence) to see.
+//! There are no more histories than foundations and takeovers: each is begun by its founder, by a person's word, or
+//! after a [roll call](super::healing), and by nothing else. That one of them is left in the end is for
+//! [`convergence`](super::convergence) to see.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +11,12 @@ use overlay::PeerId;
 #[derive(Debug, Default)]
 pub struct Histories {
     known: BTreeSet<Regime<PeerId>>,
-    /// The number of takeovers that each peer has begun at a person's word.
+    /// The number of takeovers that each peer has begun.
     takeovers: BTreeMap<PeerId, usize>,
 }
 
 impl Histories {
-    /// A person has told a peer to take over, and it begins.
+    /// A peer begins a takeover, at a person's word or after a roll call.
     pub fn note_takeover(&mut self, by: PeerId) {
         *self.takeovers.entry(by).or_default() += 1;
     }

@@ -1,4 +1,4 @@
-//! A person's word: a leader gives up voters only just after somebody's command, which gets one verdict.
+//! A person's word: a leader gives up voters on request only just after somebody's command, which gets one verdict.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -79,7 +79,8 @@
 //! | no late write | a write that was answered with an error never replaces a newer one | [`locks`] |
 //! | surviving alert | an alert that was answered with `ok` outlives its poster | [`alerts`] |
 //! | true verdict | `voters N` succeeds only with N voters, and a refusal changes nothing | [`voters`] |
-//! | a person's word | a leader gives up voters only while somebody's `remove --lost` waits | [`lost`] |
+//! | full roll call | no leader takes over by itself while a running member of its history is out of reach | [`healing`] |
+//! | a person's word | on request, a leader gives up voters only while somebody's `remove --lost` waits | [`lost`] |
 //! | regained copies | at rest a file is at three members, or at all that have room | [`copies`] |
 //! | true answers | a page of the history is complete for the range that it speaks for, or says that it is not | [`answers`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
@@ -112,6 +113,7 @@ pub mod fences;
 mod floor;
 #[cfg(test)]
 mod forged;
+pub mod healing;
 pub mod histories;
 pub mod in_place;
 pub mod kept;
@@ -252,6 +254,8 @@ pub struct Invariants {
     pub voters: voters::Voters,
     /// Requests to give up lost members.
     pub lost: lost::Lost,
+    /// Takeovers that nobody has asked for.
+    pub healing: healing::Healing,
     /// The copies of files.
     pub copies: copies::Copies,
     /// Fences.

@@ -58,6 +58,8 @@ pub(crate) enum Input {
     Dialled(DialId, Result<PeerId, DialFailure>),
     /// A dial has reached its deadline.
     DialExpired(DialId),
+    /// The presence files, as they were a moment ago.
+    Presence(Vec<member::healing::Found>),
     /// The timeout of each link.
     Patience(BTreeMap<PeerId, Duration>),
     /// Every write up to this ticket is durable.

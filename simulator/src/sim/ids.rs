@@ -32,6 +32,11 @@ impl HostId {
     pub(super) fn address(self) -> Address {
         format!("h:{}", self.port()).parse().expect("a host and a port")
     }
+
+    /// Returns its address in a world whose hosts are ports of one machine.
+    pub(super) fn local_address(self) -> Address {
+        format!("localhost:{}", self.port()).parse().expect("a host and a port")
+    }
 }
 
 impl fmt::Display for HostId {

@@ -1,5 +1,6 @@
 //! The start of a member: it acquires its disk, port and threads, and then joins them to a driver.
 
+mod arrival;
 mod expiry;
 mod founding;
 mod ports;
@@ -17,7 +18,7 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, join, select};
 use group::{Memory, Settings};
 use member::{Member, Setup};
-use overlay::{Address, Farewell};
+use overlay::{Address, Farewell, PeerId};
 use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
@@ -113,6 +114,7 @@ async fn start_holding(
     let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
     let takes_any_port = (extras.is_roaming || !seeds.is_empty()) && !may_found;
+    let config = &Config { bind: seeds::address_to_bind(config, extras, saved.as_ref()), ..config.clone() };
     let listening = seeds::listen(config, saved.as_ref(), takes_any_port).await;
     let (mesh, links) = listening.map_err(StartError::Listen)?;
     held.mesh = Some(mesh.clone());
@@ -123,6 +125,12 @@ async fn start_holding(
     let stored_files = blobs.list();
     let (users, user_inputs) = users(me.id);
     let mut layers = start_layers(extras, &mesh, blobs, &users);
+    let mut fallbacks = Vec::new();
+    if let Some(arrival) = arrival::arrive(config, extras, &mesh, saved.as_ref()).await {
+        layers.presence = Some(arrival.presence);
+        setup.presence = Some(arrival.file);
+        fallbacks = arrival.fallbacks;
+    }
     let shared = layers.shared.clone();
     let (requests, machine_inputs) = async_channel::bounded(CALL_QUEUE);
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
@@ -143,7 +151,7 @@ async fn start_holding(
             seeds::dial_for_anybody(&mesh, saved);
         }
     }
-    let member = new_member(config, &mesh, seeds, setup, saved);
+    let member = new_member(config, &mesh, seeds, fallbacks, setup, saved);
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
         shared.files.remove(file);
     }
@@ -201,6 +209,7 @@ fn start_layers(extras: &Extras, mesh: &Mesh, blobs: BlobStore, users: &Users) -
         pager: extras.pager.clone(),
         concerns: extras.concerns,
         machine: None,
+        presence: None,
     }
 }
 
@@ -233,7 +242,14 @@ fn start_gateway(
 }
 
 /// Creates the member from what its disk has kept, and dials everybody whom it knows of.
-fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
+fn new_member(
+    config: &Config,
+    mesh: &Mesh,
+    seeds: Vec<Address>,
+    fallbacks: Vec<(PeerId, Address)>,
+    mut setup: Setup,
+    saved: Option<Saved>,
+) -> Member {
     let mut disk = None;
     let mut remembered = Vec::new();
     if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, .. }) = saved {
@@ -253,6 +269,7 @@ fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setu
         me: mesh.me().clone(),
         name: config.name.clone(),
         seeds,
+        fallbacks,
         join_timeout,
         heartbeat,
         timeout,

@@ -1,14 +1,31 @@
 //! A member's first steps on the network: it listens, and dials its seeds and the members of its last run.
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
 use overlay::{Address, Incarnation, PeerId};
 use transport::{Events, ListenError, Mesh};
 
 use super::ports;
 use crate::settings::config::Config;
+use crate::settings::extras::Extras;
 use crate::storage::Saved;
 
 /// The most remembered addresses at which a laptop accepts any member.
 const MAX_REASSIGNED: usize = 8;
+
+/// Returns the address to listen on. By default that is loopback, unless the member joins another machine.
+///
+/// On loopback it could not be dialled from there, so two such members would reach each other only through the one that
+/// they joined, and lose each other with it. A member without a secret stays on loopback, or anybody could get in.
+pub(super) fn address_to_bind(config: &Config, extras: &Extras, saved: Option<&Saved>) -> IpAddr {
+    let remembered = saved.into_iter().flat_map(Saved::addresses);
+    let remote: Vec<_> = config.leaders.iter().chain(remembered).filter(|address| !address.is_local()).collect();
+    if !extras.has_default_bind || !config.has_secret() || remote.is_empty() {
+        return config.bind;
+    }
+    let is_ipv6 = |address: &&Address| address.host_and_port().0.contains(':');
+    if remote.iter().all(is_ipv6) { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
+}
 
 /// Listens under the identity that the disk has, or else under a new one. `joins` is true if any port will do.
 pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) -> Result<(Mesh, Events), ListenError> {

@@ -12,6 +12,10 @@
 //! - But if c is *returning*, with a *history*, the log of an earlier membership, on its disk, it goes on alone.
 //!   Otherwise the first host to come back after a power cut could not start.
 //!
+//! A newcomer may also know *fallbacks*: other members of the group that it, or the member at a seed, was in before. It
+//! dials them once every seed has failed, so c gets in although a and b are dead. A peer without any seed was the first
+//! of its group. It founds one again, but only if no fallback answers, because its empty history could displace theirs.
+//!
 //! The join timeout is meant to catch a group that does not answer. So it starts again whenever there is a sign that
 //! the group is merely slow. This module sends nothing itself: the caller carries out each [`Step`].
 //!
@@ -47,6 +51,8 @@ pub(super) enum Step {
     /// Found a group, or go on alone with the stored one.
     Found,
     GiveUp,
+    /// Dial these members, each for its id only.
+    Seek(Vec<(PeerId, Address)>),
     /// Ask the leader, if one is known, for admission, and ask the other peers whether they have a newer roster.
     Ask {
         leader: Option<PeerId>,
@@ -74,8 +80,12 @@ pub(super) struct Joining {
     is_returning: bool,
     /// True if this peer never founds a group, and waits for one without a deadline.
     joins_only: bool,
-    /// The seeds, each with the error of its last failed dial.
+    /// True if this peer was given no seed, and so founds a group if it finds none.
+    is_first: bool,
+    /// The seeds, and the fallbacks that have been dialled, each with the error of its last failed dial.
     attempts: BTreeMap<Address, Option<DialError>>,
+    /// The fallbacks that have not been dialled yet.
+    fallbacks: Vec<(PeerId, Address)>,
     /// The reached peers that are in no group either, with their priorities.
     newcomers: BTreeMap<PeerId, u16>,
     /// The reached peers that are in a group, each with the time of its last answer.
@@ -111,7 +121,9 @@ impl Joining {
             is_waiting: false,
             is_returning: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             joins_only,
+            is_first: settings.seeds.is_empty() && !settings.fallbacks.is_empty() && !joins_only,
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
+            fallbacks: settings.fallbacks.clone(),
             newcomers: BTreeMap::new(),
             members: BTreeMap::new(),
             only_newcomers_since: None,
@@ -263,7 +275,17 @@ impl Joining {
     /// Returns the step that is due, if any.
     pub(super) fn next_step(&mut self, now: Instant) -> Option<Step> {
         self.extend_timeout(now);
-        // This comes first, because a returning member goes on alone where a new one would give up.
+        // A seed that answers decides which group this peer joins. Dialling the fallbacks beside it could merge two.
+        if !self.fallbacks.is_empty() && self.has_every_seed_failed() && !self.reaches_a_member() {
+            let fallbacks = std::mem::take(&mut self.fallbacks);
+            self.attempts.extend(fallbacks.iter().map(|(_, address)| (address.clone(), None)));
+            return Some(Step::Seek(fallbacks));
+        }
+        if self.has_lost_its_group(now) {
+            info!("no member of the earlier group answers: this member starts a new one");
+            return Some(Step::Found);
+        }
+        // This comes before giving up, because a returning member goes on alone where a new one would give up.
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
             self.warn_of_unusable_seeds();
@@ -369,6 +391,20 @@ impl Joining {
         self.is_overdue(now) || (is_nobody_there && self.began + GO_ALONE_AFTER <= now)
     }
 
+    /// Returns true if this is the first member of a group, started again, and none of the others can be found.
+    fn has_lost_its_group(&self, now: Instant) -> bool {
+        if !self.is_first || self.reaches_a_member() || self.is_turned_away() {
+            return false;
+        }
+        // A member that does not answer may only be paused or cut off, so it gets the whole timeout.
+        let is_not_there = |error: &Option<DialError>| match error {
+            Some(DialError::NobodyThere | DialError::Refused(Refusal::Unexpected)) => true,
+            Some(other) => other.is_final(),
+            None => false,
+        };
+        self.is_overdue(now) || self.attempts.values().all(is_not_there)
+    }
+
     /// Returns true if the time is up, or if nobody is in reach and further dials are useless.
     fn has_failed(&self, now: Instant) -> bool {
         let reaches_nobody = self.newcomers.is_empty() && self.members.is_empty();
@@ -426,6 +462,7 @@ mod tests {
                 priority: 0,
             },
             name: "a".parse().unwrap(),
+            fallbacks: Vec::new(),
             join_timeout: second * 10,
             heartbeat: second,
             timeout: second,

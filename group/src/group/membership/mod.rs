@@ -266,6 +266,11 @@ impl Membership {
                     return true;
                 }
                 Some(Step::GiveUp) => self.give_up(cx),
+                Some(Step::Seek(fallbacks)) => {
+                    for (peer, address) in fallbacks {
+                        cx.outbox.push(Output::Seek(peer, address));
+                    }
+                }
                 Some(Step::Ask { leader, as_former_member }) => {
                     if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
                         // Showing the bans first gets this newcomer cleared without a round trip after its welcome.

@@ -405,6 +405,7 @@ fn a_gap_in_the_state_ends_with_the_history_that_had_it() {
         me: net.minds[&founder].group.me().clone(),
         name: "dave".parse().unwrap(),
         seeds: Vec::new(),
+        fallbacks: Vec::new(),
         join_timeout: Duration::from_secs(10),
         heartbeat: Duration::from_millis(250),
         timeout: Duration::from_secs(1),

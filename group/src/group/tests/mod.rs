@@ -103,6 +103,7 @@ impl Net {
             me,
             name,
             seeds: seeds.iter().map(|_| "seed:1".parse().unwrap()).collect(),
+            fallbacks: Vec::new(),
             join_timeout: Duration::from_secs(10),
             heartbeat: Duration::from_millis(250),
             timeout: Duration::from_secs(1),

@@ -78,6 +78,7 @@ impl EventLines {
             Update::Transfer(transfer) => Some(line("transfer", transfer)),
             Update::Report(Report::Merged(displaced)) => Some(line("merged", displaced)),
             Update::Report(Report::Missed(index)) => Some(line("missed", Object([("through", json!(index))]))),
+            Update::Healed(voters) => Some(line("healed", Object([("lost", json!(voters))]))),
             Update::Lease { fence, held } => {
                 Some(line("lease", Object([("held", json!(held)), ("fence", json!(fence))])))
             }

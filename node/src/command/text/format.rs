@@ -285,7 +285,7 @@ fn missing(status: &Status, details: &Details) -> String {
         (absent, "cannot be reached"),
         (in_reach, "cannot vote at present"),
         (failed, "cannot write to disk"),
-        (replaced, "came back with a new data directory, which cannot vote for the old one"),
+        (replaced, "came back with a new data directory or none, and so without the old vote"),
     ];
     let kinds =
         kinds.iter().filter(|(names, _)| !names.is_empty()).map(|(names, why)| format!("{} {why}", list(names)));

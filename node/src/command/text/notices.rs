@@ -51,6 +51,12 @@ pub(crate) fn unreached(names: &[Name]) -> String {
     if names.is_empty() { String::new() } else { format!("; not reached yet: {}", list(names)) }
 }
 
+/// Says that the leader has taken over by itself.
+pub(crate) fn healed(voters: &[Name]) -> String {
+    let (verb, votes) = if voters.len() == 1 { ("has", "vote") } else { ("have", "votes") };
+    format!("{} {verb} ended, so the group goes on without their {votes}", list(voters))
+}
+
 pub(crate) fn omitted(count: u64) -> String {
     let older = if count == 1 { "1 older message is".into() } else { format!("{count} older messages are") };
     format!("{older} omitted, because this member did not learn in time what is retracted: see the history")

@@ -9,7 +9,7 @@ use super::Reader;
 use crate::options::variables;
 use crate::platform;
 use crate::settings::env_file::{Assignment, COMMANDS, Mistake, names_path};
-use crate::settings::{TlsFiles, Wanted, config_file};
+use crate::settings::{Admission, TlsFiles, Wanted, config_file};
 
 /// The directories that the units hide from a member, or replace with empty ones.
 const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
@@ -158,7 +158,7 @@ fn is_shell_syntax(word: &str) -> bool {
 
 /// Returns any warning about settings with which a member would start.
 fn check_fit(
-    Wanted { builder, page, consul, .. }: &Wanted,
+    Wanted { builder, admission, page, consul, .. }: &Wanted,
     has_job: bool,
     check_tls: CheckTls,
 ) -> Result<Option<String>, String> {
@@ -182,7 +182,10 @@ fn check_fit(
         host != "localhost"
             && !host.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
     };
-    if config.bind.is_loopback() && config.advertise.is_none() && config.leaders.iter().any(is_remote) {
+    // With a secret, a member that joins another machine listens on all addresses by default.
+    let has_secret = !matches!(admission, Admission::Open);
+    let stays_on_loopback = config.bind.is_loopback() && !(extras.has_default_bind && has_secret);
+    if stays_on_loopback && config.advertise.is_none() && config.leaders.iter().any(is_remote) {
         return Err(
             "the member listens on loopback, where other hosts cannot reach it: add FOLKMOOT_BIND=0.0.0.0".into()
         );

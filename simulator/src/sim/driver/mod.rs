@@ -6,6 +6,7 @@ mod alerts;
 mod application;
 mod cron;
 mod files;
+mod healing;
 mod job;
 mod locks;
 mod outputs;
@@ -110,6 +111,7 @@ impl Driver<'_> {
             Input::Copied(file, size) => self.finish_copy(file, size),
             Input::CopiedExtra(file, size) => self.finish_extra_copy(file, size),
             Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
+            Input::Presence(found) => self.step_member(|member, now| member.handle_presence(Some(found), now)),
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
             Input::DiskProgress(synced_in) => {
                 if self.sample_disk(synced_in) {

@@ -44,6 +44,9 @@ impl Driver<'_> {
             }
             Output::Store(_) | Output::Extension(_) => return,
             Output::ProbeDisk => return self.submit(Job::Probe),
+            Output::WritePresence(file) => return self.process.presence = Some(*file),
+            Output::ReadPresence => return self.read_presence(),
+            Output::HealingBegun => self.check_healing(),
             Output::ListFiles => return self.list_files(),
             Output::CheckFile(file) => return self.check_file(file),
             Output::DescribeFile(message) => return self.describe_file(message),
@@ -108,6 +111,7 @@ impl Driver<'_> {
                 self.process.known.insert(peer, address.clone());
                 return self.process.peering.add_member(peer, address, eager, self.scheduler.now());
             }
+            Output::Seek(peer, address) => return self.process.peering.remember(peer, address, self.scheduler.now()),
             Output::Write(write) => return self.submit(Job::Write(write)),
             Output::Read(read) => return self.submit(Job::Read(read)),
             Output::Keep(lines) => return self.submit(Job::Keep(lines)),

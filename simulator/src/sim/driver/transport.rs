@@ -62,6 +62,8 @@ impl Driver<'_> {
             group::tags::TAG_DEPOSITS => "Deposits",
             member::TAG_PAGING => "Paging",
             group::tags::TAG_TAKEOVER => "Takeover",
+            group::tags::TAG_ROLL_CALL => "RollCall",
+            group::tags::TAG_HEALED => "Healed",
             group::tags::TAG_INQUIRY | group::tags::TAG_FLUSH => "Inquiry",
             chat::TAG_ALERT => "Alert",
             chat::TAG_FILE_REQUEST => "FileRequest",

@@ -45,6 +45,8 @@ pub enum Mutation {
     NoSalvage,
     /// A member whose address refuses is forgotten.
     RefusalIsProof,
+    /// A leader reads only the presence files of its voters and of the members that it reaches.
+    NoRollCall,
     /// A leader that has a fencing token says that it leads, without a lease.
     NoLease,
     /// A member with an empty disk founds a group by itself, although the voters are fixed.

@@ -39,6 +39,8 @@ pub(crate) struct Routes {
     active: Vec<Rule>,
     /// How often each host's IP address has changed.
     moves: BTreeMap<HostId, u8>,
+    /// True if all hosts are ports of one machine.
+    pub(crate) is_loopback: bool,
 }
 
 impl Routes {
@@ -74,6 +76,9 @@ impl Routes {
     }
 
     pub(crate) fn socket_address(&self, host: HostId) -> SocketAddr {
+        if self.is_loopback {
+            return ([127, 0, 0, 1], host.port()).into();
+        }
         ([10, 0, self.moves.get(&host).copied().unwrap_or(0), 1], host.port()).into()
     }
 

@@ -1,16 +1,19 @@
 //! The hosts, and the process that runs on each.
 
 mod application;
+mod machine;
 mod process;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::{Memory, Name, Now, Settings};
+use member::healing::PresenceFile;
 use member::{Limit, Member, Setup};
 use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
 
 pub(super) use self::application::{Application, Job, KEEP_ENTRIES, LockedJob, STOPPING};
+use self::machine::Machine;
 pub(super) use self::process::Process;
 use super::disks::{Contents, Disks};
 use super::ids::{HostId, Pid};
@@ -31,6 +34,8 @@ pub(crate) struct Processes {
     hosts: Vec<Host>,
     /// The number of processes started so far.
     runs: u32,
+    /// `None` if each host is a machine of its own.
+    machine: Option<Machine>,
     /// True if new members of a group with fixed voters run without `--keep`.
     pub(super) keeps_whole_log: bool,
     /// How much of the log new processes keep in memory.
@@ -117,21 +122,33 @@ impl Processes {
         let incarnation = if disk.is_some() { incarnation } else { Incarnation::only(id) };
         let name: Name = start.name.clone().unwrap_or_else(|| start.host.to_string()).parse().expect("a valid name");
         let me = PeerInfo { id, incarnation, name: name.to_string(), address, priority: start.priority };
+        let is_on_one_machine = self.machine.is_some();
+        let address_of = |host: &HostId| if is_on_one_machine { host.local_address() } else { host.address() };
+        let seeds: Vec<_> = start.via.iter().map(address_of).collect();
+        let now = scheduler.skewed(0);
+        let mut presence = None;
+        let mut fallbacks = Vec::new();
+        if is_on_one_machine {
+            let file = presence.insert(PresenceFile::new(&me, "default", start.host.port(), disk.is_some(), now.wall));
+            fallbacks = self.arrive(file, &seeds);
+            // A member with a history knows its own group.
+            fallbacks.retain(|_| disk.is_none_or(|disk| disk.log.decided == 0));
+        }
         let settings = Settings {
             disk: disk.map(Contents::restored),
             me: me.clone(),
             name,
-            seeds: start.via.iter().map(|host| host.address()).collect(),
+            seeds,
+            fallbacks,
             join_timeout: JOIN_TIMEOUT,
             heartbeat: HEARTBEAT,
             timeout: TIMEOUT,
             seed: scheduler.random(),
             memory: self.memory,
         };
-        let now = scheduler.skewed(0);
         let mut peering = Peering::new(&me, TIMEOUT, scheduler.random()).with_probes();
         settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
-        let member = self.new_member(settings, disk, self.workload(start.host), mutations, now);
+        let member = self.new_member(settings, disk, presence.clone(), self.workload(start.host), mutations, now);
         let wants_guard = self.workload(start.host).program != Program::None;
         let state = disk.map(|disk| disk.saved.clone()).unwrap_or_default();
         let files = disk.map(|disk| disk.files.clone()).unwrap_or_default();
@@ -141,7 +158,9 @@ impl Processes {
         let pid = Pid { host: start.host, run: self.runs };
         let host = &mut self.hosts[start.host.index()];
         (host.runs, host.last) = (host.runs + 1, Some((id, incarnation)));
-        host.process = Some(Box::new(Process::new(pid, me, peering, member, application)));
+        let mut process = Process::new(pid, me, peering, member, application);
+        process.presence = presence;
+        host.process = Some(Box::new(process));
     }
 
     /// Takes a process off its host, to run it or because it exits.
@@ -156,6 +175,9 @@ impl Processes {
 
     /// Drops a process that has exited. The holders of locks wait for the next one.
     pub(super) fn bury(&mut self, mut process: Box<Process>) {
+        if let Some(machine) = &mut self.machine {
+            machine.unlocked_files.extend(process.presence.take());
+        }
         process.application.locked.retain(|_, job| job.handle.is_some());
         self.hosts[process.pid.host.index()].survivors = process.application.locked;
     }
@@ -242,11 +264,13 @@ impl Processes {
         &self,
         settings: Settings,
         disk: Option<&Contents>,
+        presence: Option<PresenceFile>,
         workload: Workload,
         mutations: &Mutations,
         now: Now,
     ) -> Member {
         let mut setup = Setup::default();
+        setup.presence = presence;
         setup.serves_devices = self.serves_devices;
         setup.is_pager = workload.pager.is_some();
         setup.paging = self.paging.clone().filter(|_| setup.is_pager).unwrap_or_default();

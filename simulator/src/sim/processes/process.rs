@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use group::Group;
 use member::Member;
+use member::healing::PresenceFile;
 use overlay::{Address, Overlay, PeerId, PeerInfo, Peering};
 
 use super::application::Application;
@@ -22,6 +23,8 @@ pub(crate) struct Process {
     pub(crate) peering: Peering,
     member: Member,
     pub(crate) application: Application,
+    /// The presence file that it has locked, if any.
+    pub(crate) presence: Option<PresenceFile>,
     /// Its ends of the links that are up.
     pub(crate) links: BTreeMap<PeerId, LinkEnd>,
     /// Its ends of all open connections, including those in a handshake.
@@ -46,6 +49,7 @@ impl Process {
             peering,
             member,
             application,
+            presence: None,
             links: BTreeMap::new(),
             connections: BTreeSet::new(),
             known: BTreeMap::new(),

@@ -52,6 +52,8 @@ impl World {
         self.processes.spawn(&mut self.scheduler, &mut self.disks, &self.mutations, start, (id, incarnation), address);
         self.drive(host, |driver| {
             driver.observer.note_started(driver.scheduler, driver.process, driver.others.label(host));
+            let (run, now) = (driver.process.pid.run, driver.scheduler.now());
+            driver.invariants().healing.note_started(run, now);
             if let Some(earlier) = driver.disks.get(id).and_then(Disk::flushed_by) {
                 driver.observer.invariants_mut().inherit(driver.process.pid.run, earlier);
             }

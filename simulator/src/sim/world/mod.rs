@@ -11,6 +11,7 @@ mod hooks;
 mod laptops;
 mod load;
 mod locks;
+mod machine;
 mod paging;
 mod people;
 mod reports;

@@ -1,0 +1,45 @@
+//! A starting member's first presence file, and what it learns from those of the others.
+
+use member::healing::PresenceFile;
+use tracing::warn;
+use transport::{Mesh, runtime};
+
+use crate::presence::{Arrival, Presence};
+use crate::settings::config::Config;
+use crate::settings::extras::Extras;
+use crate::storage::Saved;
+use crate::time::clock::now;
+
+const LOG_TARGET: &str = "node::presence";
+
+/// Writes the member's presence file before it dials anybody. Returns `None` if it keeps none.
+pub(super) async fn arrive(config: &Config, extras: &Extras, mesh: &Mesh, saved: Option<&Saved>) -> Option<Arrival> {
+    let directories = extras.runtime_directories.clone()?;
+    // A group with fixed voters never takes over by itself, and its members have disks.
+    if saved.is_some_and(|saved| saved.charter.is_some()) {
+        return None;
+    }
+    let mut file = PresenceFile::new(mesh.me(), &config.group, mesh.port(), saved.is_some(), now().wall);
+    let knows_other_machine = saved.is_some_and(|saved| saved.addresses().any(|address| !address.is_local()));
+    file.is_networked |= !config.bind.is_loopback() || knows_other_machine;
+
+    let seeds = config.leaders.clone();
+    let arriving = runtime::spawn_blocking(move || Presence::arrive(&directories, file, &seeds));
+    match arriving.await.flatten() {
+        Ok(mut arrival) => {
+            // A member with a history knows its own group, which need not be the one that was last on a port.
+            if saved.is_some_and(|saved| !saved.restored.log.is_empty()) {
+                arrival.fallbacks.clear();
+            }
+            Some(arrival)
+        }
+        Err(error) => {
+            warn!(
+                target: LOG_TARGET,
+                "cannot write a presence file in the runtime directory: {error}: if this member is killed together with \
+                 others, the group may need `takeover`"
+            );
+            None
+        }
+    }
+}
