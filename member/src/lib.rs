@@ -24,7 +24,7 @@
 //!   stored.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
-//! - **Lost majorities:** `healing` takes over without a person, where the machine proves that the voters have ended.
+//! - **Lost majorities:** `healing` takes over without a person, where `presence` files prove that voters have ended.
 //! - **Between members:** `envelope` sends and reads the parts' tagged messages, and `rpc` pairs requests with their
 //!   answers. `catch_up` proves that a member has all that was confirmed.
 
@@ -60,6 +60,7 @@ mod operations;
 mod output;
 mod people;
 pub mod personal;
+mod presence;
 mod removals;
 #[doc(hidden)]
 pub mod reports;

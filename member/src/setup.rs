@@ -6,7 +6,7 @@ use group::service::{Machine, Service};
 
 use crate::call::PagingSetup;
 use crate::chat_layer::Reading;
-use crate::healing::PresenceFile;
+use crate::presence::PresenceFile;
 use crate::retention::Limit;
 use crate::task::{Image, Snapshot};
 use crate::work::WorkSetup;

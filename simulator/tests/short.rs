@@ -2,6 +2,8 @@
 
 #[path = "simulation/basics.rs"]
 mod basics;
+#[path = "simulation/healing.rs"]
+mod healing;
 #[path = "simulation/hostile.rs"]
 mod hostile;
 #[path = "simulation/mutations.rs"]

@@ -9,6 +9,7 @@ mod faults;
 mod fronts;
 #[path = "../gateway/mod.rs"]
 mod gateway;
+mod healing;
 mod members;
 mod networks;
 mod operating;

@@ -15,6 +15,7 @@
 //! needs other options, the test builds a [`Launch`] and passes it to [`Cluster::start`].
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -125,6 +126,14 @@ impl Cluster {
             Some(first) => self.launch(name).leader(first.address()),
             None => self.launch(name),
         }
+    }
+
+    /// Returns the command line of [`through_first`](Self::through_first), with a runtime directory of the peer's own.
+    /// As on separate machines, the others then have no proof of its end, and never take over by themselves.
+    pub fn apart(&self, name: &str) -> Launch {
+        let temporary = self.path(&format!("{name}.tmp"));
+        fs::create_dir_all(&temporary).expect("the home is ours");
+        self.through_first(name).env("TMPDIR", temporary.display())
     }
 
     /// Returns the command line of a peer that has a control socket but no data directory. It lists all live peers as

@@ -41,8 +41,7 @@ fn behind_a_load_balancer_a_guest_is_one_person_and_a_repeat_is_dropped() {
 
 #[test]
 fn without_a_quorum_guests_move_and_newcomers_join() {
-    let mesh = mesh(&["alice", "bob", "carol"]);
-    until_voters(&mesh, 3);
+    let mesh = super::mesh_apart(&["alice", "bob", "carol"]);
     let (link, carol) = (newcomer(mesh.peer("alice")), mesh.peer("carol"));
     let dora = link.join("dora").at(carol);
     ["alice", "bob"].iter().for_each(|name| mesh.peer(name).kill());

@@ -153,8 +153,9 @@ fn without_a_quorum_ok_means_that_the_disk_has_the_alert() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let launch = mesh.launch("alice").with("--web", 0).with("--data-dir", home.path().display());
     mesh.start(launch.clone()).ready();
-    mesh.join("bob");
-    mesh.join("carol");
+    for name in ["bob", "carol"] {
+        mesh.start(mesh.apart(name)).ready();
+    }
     until_voters(&mesh, 3);
     let hook = Hook::create(mesh.peer("alice"), "prom");
     lose_the_quorum(&mesh, ["bob", "carol"]);
@@ -165,8 +166,7 @@ fn without_a_quorum_ok_means_that_the_disk_has_the_alert() {
 
 #[test]
 fn without_a_quorum_or_a_disk_ok_takes_a_second_member() {
-    let mesh = mesh(&["alice", "bob", "carol", "dave"]);
-    until_voters(&mesh, 4);
+    let mesh = super::mesh_apart(&["alice", "bob", "carol", "dave"]);
     let (carol, dave) = (mesh.peer("carol"), mesh.peer("dave"));
     let hook = Hook::create(carol, "prom");
     lose_the_quorum(&mesh, ["alice", "bob"]);

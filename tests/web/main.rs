@@ -73,6 +73,11 @@ fn mesh(names: &[&str]) -> Cluster {
     mesh
 }
 
+/// Starts members that serve the page and all vote, and that never take over by themselves.
+fn mesh_apart(names: &[&str]) -> Cluster {
+    Cluster::from_recipe(|mesh, name| mesh.apart(name).with("--web", 0), names)
+}
+
 /// Returns true if a program is installed. Otherwise the test that needs it says that it is skipped.
 fn has(program: &str, package: &str) -> bool {
     let is_there = Command::new(program).arg("--version").output().is_ok();

@@ -2,7 +2,7 @@
 //!
 //! Ada, Bob and Cy chat without data directories, and Ada and Bob are killed. Their votes are lost for good, because
 //! each comes back as a new member. Cy has no quorum, and the network cannot tell her whether the two are dead or cut
-//! off. On one machine the system can tell: each member locks a *presence file* while it runs (`presence`).
+//! off. On one machine the system can tell: each member locks a *presence file* while it runs (`own_file`).
 //!
 //! 1. While Cy has no quorum, she has her driver read the files. She finds that the missing voters are *gone*, which
 //!    means that they have ended and had no disks, and that every other member is in reach (`roll_call`).
@@ -14,7 +14,7 @@
 //! itself, and neither does one with a member on another machine. `docs/decisions/041-healing.md` has the reasons.
 
 mod given_up;
-mod presence;
+mod own_file;
 mod roll_call;
 mod start;
 #[cfg(test)]
@@ -32,11 +32,11 @@ use overlay::PeerId;
 use tracing::info;
 
 pub(crate) use self::given_up::GivenUp;
-use self::presence::OwnFile;
-pub use self::presence::{ConfigPosition, Family, Found, PresenceFile};
+use self::own_file::OwnFile;
 use self::roll_call::{Answer, Decision, Roll, View};
 pub use self::start::{fallbacks, unneeded};
 use crate::output::{Outbox, Output};
+pub use crate::presence::{ConfigPosition, Family, Found, PresenceFile};
 use crate::rpc::{Requester, Rpc};
 
 /// How long the files must allow a takeover before it begins. A group that has lost exactly half of its voters often

@@ -13,7 +13,7 @@ use history::Lineage;
 use overlay::{Address, PeerId};
 use serde::{Deserialize, Serialize};
 
-use super::presence::{Found, PresenceFile};
+use crate::presence::{Found, PresenceFile};
 
 /// What a member without a quorum knows, beside the presence files.
 #[derive(Clone, Debug)]

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use overlay::{Address, PeerId};
 
-use super::presence::{Found, PresenceFile};
+use crate::presence::{Found, PresenceFile};
 
 /// The most files of ended members that are kept although no running member waits for them. Each start reads them all.
 const MAX_IDLE_FILES: usize = 256;

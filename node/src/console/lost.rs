@@ -4,8 +4,7 @@ use folkmoot::{Node, PeerId};
 
 use super::answers::Answers;
 use super::printer::Printer;
-use super::question::Question;
-use super::takeover::VALID;
+use super::question::{Question, VALID};
 use crate::command::text::format::Ids;
 use crate::command::wording::Wording;
 use crate::command::{Command, CommandError, Outcome, Reply, reply};

@@ -1,13 +1,15 @@
 //! The questions that a terminal asks before a command that cannot be undone.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use folkmoot::{Node, text};
 use member::Removable;
 
 use super::printer::Printer;
-use super::takeover::VALID;
 use crate::command::Command;
+
+/// The time that the person has for an answer.
+pub(super) const VALID: Duration = Duration::from_secs(60);
 
 /// An open question, which only the very next line can answer.
 #[derive(Clone, Debug)]

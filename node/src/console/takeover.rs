@@ -1,16 +1,13 @@
 //! The takeover, which a person must type twice (pure).
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use folkmoot::{Name, Status};
 use group::AwaitedVoter;
 
-use super::question::yes_or_no;
+use super::question::{VALID, yes_or_no};
 use crate::command::Command;
 use crate::command::text::phrases::{count, list};
-
-/// The time that the person has for the second command.
-pub(super) const VALID: Duration = Duration::from_secs(60);
 
 /// The first command: the missing voters, and the deadline for the second command.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -120,6 +117,8 @@ fn folded<'a>(words: impl Iterator<Item = &'a str>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use folkmoot::{Leader, PeerId, Timestamp, Traffic};
 
     use super::*;

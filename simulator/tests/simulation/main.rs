@@ -9,6 +9,7 @@ mod deploys;
 mod disks;
 mod extra_copies;
 mod files;
+mod healing;
 mod histories;
 mod hostile;
 mod laptops;

@@ -48,7 +48,7 @@ impl Here {
 
     fn sockets(&self) -> Vec<PathBuf> {
         let files = fs::read_dir(self.path().join("folkmoot")).into_iter().flatten();
-        files.flatten().map(|file| file.path()).collect()
+        files.flatten().map(|file| file.path()).filter(|path| !path.ends_with("presence")).collect()
     }
 }
 

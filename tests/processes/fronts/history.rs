@@ -48,7 +48,7 @@ fn the_last_lines_and_those_with_a_word_are_shown_with_their_places() {
 #[test]
 fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     let mut mesh = Cluster::empty();
-    let alice = console(&mesh.launch("Alice"));
+    let alice = console(&mesh.apart("Alice"));
     alice.write(b"@members\n");
     let address = alice.line("with its address", |line| line.contains("127.0.0.1:"));
     let address = address.split_whitespace().find(|word| word.starts_with("127.0.0.1:")).unwrap().to_owned();
@@ -93,7 +93,7 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
 
 #[test]
 fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
-    let mesh = Cluster::of(["Alice", "Carol"]);
+    let mesh = Cluster::from_recipe(Cluster::apart, &["Alice", "Carol"]);
     let mut command = mesh.through_first("Bob").command();
     command.env("TERM", "xterm");
     let mut bob = spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal can be had");
@@ -107,7 +107,7 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
         mesh.peer(name).stop();
         mesh.peer(name).process().signal(Signal::KILL);
     }
-    bob.exp_string("**chat works; messages get their numbers when Alice or Carol is back**").unwrap();
+    bob.exp_string("**chat works; messages get no numbers without Alice, Carol;").unwrap();
     bob.exp_string("Bob> half a li").unwrap();
     bob.send_line("ne").unwrap();
     bob.exp_string("Bob> half a line").unwrap();

@@ -178,7 +178,7 @@ fn a_filling_pool_warns_once_and_a_full_one_says_what_to_do() {
 
 fn survivors_search_reply_react_and_edit(killed: usize) {
     let (victims, names) = NAMES.split_at(killed);
-    let mesh = Cluster::of(victims.iter().copied());
+    let mesh = Cluster::from_recipe(Cluster::apart, victims);
     let mut survivors: Vec<_> = names.iter().map(|name| terminal(&mesh.through_first(name))).collect();
     survivors.iter_mut().for_each(|survivor| expect(survivor, &["Alice is now the leader"]));
     until_voters(&mesh, 5);

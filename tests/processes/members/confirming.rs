@@ -155,8 +155,7 @@ fn members_die_one_by_one_and_the_last_still_confirms() {
 #[test]
 fn leaders_die_one_by_one_and_the_last_of_two_confirms_no_more_until_it_takes_over() {
     let names = ["alice", "bob", "carol", "dave", "erin"];
-    let mesh = Cluster::of(names);
-    until_voters(&mesh, 5);
+    let mesh = Cluster::from_recipe(Cluster::apart, &names);
     for pair in names.windows(2) {
         let id = mesh.peer(pair[0]).say(&format!("{} is here", pair[0]));
         mesh.live().iter().for_each(|peer| _ = place_of(peer, &id));

@@ -10,8 +10,7 @@ use serde_json::{Value, json};
 #[test]
 fn two_of_three_die_at_once_and_the_third_talks_on_and_takes_over() {
     for (dead, survivor) in [(["bob", "carol"], "alice"), (["alice", "bob"], "carol")] {
-        let mut mesh = Cluster::of(["alice", "bob", "carol"]);
-        until_voters(&mesh, 3);
+        let mut mesh = Cluster::from_recipe(Cluster::apart, &["alice", "bob", "carol"]);
         let before = mesh.peer("carol").say("before");
         let place = place_of(mesh.peer(survivor), &before);
         kill_at_once(&mesh, &dead);
@@ -55,8 +54,7 @@ fn nothing_is_taken_over_while_there_is_a_quorum() {
 
 #[test]
 fn only_the_leader_takes_over_and_the_others_follow() {
-    let mesh = Cluster::of(["alice", "bob", "carol", "dave", "erin"]);
-    until_voters(&mesh, 5);
+    let mesh = Cluster::from_recipe(Cluster::apart, &["alice", "bob", "carol", "dave", "erin"]);
     kill_at_once(&mesh, &["alice", "bob", "carol"]);
     assert_eq!(mesh.agree().name, "dave");
     for peer in mesh.live() {
@@ -74,12 +72,12 @@ fn only_the_leader_takes_over_and_the_others_follow() {
 
 #[test]
 fn any_terminal_gives_up_voters_that_have_restarted_without_their_history() {
-    let mut mesh = Cluster::of(["alice", "bob", "carol", "dave"]);
+    let mut mesh = Cluster::from_recipe(Cluster::apart, &["alice", "bob", "carol", "dave"]);
     let mut erin = terminal(&mesh, "erin");
     until_voters(&mesh, 5);
     let restarted = ["bob", "carol", "dave"];
     kill_at_once(&mesh, &restarted);
-    erin.exp_string("**chat works; messages get their numbers when bob, carol or dave is back**").unwrap();
+    erin.exp_string("**chat works; messages get no numbers without bob, carol, dave; if they have ended").unwrap();
     for name in restarted {
         mesh.join(name);
     }
@@ -101,7 +99,7 @@ fn any_terminal_gives_up_voters_that_have_restarted_without_their_history() {
 
 #[test]
 fn a_terminal_asks_before_it_gives_up_a_lost_member() {
-    let mesh = Cluster::of(["alice", "bob"]);
+    let mesh = Cluster::from_recipe(Cluster::apart, &["alice", "bob"]);
     let mut carol = terminal(&mesh, "carol");
     until_voters(&mesh, 3);
     kill_at_once(&mesh, &["alice", "bob"]);

@@ -17,7 +17,7 @@ use super::{User, assert_says, start};
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
-fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_is_killed() {
+fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_and_a_majority_are_killed() {
     follow_the_readme(Some(program::node()));
 }
 
@@ -66,8 +66,12 @@ fn follow_the_readme(prebuilt: Option<&Path>) {
     alice.line("the leader", |line| line.contains("ada is now the leader"));
     assert!(typed(&line("kill").replace("PID", &peers[0].pid.to_string())).status().expect("bash runs").success());
     alice.line("the next leader", |line| line.contains("bob is now the leader"));
+    let majority = peers[1..4].iter().map(|peer| peer.pid.to_string()).collect::<Vec<_>>().join(" ");
+    assert!(typed(&line("kill -9 PID PID PID").replace("PID PID PID", &majority)).status().expect("bash").success());
+    alice.line("the healing", |line| line.contains("so the group goes on without their vote"));
+    mesh.line("the same", |line| line.contains("the group goes on without the votes"));
     alice.write(b"still here\n");
-    let zoe = start(&mut typed(&format!("exec {node} --name zoe --leader localhost:8003")));
+    let zoe = start(&mut typed(&format!("exec {node} --name zoe --leader localhost:8000")));
     zoe.line("her message", |line| line.contains("[alice] still here"));
 }
 

@@ -6,7 +6,7 @@
 //!   leader for admission every heartbeat, until it is refused or gets the *welcome*, which admits it and brings the
 //!   latest messages.
 //! - If a and b are newcomers too, as when all three start together, they wait [`GO_ALONE_AFTER`] for a group to show
-//!   itself. Then the one of the highest rank founds it, and the others join.
+//!   itself. Then the [first of them](Precedence) founds it, and the others join.
 //! - If it reaches nobody, it gives up after the join timeout. It does not found a group, because a mistyped address
 //!   would then silently make a second one.
 //! - But if c is *returning*, with a *history*, the log of an earlier membership, on its disk, it goes on alone.
@@ -26,7 +26,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use overlay::{Address, DialError, PeerId, Refusal};
+use overlay::{Address, DialError, Incarnation, PeerId, PeerInfo, Refusal};
 use tracing::{info, warn};
 
 use crate::group::settings::Settings;
@@ -44,6 +44,21 @@ const MAX_STRETCH_SIZE: usize = 100;
 
 /// The longest wait for an answer from a member whose link is alive. The largest welcome needs that long at 8 kbit/s.
 const MAX_WELCOME_TIME: Duration = Duration::from_secs(300);
+
+/// Decides which of several newcomers founds their group: the greatest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Precedence {
+    /// A disk may hold the group's history, which would give way to the empty one of any other founder.
+    has_disk: bool,
+    priority: u16,
+    id: Reverse<PeerId>,
+}
+
+impl Precedence {
+    fn of(peer: &PeerInfo) -> Self {
+        Self { has_disk: peer.incarnation != Incarnation::only(peer.id), priority: peer.priority, id: Reverse(peer.id) }
+    }
+}
 
 /// What a newcomer is to do next.
 #[derive(Clone, Debug)]
@@ -65,7 +80,7 @@ pub(super) enum Step {
 #[derive(Clone, Debug)]
 pub(super) struct Joining {
     me: PeerId,
-    priority: u16,
+    precedence: Precedence,
     heartbeat: Duration,
     /// The time at which the join timeout last started.
     began: Instant,
@@ -86,8 +101,8 @@ pub(super) struct Joining {
     attempts: BTreeMap<Address, Option<DialError>>,
     /// The fallbacks that have not been dialled yet.
     fallbacks: Vec<(PeerId, Address)>,
-    /// The reached peers that are in no group either, with their priorities.
-    newcomers: BTreeMap<PeerId, u16>,
+    /// The reached peers that are in no group either.
+    newcomers: BTreeMap<PeerId, Precedence>,
     /// The reached peers that are in a group, each with the time of its last answer.
     members: BTreeMap<PeerId, Instant>,
     /// The time since which this peer has reached some newcomers, and no member.
@@ -113,7 +128,7 @@ impl Joining {
     pub(super) fn new(settings: &Settings, joins_only: bool, now: Instant) -> Self {
         Self {
             me: settings.me.id,
-            priority: settings.me.priority,
+            precedence: Precedence::of(&settings.me),
             heartbeat: settings.heartbeat,
             began: now,
             deadline: now + settings.join_timeout,
@@ -155,12 +170,12 @@ impl Joining {
     }
 
     /// Notes that a peer has said that it is in no group.
-    pub(super) fn handle_newcomer(&mut self, peer: PeerId, priority: u16, now: Instant) {
+    pub(super) fn handle_newcomer(&mut self, peer: &PeerInfo, now: Instant) {
         // A member does not become a newcomer again while it stays reachable, so this is an outdated message.
-        if self.members.contains_key(&peer) {
+        if self.members.contains_key(&peer.id) {
             return;
         }
-        self.newcomers.insert(peer, priority);
+        self.newcomers.insert(peer.id, Precedence::of(peer));
         if self.members.is_empty() {
             self.only_newcomers_since.get_or_insert(now);
         }
@@ -374,9 +389,8 @@ impl Joining {
             return None;
         }
         let since = self.only_newcomers_since?;
-        // Only one of them should found, so all apply the same rule: the highest priority, and then the lowest id.
-        let own_rank = (self.priority, Reverse(self.me));
-        let ranks_highest = self.newcomers.iter().all(|(peer, priority)| own_rank > (*priority, Reverse(*peer)));
+        // Only one of them should found, so all apply the same rule.
+        let ranks_highest = self.newcomers.values().all(|theirs| self.precedence > *theirs);
         if ranks_highest { Some(since + GO_ALONE_AFTER) } else { None }
     }
 
@@ -442,7 +456,6 @@ impl Joining {
 
 #[cfg(test)]
 mod tests {
-    use overlay::{Incarnation, PeerInfo};
     use uuid::Uuid;
 
     use super::*;

@@ -136,8 +136,10 @@ impl Membership {
         // Unlike a member, a newcomer never answers with its own version. That is `None` even if it has heard of a
         // roster, so a member would answer in turn, and the two would never stop.
         let Some(theirs) = theirs else {
-            let priority = members.peers().info(from).map_or(0, |info| info.priority);
-            return joining.handle_newcomer(from, priority, cx.now.instant);
+            if let Some(newcomer) = members.peers().info(from) {
+                joining.handle_newcomer(newcomer, cx.now.instant);
+            }
+            return;
         };
         joining.handle_member(from, cx.now.instant);
         if Some(theirs) > joining.version() {

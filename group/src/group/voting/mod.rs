@@ -303,10 +303,12 @@ impl Voting {
         let is_catching_up = at.is_some_and(|index| index.number() < decided);
         for id in changed {
             let Some(proposal) = self.fold.proposals().view(id) else { continue };
+            // A proposal begins with its author's consent.
+            let is_new = proposal.consents.len() <= 1 || self.deferred.contains_key(&id);
             if is_before_joining {
                 // An old outcome is no news. But the application can look it up, and must hear if it is taken back.
                 self.note_notified(&proposal);
-            } else if is_catching_up && proposal.state == ProposalState::Open {
+            } else if is_catching_up && is_new && proposal.state == ProposalState::Open {
                 // The entries that follow may have decided it long ago, and then nobody should be asked for a vote.
                 self.deferred.entry(id).or_insert(decided);
             } else {
