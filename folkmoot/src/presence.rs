@@ -41,6 +41,18 @@ pub struct RuntimeDirectories {
     pub others: Vec<PathBuf>,
 }
 
+impl RuntimeDirectories {
+    /// Returns the presence files that can be read. It blocks.
+    pub(crate) fn presence_files(&self) -> Vec<Found> {
+        let paths = list(&self.folders()).unwrap_or_default();
+        paths.iter().filter_map(|path| read(path).ok()?).collect()
+    }
+
+    fn folders(&self) -> Vec<PathBuf> {
+        [&self.own].into_iter().chain(&self.others).map(|directory| directory.join(FOLDER)).collect()
+    }
+}
+
 /// This member's presence file, which stays locked until the last clone is dropped. The file itself remains, as the
 /// proof that the member has ended.
 #[derive(Clone, Debug)]
@@ -79,8 +91,7 @@ impl Presence {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
             _ => {}
         }
-        let mut folders = vec![own_folder.clone()];
-        folders.extend(directories.others.iter().map(|directory| directory.join(FOLDER)));
+        let folders = directories.folders();
 
         let mut paths = Vec::new();
         let mut found = Vec::new();

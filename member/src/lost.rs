@@ -71,6 +71,8 @@ pub enum GiveUpError {
 pub struct TakenOver {
     /// True if a quorum has followed.
     pub has_quorum: bool,
+    /// True if the group had already given these voters up by itself.
+    pub was_automatic: bool,
     /// The last index that the survivors have of the old history.
     pub kept_through: u64,
     /// A time by which every message, key and run up to there had been written, if one is known. The last may be much older.

@@ -41,6 +41,8 @@ pub struct PresenceFile {
     pub port: u16,
     /// The address at which others dial it.
     pub address: Address,
+    /// The ports of its seeds on this machine. It keeps dialling those, and joins whoever answers there.
+    pub seed_ports: Vec<u16>,
     /// True if it has a data directory, and so can come back with its vote.
     pub has_disk: bool,
     /// True if it listens beyond loopback, or has ever known a member that does. The presence files of one machine may
@@ -69,13 +71,14 @@ pub struct Found {
 
 impl PresenceFile {
     /// Returns the file of a member that has only just begun to listen on `port`.
-    pub fn new(me: &PeerInfo, group: &str, port: u16, has_disk: bool, now: Timestamp) -> Self {
+    pub fn new(me: &PeerInfo, group: &str, port: u16, seeds: &[Address], has_disk: bool, now: Timestamp) -> Self {
         Self {
             id: me.id,
             group: group.to_owned(),
             name: me.name.clone(),
             port,
             address: me.address.clone(),
+            seed_ports: seeds.iter().filter(|seed| seed.is_local()).map(|seed| seed.host_and_port().1).collect(),
             has_disk,
             is_networked: !me.address.is_local(),
             family: None,

@@ -38,6 +38,11 @@ impl Voters<'_> {
         self.node.call(|cx| cx.member.healing_awaits().map(<[Name]>::to_vec)).await
     }
 
+    /// Returns true if the group has given up the voters of all these names by itself, and has a quorum.
+    pub async fn has_healed_without(self, names: Vec<String>) -> Result<bool, Ended> {
+        self.node.call(move |cx| cx.member.has_healed_without(&names)).await
+    }
+
     /// Returns true for the member of `folkmoot open` in a group without fixed voters.
     pub async fn is_among_laptops(self) -> Result<bool, Ended> {
         self.node.call(|cx| cx.member.group().voter_view().is_among_laptops()).await

@@ -34,7 +34,7 @@ use tracing::info;
 pub(crate) use self::given_up::GivenUp;
 use self::own_file::OwnFile;
 use self::roll_call::{Answer, Decision, Roll, View};
-pub use self::start::{fallbacks, unneeded};
+pub use self::start::{fallbacks, is_port_reserved, unneeded};
 use crate::output::{Outbox, Output};
 pub use crate::presence::{ConfigPosition, Family, Found, PresenceFile};
 use crate::rpc::{Requester, Rpc};

@@ -17,12 +17,13 @@ const MAX_IDLE_FILES: usize = 256;
 /// Returns the members through which a newcomer can join if its seeds fail. `own` is its file.
 ///
 /// A seed on this machine stands for the group of the last member on its port. A newcomer without seeds looks at its own
-/// port, but only for its own name: somebody else who starts there means to found another group.
+/// port. If another name was there last, the newcomer means to found another group, which is possible only if nobody
+/// still dials that port. Otherwise the two groups would merge at once, and the empty history could win.
 pub fn fallbacks(own: &PresenceFile, seeds: &[Address], found: &[Found]) -> Vec<(PeerId, Address)> {
     let last = last_on_each_port(found);
     let last_on = |port: u16| last.get(&(own.group.as_str(), port)).copied();
     let former = if seeds.is_empty() {
-        last_on(own.port).filter(|former| former.has_name(&own.name))
+        last_on(own.port).filter(|former| former.has_name(&own.name) || is_dialled(own.port, &own.group, found))
     } else {
         // One seed is enough, and two could stand for two groups.
         seeds.iter().filter(|seed| seed.is_local()).find_map(|seed| last_on(seed.host_and_port().1))
@@ -42,6 +43,19 @@ pub fn fallbacks(own: &PresenceFile, seeds: &[Address], found: &[Found]) -> Vec<
     }
     members.retain(|peer, address| *peer != own.id && *address != own.address);
     members.into_iter().collect()
+}
+
+/// Returns true if a newcomer that is free to choose should leave a port alone, because running members still look for
+/// another member there. It would join their group to its own, and keep that member from starting again.
+pub fn is_port_reserved(port: u16, group: &str, name: &str, found: &[Found]) -> bool {
+    let was_own = last_on_each_port(found).get(&(group, port)).is_some_and(|former| former.has_name(name));
+    !was_own && is_dialled(port, group, found)
+}
+
+fn is_dialled(port: u16, group: &str, found: &[Found]) -> bool {
+    // A member without a history is still waiting for somebody to start there.
+    let mut members = found.iter().filter(|it| it.is_running && it.file.family.is_some());
+    members.any(|it| it.file.group == group && it.file.seed_ports.contains(&port))
 }
 
 /// Returns the positions of the files that can be deleted.

@@ -6,7 +6,7 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 use uuid::Uuid;
 
 use super::roll_call::{Answer, Decision, Roll, View, check_answers, check_files};
-use super::{ConfigPosition, Family, Found, PresenceFile, fallbacks, unneeded};
+use super::{ConfigPosition, Family, Found, PresenceFile, fallbacks, is_port_reserved, unneeded};
 
 const ADA: u16 = 1;
 const BOB: u16 = 2;
@@ -29,7 +29,7 @@ fn family(founder: u16) -> Option<Family> {
 fn running(member: u16) -> Found {
     let (id, name) = (id(member), format!("m{member}"));
     let info = PeerInfo { id, incarnation: Incarnation::only(id), name, address: address(member), priority: 0 };
-    let file = PresenceFile::new(&info, "default", member, false, Timestamp::from_millis(member.into()));
+    let file = PresenceFile::new(&info, "default", member, &[], false, Timestamp::from_millis(member.into()));
     Found { file: PresenceFile { family: family(ADA), ..file }, is_running: true }
 }
 
@@ -129,6 +129,17 @@ fn a_port_leads_to_the_running_members_of_its_last_group() {
     let on_first_port = PresenceFile { port: ADA, address: address(ADA), ..newcomer };
     assert_eq!(fallbacks(&on_first_port, &[], &found), []);
     assert_eq!(fallbacks(&PresenceFile { name: "M1".into(), ..on_first_port }, &[], &found), bob);
+}
+
+#[test]
+fn a_port_that_is_still_dialled_belongs_to_the_group_that_dials_it() {
+    let found = [ended(ADA), with(running(BOB), |file| file.seed_ports = vec![ADA])];
+    let founder = PresenceFile { port: ADA, address: address(ADA), ..running(9).file };
+    assert_eq!(fallbacks(&founder, &[], &found), [(id(BOB), address(BOB))]);
+    assert!(is_port_reserved(ADA, "default", "m9", &found));
+    assert!(!is_port_reserved(ADA, "default", "m1", &found));
+    assert!(!is_port_reserved(ADA, "other", "m9", &found));
+    assert!(!is_port_reserved(ADA, "default", "m9", &[ended(ADA), running(BOB)]));
 }
 
 #[test]

@@ -37,6 +37,11 @@ impl Member {
         self.healing.handle_files(found, &self.group, &mut self.outbox, now.instant);
     }
 
+    /// Returns true if the group has given up the voters of all these names by itself, and has a quorum.
+    pub fn has_healed_without(&self, names: &[String]) -> bool {
+        self.healing.given_up().kept_without(names, &self.group).is_some()
+    }
+
     /// Returns the members for which a group without a quorum waits before it goes on by itself. Returns `None` if it
     /// cannot do that.
     pub fn healing_awaits(&self) -> Option<&[Name]> {

@@ -170,7 +170,8 @@ impl Takeovers {
         };
         if let Some(kept_through) = given_up.kept_without(&command.names, group) {
             let last_write = named::last_write(kept_through, group, now.wall);
-            outbox.push_back(Output::TakenOver(number, Ok(TakenOver { has_quorum: true, kept_through, last_write })));
+            let taken_over = TakenOver { has_quorum: true, was_automatic: true, kept_through, last_write };
+            outbox.push_back(Output::TakenOver(number, Ok(taken_over)));
         } else {
             match command.check(group) {
                 Ok(lost) => {

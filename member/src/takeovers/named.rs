@@ -98,7 +98,12 @@ impl Before {
             return Err(wait.err().unwrap_or(GiveUpError::Refused(TakeoverError::Held)));
         }
         let kept_through = log.lineage().shared(&self.lineage).min(log.decided());
-        Ok(TakenOver { has_quorum: wait.is_ok(), kept_through, last_write: last_write(kept_through, group, now) })
+        Ok(TakenOver {
+            has_quorum: wait.is_ok(),
+            was_automatic: false,
+            kept_through,
+            last_write: last_write(kept_through, group, now),
+        })
     }
 }
 

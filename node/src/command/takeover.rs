@@ -24,8 +24,8 @@ pub(super) async fn at_leader(node: &Node, lost: Vec<String>) -> Outcome {
 pub(super) async fn at_any_member(node: &Node, lost: Vec<String>) -> Outcome {
     with_causes(node, async {
         match node.voters().request_takeover(lost.clone()).await? {
-            Ok(TakenOver { has_quorum, kept_through, last_write }) => {
-                let report = TakeoverReport { quorum: has_quorum, kept_through, last_write };
+            Ok(TakenOver { has_quorum, was_automatic, kept_through, last_write }) => {
+                let report = TakeoverReport { quorum: has_quorum, was_automatic, kept_through, last_write };
                 Ok(Reply::TakenOver { lost, report: Some(report) })
             }
             Err(GiveUpError::Awaited(_) | GiveUpError::Unfinished(_)) => Err(CommandError::StillAwaited(

@@ -86,7 +86,7 @@ fn notice(awaited: &Awaited, healing_awaits: Option<&[Name]>) -> String {
     let is_anybody_just_away = awaited.voters.iter().any(|voter| !voter.is_removed && !voter.has_namesake);
     let advice = if is_anybody_just_away { "" } else { ", and @takeover goes on from here" };
     if let Some(who) = subject(awaited, |voter| voter.has_namesake, ["has", "have"]) {
-        return format!("{outlook}; {who} come back without their history{advice}");
+        return format!("{outlook}; {who} come back without their earlier vote{advice}");
     }
     match awaited.voters.iter().find(|voter| voter.is_removed) {
         _ if awaited.outlook().is_some() => outlook,

@@ -122,6 +122,10 @@ impl Console {
             Typed::Invite => invitation(&self.node).iter().for_each(|shown| self.printer.show(shown)),
             Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
             Typed::Command(Command::Takeover { lost }) => {
+                // Nothing can be lost any more, so this needs no question.
+                if self.node.voters().has_healed_without(lost.clone()).await.unwrap_or(false) {
+                    return self.carry_out(Command::Takeover { lost }, tasks).await;
+                }
                 match takeover::answer(asked, &lost.join(" "), Instant::now()) {
                     Ok(command) => return self.carry_out(command, tasks).await,
                     Err(why_not) => self.printer.complain(why_not),

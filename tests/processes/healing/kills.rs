@@ -135,6 +135,8 @@ fn each_survivor_is_told_once_and_a_late_takeover_succeeds_at_any_member() {
     for peer in machine.mesh.live() {
         let reply = peer.ask(json!({"do": "takeover", "lost": ["cy", "Ada", "bob"]}));
         assert!(reply.is("reply"), "{reply:?}");
+        let report = peer.ask(json!({"do": "takeover", "lost": ["ada"], "forward": true}));
+        assert_eq!(report["quorum"], true, "{report:?}");
         let refusal = peer.ask(json!({"do": "takeover", "lost": ["ada", "eve"]}));
         assert_eq!(refusal["code"], "quorum_held", "{refusal:?}");
         assert_eq!(peer.count(is_healed), usize::from(peer.name() != "bob"));

@@ -18,6 +18,35 @@ fn the_first_member_joins_the_survivor_instead_of_founding_a_rival_history() {
 }
 
 #[test]
+fn so_does_another_name_on_its_port_which_the_survivor_still_dials() {
+    let mut machine = Machine::of(3);
+    say_confirmed(&machine.mesh, "cy", "before");
+    machine.kill_at_once(&["ada", "bob"]);
+    let anna = machine.mesh.start(machine.founder("anna").port(machine.first_port));
+    assert!(names_at_start(anna).contains(&"cy".into()));
+    machine.must_be_whole("cy");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn a_newcomer_of_another_group_leaves_the_usual_port_to_the_group_that_dials_it() {
+    let Some(network) = Network::of(["laptop"]) else { return };
+    let mut machine = Machine::empty();
+    let start =
+        |machine: &mut Machine, launch: Launch| machine.mesh.start(launch.inside(network.namespace("laptop"))).port();
+    let [ada, bob, xi, yo] = ["ada", "bob", "xi", "yo"].map(|name| machine.founder(name).no_port());
+    start(&mut machine, ada.clone());
+    start(&mut machine, bob.leader("localhost:8000"));
+    say_confirmed(&machine.mesh, "bob", "ours");
+    start(&mut machine, xi.port(9000));
+    machine.mesh.peer("ada").leave();
+    assert_ne!(start(&mut machine, yo.leader("localhost:9000")), 8000);
+    assert_eq!(start(&mut machine, ada), 8000);
+    machine.mesh.agree_among(&["ada", "bob"]);
+    machine.mesh.agree_among(&["xi", "yo"]);
+}
+
+#[test]
 fn members_come_and_go_through_the_port_of_a_dead_member() {
     let mut machine = Machine::of(4);
     machine.mesh.peer("ada").kill();

@@ -14,6 +14,8 @@ fn a_terminal_tells_of_the_healing_in_one_line() {
     machine.kill_at_once(&["ada", "bob"]);
     let before = cy.exp_string("**ada, bob have ended, so the group goes on without their votes**").unwrap();
     assert!(!before.contains("back") && !before.contains("takeover"), "{before}");
+    cy.send_line("@takeover ada bob").unwrap();
+    cy.exp_string("going on without ada, bob").unwrap();
 }
 
 #[test]

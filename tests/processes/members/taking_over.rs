@@ -82,7 +82,8 @@ fn any_terminal_gives_up_voters_that_have_restarted_without_their_history() {
         mesh.join(name);
     }
     let waiting = mesh.peer("bob").say("we are back");
-    erin.exp_string("bob, carol, dave have come back without their history, and @takeover goes on from here").unwrap();
+    erin.exp_string("bob, carol, dave have come back without their earlier vote, and @takeover goes on from here")
+        .unwrap();
 
     // The name means the awaited voter, even to its namesake.
     let partly = mesh.peer("bob").ask(json!({"do": "remove", "name": "bob", "lost": true}));

@@ -1,6 +1,6 @@
 //! A starting member's first presence file, and what it learns from those of the others.
 
-use member::healing::PresenceFile;
+use member::healing::{self, PresenceFile};
 use tracing::warn;
 use transport::{Mesh, runtime};
 
@@ -12,6 +12,17 @@ use crate::time::clock::now;
 
 const LOG_TARGET: &str = "node::presence";
 
+/// Returns true if a member that joins, and may take any port, should not take the usual one.
+pub(super) async fn is_usual_port_reserved(config: &Config, extras: &Extras) -> bool {
+    // Beyond loopback, a firewall may let only the usual port through.
+    if !config.any_port || !config.bind.is_loopback() {
+        return false;
+    }
+    let Some(directories) = extras.runtime_directories.clone() else { return false };
+    let found = runtime::spawn_blocking(move || directories.presence_files()).await.unwrap_or_default();
+    healing::is_port_reserved(config.port, &config.group, config.name.as_str(), &found)
+}
+
 /// Writes the member's presence file before it dials anybody. Returns `None` if it keeps none.
 pub(super) async fn arrive(config: &Config, extras: &Extras, mesh: &Mesh, saved: Option<&Saved>) -> Option<Arrival> {
     let directories = extras.runtime_directories.clone()?;
@@ -19,7 +30,8 @@ pub(super) async fn arrive(config: &Config, extras: &Extras, mesh: &Mesh, saved:
     if saved.is_some_and(|saved| saved.charter.is_some()) {
         return None;
     }
-    let mut file = PresenceFile::new(mesh.me(), &config.group, mesh.port(), saved.is_some(), now().wall);
+    let mut file =
+        PresenceFile::new(mesh.me(), &config.group, mesh.port(), &config.leaders, saved.is_some(), now().wall);
     let knows_other_machine = saved.is_some_and(|saved| saved.addresses().any(|address| !address.is_local()));
     file.is_networked |= !config.bind.is_loopback() || knows_other_machine;
 

@@ -114,7 +114,7 @@ async fn start_holding(
     let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
     let takes_any_port = (extras.is_roaming || !seeds.is_empty()) && !may_found;
-    let config = &Config { bind: seeds::address_to_bind(config, extras, saved.as_ref()), ..config.clone() };
+    let config = &seeds::choose_address(config, extras, saved.as_ref(), takes_any_port).await;
     let listening = seeds::listen(config, saved.as_ref(), takes_any_port).await;
     let (mesh, links) = listening.map_err(StartError::Listen)?;
     held.mesh = Some(mesh.clone());

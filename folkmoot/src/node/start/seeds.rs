@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use overlay::{Address, Incarnation, PeerId};
 use transport::{Events, ListenError, Mesh};
 
-use super::ports;
+use super::{arrival, ports};
 use crate::settings::config::Config;
 use crate::settings::extras::Extras;
 use crate::storage::Saved;
@@ -13,11 +13,20 @@ use crate::storage::Saved;
 /// The most remembered addresses at which a laptop accepts any member.
 const MAX_REASSIGNED: usize = 8;
 
+/// Returns the settings with the address and the port that the member tries by default. `joins` is true if any port will do.
+pub(super) async fn choose_address(config: &Config, extras: &Extras, saved: Option<&Saved>, joins: bool) -> Config {
+    let mut config = Config { bind: address_to_bind(config, extras, saved), ..config.clone() };
+    if joins && arrival::is_usual_port_reserved(&config, extras).await {
+        config.port = 0;
+    }
+    config
+}
+
 /// Returns the address to listen on. By default that is loopback, unless the member joins another machine.
 ///
 /// On loopback it could not be dialled from there, so two such members would reach each other only through the one that
 /// they joined, and lose each other with it. A member without a secret stays on loopback, or anybody could get in.
-pub(super) fn address_to_bind(config: &Config, extras: &Extras, saved: Option<&Saved>) -> IpAddr {
+fn address_to_bind(config: &Config, extras: &Extras, saved: Option<&Saved>) -> IpAddr {
     let remembered = saved.into_iter().flat_map(Saved::addresses);
     let remote: Vec<_> = config.leaders.iter().chain(remembered).filter(|address| !address.is_local()).collect();
     if !extras.has_default_bind || !config.has_secret() || remote.is_empty() {

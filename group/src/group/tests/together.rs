@@ -87,6 +87,27 @@ fn a_proposal_without_an_outcome_expires_after_a_day_and_not_before() {
 }
 
 #[test]
+fn a_member_that_catches_up_is_asked_only_about_what_is_still_open() {
+    let mut net = Net::new();
+    let ids = net.founder_and(&["bob", "carol"]);
+    net.run(5_000);
+    net.split(&ids[..2], &ids[2..]);
+    let rejected = net.propose(ids[0]);
+    net.vote(ids[1], rejected, false);
+    let open = net.propose(ids[0]);
+    net.vote(ids[1], open, true);
+    net.heal();
+    net.run(3_000);
+    let mut told = Vec::new();
+    for event in &net.minds[&ids[2]].events {
+        if let Event::Proposal(proposal) = event {
+            told.push((proposal.id, proposal.state));
+        }
+    }
+    assert_eq!(told, [(rejected, ProposalState::Rejected), (open, ProposalState::Open)]);
+}
+
+#[test]
 fn what_one_leader_did_not_note_the_next_one_does() {
     let mut net = Net::new();
     let ids = net.founder_and(&["bob", "carol", "dave"]);

@@ -135,6 +135,12 @@ mod tests {
     }
 
     #[test]
+    fn an_outcome_has_the_text_if_the_person_has_not_read_it() {
+        let rejected = proposal(ProposalState::Rejected, &["Ann"], &["Bob"], Some("Bob rejected it"));
+        assert_eq!(Read::default().event(&rejected), "**proposal #2 (tea\\u{1b}?) is rejected: Bob rejected it**");
+    }
+
+    #[test]
     fn what_others_consented_to_already_is_told_with_its_text_the_first_time() {
         let mut read = Read::default();
         let open = proposal(ProposalState::Open, &["Ann", "Bob"], &["Carol"], None);

@@ -8,6 +8,8 @@ use serde::Serialize;
 pub(crate) struct TakeoverReport {
     /// True if a quorum has followed.
     pub(crate) quorum: bool,
+    #[serde(skip)]
+    pub(crate) was_automatic: bool,
     /// The last index that the survivors have of the old history.
     pub(crate) kept_through: u64,
     #[serde(serialize_with = "text_or_null")]
@@ -18,6 +20,9 @@ pub(crate) struct TakeoverReport {
 pub(crate) fn text(lost: &[String], report: Option<&TakeoverReport>) -> String {
     let headline = format!("going on without {}", lost.join(", "));
     let Some(report) = report else { return headline };
+    if report.was_automatic {
+        return format!("{headline}: the group has done that by itself, and has a quorum");
+    }
     let last_write = match report.last_write {
         Some(time) => format!("its last write is no later than {time}"),
         None => "the time of its last write is not known".into(),

@@ -129,7 +129,8 @@ impl Processes {
         let mut presence = None;
         let mut fallbacks = Vec::new();
         if is_on_one_machine {
-            let file = presence.insert(PresenceFile::new(&me, "default", start.host.port(), disk.is_some(), now.wall));
+            let file =
+                presence.insert(PresenceFile::new(&me, "default", start.host.port(), &seeds, disk.is_some(), now.wall));
             fallbacks = self.arrive(file, &seeds);
             // A member with a history knows its own group.
             fallbacks.retain(|_| disk.is_none_or(|disk| disk.log.decided == 0));
