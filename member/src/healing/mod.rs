@@ -6,7 +6,7 @@
 //!
 //! 1. While Cy has no quorum, she has her driver read the files. She finds that the missing voters are *gone*, which
 //!    means that they have ended and had no disks, and that every other member is in reach (`roll_call`).
-//! 2. If she leads, and that lasts for the [`HOLD`], she asks each of the others for the state of its log.
+//! 2. If she leads, and that lasts for a second, she asks each of the others for the state of its log.
 //! 3. If nobody has decided more than she has, she takes over, as if a person had typed `takeover`.
 //! 4. Once the new history has begun, she tells everybody whom she has given up (`given_up`).
 //!

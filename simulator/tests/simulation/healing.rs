@@ -20,7 +20,7 @@ const FOREVER: Duration = Duration::from_secs(3600);
 fn any_kills_leave_a_whole_group_and_an_unchanged_past() {
     must_pass(|seed| {
         let mut mesh = Mesh::random(seed, 0.0);
-        let witness = *mesh.hosts.choose(&mut mesh.dice).unwrap();
+        let witness = pick(&mesh.hosts, &mut mesh.dice);
         for _ in 0..3 {
             mesh.kill_some_but(witness);
             mesh.must_be_whole();
@@ -155,7 +155,7 @@ impl Mesh {
 
     /// Lets no time pass, or a random time that often falls into an election, a change of voters or a takeover.
     fn wait_a_while(&mut self) {
-        let longest = *[0, 0, 20, 1500, 6000].choose(&mut self.dice).unwrap();
+        let longest = pick(&[0, 0, 20, 1500, 6000], &mut self.dice);
         let time = Duration::from_millis(self.dice.random_range(0..=longest));
         self.talk(time);
     }
@@ -173,7 +173,7 @@ impl Mesh {
                 self.wait_a_while();
             }
         }
-        let share_of_restarts = *[0.0, 0.5, 1.0, 1.0].choose(&mut self.dice).unwrap();
+        let share_of_restarts = pick(&[0.0, 0.5, 1.0, 1.0], &mut self.dice);
         for victim in victims {
             if self.dice.random_bool(share_of_restarts) {
                 self.wait_a_while();
@@ -200,8 +200,8 @@ impl Mesh {
     /// Mixes kills with pauses, partitions and departures. Once everybody is back, the group must be whole.
     fn play_rough_story(&mut self) {
         for _ in 0..self.dice.random_range(4..16) {
-            let host = *self.hosts.choose(&mut self.dice).unwrap();
-            let verdict = [Verdict::Drop, Verdict::Reset].choose(&mut self.dice).unwrap().clone();
+            let host = pick(&self.hosts, &mut self.dice);
+            let verdict = pick(&[Verdict::Drop, Verdict::Reset], &mut self.dice);
             match self.dice.random_range(0..12) {
                 0 | 1 => self.kill_some_but(host),
                 2 => self.world.crash(host),
@@ -240,11 +240,16 @@ impl Mesh {
             self.world.fail("the group is not whole");
         }
         self.talk(STEP);
-        let is_confirmed = |world: &World| running.iter().all(|host| world.group(*host).unwrap().unconfirmed() == 0);
+        let is_confirmed =
+            |world: &World| running.iter().all(|host| world.group(*host).is_some_and(|it| it.unconfirmed() == 0));
         if self.world.run_until(SECOND * 15, STEP, is_confirmed).is_none() {
             self.world.fail("a message is not confirmed");
         }
     }
+}
+
+fn pick<T: Clone>(choices: &[T], dice: &mut SmallRng) -> T {
+    choices.choose(dice).expect("there is a choice").clone()
 }
 
 fn must_pass(story: fn(u64)) {
