@@ -1,7 +1,6 @@
-"""Builds an example of the working tree against the crates of an earlier commit."""
+"""Builds an example as an earlier commit has it. The working tree's may use names that this commit lacks."""
 
 import json
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,12 +23,6 @@ def build_example(commit: str, package: str, example: str) -> Path:
     """Returns the program, built with the commit's own `dist` profile. Cargo repeats only what has changed."""
     require("cargo", "tar")
     tree = unpack(commit)
-    sources = Path(package, "examples", example)
-    (tree / sources).mkdir(parents=True, exist_ok=True)
-    for source in (ROOT / sources).glob("*.rs"):
-        copy = tree / sources / source.name
-        if not copy.exists() or copy.read_bytes() != source.read_bytes():
-            shutil.copyfile(source, copy)
     build = ["cargo", "build", "--locked", "--profile", "dist", "--package", package, "--example", example]
     messages = run(tree, *build, "--target-dir", "target", "--message-format", "json-render-diagnostics")
     programs = (json.loads(message).get("executable") for message in messages.splitlines())
