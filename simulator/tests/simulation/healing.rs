@@ -90,6 +90,22 @@ fn a_member_with_a_disk_brings_its_history_back_if_all_start_again_together() {
 }
 
 #[test]
+fn a_voter_that_returns_to_a_group_of_newcomers_knows_that_it_has_no_quorum() {
+    let mut mesh = Mesh::new(1, 3, 1.0);
+    let [ada, bob, cy] = mesh.hosts[..] else { unreachable!() };
+    mesh.world.crash(bob);
+    mesh.world.crash(cy);
+    let dee = mesh.world.add_host();
+    mesh.start(dee);
+    mesh.talk(SECOND * 3);
+    mesh.world.crash(ada);
+    mesh.talk(SECOND * 3);
+    mesh.world.start_again(&Start::joining(ada, &[dee]));
+    mesh.talk(SECOND * 3);
+    assert!(mesh.world.group(ada).is_some_and(|group| group.is_member() && !group.has_quorum()));
+}
+
+#[test]
 fn nothing_but_a_proven_end_without_a_disk_causes_a_takeover() {
     type Fault = fn(&mut World, HostId);
     let faults: [(&str, f64, Fault); 5] = [
@@ -225,6 +241,12 @@ impl Mesh {
                 self.start(host);
             }
             self.talk(SECOND * 12);
+        }
+        // A disk whose member was killed while it fetched the history may be all that is left. It then ends with voters
+        // of long ago, of which no presence file is left, and only a person can accept that loss.
+        if let Some(leader) = self.world.leader().filter(|leader| self.world.lacks_presence_file(*leader)) {
+            assert!(self.hosts.iter().any(|host| self.world.has_disk(*host)), "a presence file was deleted too early");
+            self.world.takeover(leader);
         }
         self.must_be_whole();
     }

@@ -99,6 +99,8 @@ pub(super) struct Timeline {
     history: History<PeerId>,
     delivery: Delivery,
     quorum: Quorum,
+    /// The log's report on the quorum from just before the admission, until a later one replaces it.
+    early_quorum: Option<LogEvent<PeerId>>,
     coalescing: Coalescing,
     /// The feature bits of each reachable peer, which say what its release understands.
     features: BTreeMap<PeerId, u64>,
@@ -131,6 +133,7 @@ impl Timeline {
             history,
             delivery,
             quorum: Quorum::default(),
+            early_quorum: None,
             coalescing,
             features: BTreeMap::new(),
             activity: Activity::new(now),
@@ -284,8 +287,11 @@ impl Timeline {
         // The baseline may release lines that were waiting in the pool for their predecessors. Handling them before the
         // admission makes them earlier lines.
         while let Some(event) = self.history.poll_event() {
-            if let HistoryEvent::Said(event) = event {
-                self.delivery.handle_pool_event(event, outbox);
+            match event {
+                HistoryEvent::Said(event) => self.delivery.handle_pool_event(event, outbox),
+                // The log is about to hear who is in reach. It reports again only if that changes anything.
+                HistoryEvent::Log(event @ LogEvent::Quorum { .. }) => self.early_quorum = Some(event),
+                _ => {}
             }
         }
         self.delivery.recent_mut().adopt(welcomed, recent, now);
@@ -430,7 +436,11 @@ impl Timeline {
             return Some(TimelineEvent::Decided(rest));
         }
         loop {
-            match self.history.poll_event()? {
+            let event = match self.history.poll_event() {
+                Some(event) => event,
+                None => HistoryEvent::Log(self.early_quorum.take()?),
+            };
+            match event {
                 HistoryEvent::Said(event) => self.delivery.handle_pool_event(event, outbox),
                 HistoryEvent::Decided { index, piece, applies, unseen } => {
                     return self.handle_decided(Decided { index, piece, applies, unseen }, outbox, now);
@@ -495,6 +505,7 @@ impl Timeline {
             }
             LogEvent::SnapshotDue { index } => return Some(TimelineEvent::SnapshotDue(index)),
             LogEvent::Quorum { held, missing } => {
+                self.early_quorum = None;
                 self.quorum.note_backlog(self.history.pool());
                 self.history.handle_quorum(held);
                 self.quorum.report(Report { is_held: held, missing: self.without_present(missing) }, peers, outbox);

@@ -3,6 +3,7 @@
 use overlay::Incarnation;
 
 use super::World;
+use crate::sim::ids::HostId;
 use crate::sim::plan::Start;
 
 impl World {
@@ -16,6 +17,13 @@ impl World {
     pub fn delete_presence_files(&mut self) {
         self.log(format_args!("the presence files are deleted"));
         self.processes.delete_presence_files();
+    }
+
+    /// Returns true if a process misses a voter that has no presence file.
+    pub fn lacks_presence_file(&self, host: HostId) -> bool {
+        let found = self.processes.presence_files();
+        let missing = self.group(host).map(|group| group.voter_view().awaited().voters).unwrap_or_default();
+        missing.iter().any(|voter| found.iter().all(|it| it.file.id != voter.id))
     }
 
     /// Repeats a command line. A member with a disk comes back as itself, and dials all hosts, as it would from memory.
