@@ -72,7 +72,7 @@ fn a_member_that_missed_the_replacement_of_all_others_does_not_renumber_their_me
 }
 
 #[test]
-fn a_member_with_a_disk_brings_its_history_back_if_all_start_again_together() {
+fn the_member_with_a_disk_founds_the_group_if_all_start_again_together() {
     for seed in 0..8 {
         let mut mesh = Mesh::new(seed, 1, 1.0);
         mesh.world.give_disks(0.0);
@@ -85,24 +85,17 @@ fn a_member_with_a_disk_brings_its_history_back_if_all_start_again_together() {
         mesh.hosts.clone().into_iter().for_each(|host| mesh.world.crash(host));
         mesh.hosts.clone().into_iter().for_each(|host| mesh.start(host));
         mesh.must_be_whole();
-        assert_eq!(mesh.world.unconfirmed(mesh.hosts[0]), 0, "seed {seed}");
+        let server = mesh.world.group(mesh.hosts[0]).unwrap();
+        assert_eq!(server.history().log().lineage().founder(), Some(server.me().id), "seed {seed}");
+        // Another founder would lead, as the oldest. Its empty history could begin before it hears of the stored one.
+        assert!(server.believes_to_lead(), "seed {seed}");
     }
 }
 
+/// A voter returns with its disk, and its log finds the quorum missing in the very step of its welcome.
 #[test]
-fn a_voter_that_returns_to_a_group_of_newcomers_knows_that_it_has_no_quorum() {
-    let mut mesh = Mesh::new(1, 3, 1.0);
-    let [ada, bob, cy] = mesh.hosts[..] else { unreachable!() };
-    mesh.world.crash(bob);
-    mesh.world.crash(cy);
-    let dee = mesh.world.add_host();
-    mesh.start(dee);
-    mesh.talk(SECOND * 3);
-    mesh.world.crash(ada);
-    mesh.talk(SECOND * 3);
-    mesh.world.start_again(&Start::joining(ada, &[dee]));
-    mesh.talk(SECOND * 3);
-    assert!(mesh.world.group(ada).is_some_and(|group| group.is_member() && !group.has_quorum()));
+fn a_voter_that_returns_among_newcomers_knows_that_it_has_no_quorum() {
+    assert_eq!(failure_of(1_799_369_842_366, |seed| Mesh::random(seed, 0.15).play_rough_story()), None);
 }
 
 #[test]
