@@ -169,7 +169,7 @@ class ProtocolTest(AttachedCase):
 
     async def test_a_grant_without_a_handshake_is_released_and_asked_for_again(self):
         self.hold()
-        await self.grant(handle="h")
+        await self.grant()
         await self.expect("alive")
         self.writer.close()
         for confirmed in (False, True):
@@ -186,7 +186,7 @@ class ProtocolTest(AttachedCase):
         await self.expect("release")
 
     async def test_only_a_final_refusal_to_resume_ends_the_body(self):
-        holding = await self.enter(handle="h")
+        holding = await self.enter()
         self.answer(event="guard", held=True, until=now())
         self.answer(event="guard", held=False, until=0)
         for code in ["left", "waiting", "busy", "no_leader"] * 2 + ["stale_handle"]:
@@ -199,15 +199,9 @@ class ProtocolTest(AttachedCase):
         self.assertEqual(caught.exception.__cause__.code, "stale_handle")
 
     async def test_a_member_that_hangs_in_a_resume_extends_nothing(self):
-        holding = await self.enter(handle="h", seconds=2)
+        holding = await self.enter(seconds=2)
         self.writer.close()
         await self.expect("resume")
-        with self.assertRaises(folkmoot.LeaseLost):
-            await holding
-
-    async def test_a_lock_without_a_handle_ends_with_its_connection(self):
-        holding = await self.enter()
-        self.writer.close()
         with self.assertRaises(folkmoot.LeaseLost):
             await holding
 
@@ -254,9 +248,9 @@ class ProtocolTest(AttachedCase):
     def answer(self, **fields):
         self.writer.write(json.dumps({"event": "reply", "ref": self.command["ref"], **fields}).encode() + b"\n")
 
-    async def grant(self, seconds=HOUR, **fields):
+    async def grant(self, seconds=HOUR):
         await self.expect("lock")
-        self.answer(held=True, fence="1", until=now() + seconds, **fields)
+        self.answer(held=True, fence="1", until=now() + seconds, handle="h")
 
     def hold(self, **options):
         async def body():
@@ -268,9 +262,9 @@ class ProtocolTest(AttachedCase):
         self.addCleanup(holding.cancel)
         return holding
 
-    async def enter(self, **fields):
+    async def enter(self, seconds=HOUR):
         holding = self.hold()
-        await self.grant(**fields)
+        await self.grant(seconds)
         await self.expect("alive")
         self.answer()
         await self.entered.wait()

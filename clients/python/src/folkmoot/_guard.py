@@ -85,7 +85,6 @@ class Guard:
             return not self._is_member_silent and await self._is_confirmed(reference)
 
     async def _is_confirmed(self, reference: int) -> bool:
-        # Version 0.1.1 refuses the command, and drops the guard with the connection.
         with suppress(FolkmootError, TimeoutError):
             async with asyncio.timeout(RELEASE_SECONDS):
                 return bool((await self._connection.reply("release", reference)).get("confirmed"))

@@ -21,9 +21,6 @@ MAX_LINE_BYTES = 16 << 20
 # The pause before another attempt to connect while the member's listen backlog is full.
 BACKLOG_SECONDS = 0.02
 
-# The releases whose `upgrade` ignores the field `to`.
-IGNORING_UPGRADE_GOALS = ("0.1.0", "0.1.1", "0.1.2", "0.1.3")
-
 
 async def read(reader: asyncio.StreamReader) -> Event | None:
     """Returns the next line, or None at the end. A member that is killed may leave half of one."""
@@ -44,7 +41,6 @@ class Connection:
         self._turn = asyncio.Lock()
         self._references = count()
         self._process = os.getpid()
-        self._knows_rooms = False
 
     @property
     def is_inherited(self) -> bool:
@@ -66,10 +62,6 @@ class Connection:
         if self.is_inherited:
             raise Ended("this node belongs to the parent process: attach to its control socket instead")
         async with self._turn:
-            if fields.get("room") is not None or (command == "hook" and "move" in fields):
-                await self._require_rooms()
-            if command == "upgrade" and "to" in fields:
-                await self._require_upgrade_goals()
             return await self.reply(command, self.send(command, **fields))
 
     def send(self, command: str, /, **fields: object) -> int:
@@ -101,28 +93,6 @@ class Connection:
         with suppress(OSError):
             self._writer.write_eof()
         self._writer.close()
-
-    async def _require_rooms(self) -> None:
-        """Fails at a member before 0.1.3, which ignores the field `room` and would succeed in the wrong room."""
-        if self._knows_rooms:
-            return
-        try:
-            await self.reply("room", self.send("room", name="main"))
-        except CommandError as error:
-            if error.code != "bad_command":
-                raise
-            raise CommandError("this member is too old for rooms, so upgrade it", error.code) from None
-        self._knows_rooms = True
-
-    async def _require_upgrade_goals(self) -> None:
-        """Fails at a member before 0.1.4, which would raise the level as far as it can, with no way back."""
-        status = await self.reply("status", self.send("status"))
-        version = status.get("versions", {}).get(status["name"])
-        if version is None or version in IGNORING_UPGRADE_GOALS:
-            raise CommandError(
-                "nothing has changed: `to` needs version 0.1.4 or later at this member, so upgrade and restart it",
-                "bad_command",
-            )
 
 
 @asynccontextmanager

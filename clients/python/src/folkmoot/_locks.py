@@ -54,8 +54,7 @@ class LockRequest:
             # No heartbeat is promised, because a body that blocks the event loop must keep its lock.
             grant = await connection.ask("lock", name=self.name, no_wait=not self.wait, handshake=True, **times)
             waiting.pop_all()
-        # Version 0.1.2 gives no handle.
-        if self.may_restart and grant.get("handle"):
+        if self.may_restart:
             return ResumableGuard(connection, grant, self)
         return Guard(connection, grant)
 

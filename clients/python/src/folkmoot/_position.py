@@ -85,10 +85,8 @@ class Position:
         async for entry in read_history(member, start):
             event = {"event": "message", "at": status["at"]}
             event |= {field: value for field, value in entry.items() if field not in ENTRY_FIELDS}
-            if entry.get("mention"):
+            if entry["mention"]:
                 event["mention"] = True
-            elif "mention" not in entry and "@" in entry["text"] and not self.is_repeat(event):
-                raise Gap("a member before 0.1.5 cannot say whether a missed message mentions it")
             yield event
             if entry["index"] is not None:
                 yield {"event": "confirmed", "at": status["at"], "id": entry["id"], "index": entry["index"]}
@@ -148,4 +146,4 @@ async def read_history(member: Connection, start: int) -> AsyncIterator[Event]:
         if not page["more"]:
             return
         if cursor == previous:
-            raise Gap("a member before 0.1.4 cannot list so many unconfirmed messages")
+            raise Gap("the member repeats a page of its history")
