@@ -12,11 +12,11 @@ import { parseJson } from './storage.js';
  *   mentions?: Mention[], room?: string, label?: string, reaction?: { with: string, on: boolean }, alert?: Alert, firing?: string[],
  *   replaces?: string[], original?: { index?: number | null, sent_at: string } }} Message
  *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
- *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`. Members before 0.1.3 send no `mentions`.
+ *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`.
  */
 /**
  * @typedef {{ urgency: 'high' | 'unknown' | 'medium' | 'low', severity: string | null, name: string, place_label: string | null,
- *   place: string | null, summary: string, labels: string[] }} Gist What an alert with labels means. Older members send none.
+ *   place: string | null, summary: string, labels: string[] }} Gist What an alert with labels means.
  */
 /**
  * @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string, heading?: string,
@@ -38,7 +38,7 @@ import { parseJson } from './storage.js';
  *   members: MemberWork[] }} Work
  */
 /**
- * @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[], fixed_voters?: number,
+ * @typedef {{ name: string, links: Link[], mesh: Row[], work: Work, headless?: string[], fixed_voters?: number,
  *   voters_with_disks?: string[] }} Status
  */
 /**

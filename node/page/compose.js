@@ -17,7 +17,7 @@ import { progress } from './picture.js';
 import { toPrivateEnd } from './private.js';
 import { confirmRecipient, current, lookUpRecipient, recipientOf, successorOf } from './recipients.js';
 import { confirmRemoval, removedBy } from './removal.js';
-import { MAIN, audienceOf, bodyOf, exists, isSupported, roomOf, updateRoom, whyClosed, within } from './rooms.js';
+import { MAIN, audienceOf, bodyOf, exists, roomOf, updateRoom, whyClosed, within } from './rooms.js';
 import { keep } from './safekeeping.js';
 import { MOVING_TIME, save, tab } from './session.js';
 import { unstash } from './stash.js';
@@ -66,14 +66,13 @@ async function send(draft) {
   if (/^[@/]exit\s*$/i.test(line)) return leave();
   if (to) return sendPrivately(line, to, key);
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined, room };
-  const obstacle = whyClosed(roomOf(draft));
   // The member decides what the line is. This guess only decides whether it may be sent again after a break.
   const isCommand = /^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE]);
   if (isCommand || (room && !isPlain(line))) {
-    if (room && !isSupported) throw new Error(`Nothing was done: ${obstacle || 'the page is not connected yet.'}`);
     if (isCommand && removedBy(line) && !(await confirmRemoval(removedBy(line)))) throw new Withheld();
     return run({ ...typed, ...within(roomOf(draft)) });
   }
+  const obstacle = whyClosed(roomOf(draft));
   if (obstacle) throw new Error(`Nothing was sent: ${obstacle}`);
   progress(1);
   return post(room ? { ...typed, line: `[#${room}] ${line}`, typed: line } : typed);
@@ -223,8 +222,8 @@ function remember({ text: line, to }) {
  * @param {string} yes
  */
 async function retract(id, question, yes) {
-  const what = 'It leaves the page, the history, search and export at every current member. Phones, terminals, log files, ' +
-    'members of version 0.1.0 and the disks of present and later members can still have the text, so change any password in it.';
+  const what = 'It leaves the page, the history, search and export at every member. Phones, terminals, log files ' +
+    'and the disks of present and later members can still have the text, so change any password in it.';
   if (!(await ask(question, [quote(make('p', { className: 'quote' }), id), make('p', {}, what)], yes))) return;
   const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);

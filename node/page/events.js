@@ -56,7 +56,7 @@ let opening;
 /** The number of streams that have begun anew. */
 let openings = 0;
 
-/** @type {Set<string> | null} The rooms that this stream has named. That of an older member opens without them. */
+/** @type {Set<string> | null} The rooms that this stream has named. */
 let announced = null;
 
 /** @type {Set<string>} The messages that a merge has taken out of the history for the time being. */
@@ -73,7 +73,8 @@ const bold = name => make('b', {}, name);
  * @param {string[]} [known]
  */
 async function begin(page, known) {
-  if (!announced) resetRooms(null);
+  // A busy member may have refused to list the rooms.
+  if (!announced) resetRooms([]);
   outbox.resume(page.entries);
   const cited = citedIds();
   await catchUp(page, known);

@@ -98,7 +98,7 @@ async function send(file, replyTo, room) {
   showPending(row, room);
   const fields = { key: newKey(), ...(replyTo && { reply_to: replyTo }), ...(room !== MAIN && { room }) };
   const attempt = async () => {
-    // An older member may have taken over the address since the last try.
+    // The room may have been archived since the last try.
     if (whyClosed(room)) throw new Error(whyClosed(room));
     return upload(file, fields, done => {
       progress.value = done;

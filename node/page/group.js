@@ -173,15 +173,14 @@ function partInWork({ name, state, reason, restarts, program }) {
 
 /**
  * Shows where the work runs, or why it does not. A group without work or checks shows nothing.
- * @param {Work} [work] Version 0.1.1 does not report it.
+ * @param {Work} work
  */
 function showWork(work) {
-  const section = $('#work'), json = JSON.stringify({ ...work, down_s: 0 }), why = visible(work?.why ?? '');
+  const section = $('#work'), json = JSON.stringify({ ...work, down_s: 0 }), why = visible(work.why ?? '');
   if (json === shownWork) return;
   shownWork = json;
-  section.hidden = !(work?.expected || work?.members.some(({ state }) => state !== 'idle'));
-  warn('work', ...(work?.stalled ? [make('span', {}, `The work has stalled: ${why}`)] : []));
-  if (!work) return;
+  section.hidden = !(work.expected || work.members.some(({ state }) => state !== 'idle'));
+  warn('work', ...(work.stalled ? [make('span', {}, `The work has stalled: ${why}`)] : []));
   const { at, since, expected, stalled } = work;
   const without = stalled ? 'The work has stalled' : expected ? 'The work is not running' : 'No member has work';
   section.classList.toggle('stalled', stalled);

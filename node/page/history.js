@@ -25,7 +25,7 @@ export const CATCHING_UP = 'This member is still catching up, so messages may be
 const indexesOf = messages => messages.flatMap(({ index }) => index ?? []);
 
 /**
- * Returns the position before a stretch of the history. A member before 0.1.4 ignores the id, and skips the unconfirmed messages.
+ * Returns the position before a stretch of the history.
  * @param {Message[]} messages
  * @returns {Before}
  */
@@ -51,7 +51,7 @@ export function endOf(messages) {
  * @param {Page} page
  */
 export function sift(room, { entries }) {
-  // Behind a load balancer, an older member may have answered with all rooms.
+  // The history with which a stream begins has all rooms.
   const own = entries.filter(entry => roomOf(entry) === room);
   noteReactions(room, own);
   return own.filter(({ reaction }) => !reaction);

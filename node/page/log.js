@@ -10,7 +10,7 @@ import { $, make, setChildren, show, warn } from './dom.js';
 import { CATCHING_UP, endOf, load, lookAhead, sift, startOf } from './history.js';
 import { MAX_LINES, beyond, drop, insert, lineIds, lineOf, lines, messages } from './lines.js';
 import { erase, isRetracted, lookUp } from './message.js';
-import { MAIN, exists, hasRooms, isSupported, onRooms, openRoom, roomOf } from './rooms.js';
+import { MAIN, areRoomsKnown, exists, hasRooms, onRooms, openRoom, roomOf } from './rooms.js';
 import { visible } from './text.js';
 import { addNote, dropAnswers, dropGaps, gapOf, group, interleave, toLine } from './timeline.js';
 
@@ -298,7 +298,6 @@ async function around(message) {
 
 async function completeFromLater() {
   const asked = visit;
-  if (!isSupported) return;
   for await (const corrections of lookAhead(asked.room, endOf(messages()))) {
     if (asked !== visit || !hasLater) return;
     amend(corrections);
@@ -344,7 +343,7 @@ function showOpenRoom() {
   arrange();
   setLoaded(false);
   // Otherwise the stream has yet to begin, and will ask for the messages.
-  if (isSupported !== undefined) renewUntilDone();
+  if (areRoomsKnown) renewUntilDone();
 }
 
 /**

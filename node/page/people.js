@@ -60,8 +60,6 @@ async function renew(name) {
   const what = `The old link ends on every device. ${name} keeps their role and messages.`;
   if (!(await ask(`Give ${name} a new link?`, [make('p', {}, what)], 'New link'))) return;
   const reply = await act({ do: 'person', renew: name });
-  // An older member takes this for a request for the list.
-  if (!reply.url) throw new Error('Nothing has changed: this needs version 0.1.4 or later at this member.');
   tell(`${name} has a new link.${delay(reply)}`);
   await showSignInLink(`Sign-in link for ${name}, shown only once`, name, reply);
 }
@@ -70,8 +68,7 @@ async function toggleUrl() {
   const closes = !isClosed;
   const reply = await act({ do: 'web', [closes ? 'close' : 'open']: true });
   if (Boolean(reply.closed) !== closes) throw new Error(`The guest URL is still ${closes ? 'open' : 'closed'}.`);
-  const admitting = closes ? [...new Set([...(reply.older ?? []), ...(reply.unreached ?? [])])] : [];
-  if (admitting.length) tell(`Members that are older or out of reach still admit guests: ${list(admitting)}.`, true);
+  if (closes && reply.unreached?.length) tell(`Members that are out of reach still admit guests: ${list(reply.unreached)}.`, true);
   else tell(delay(reply));
 }
 

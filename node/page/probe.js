@@ -11,7 +11,7 @@ async function probe({ id, url, query = '' }) {
   setTimeout(() => request.abort(), TIMEOUT);
   const response = await fetch(`${url}alive/${id}${query}`, { cache: 'no-store', redirect: 'error', signal: request.signal });
   if (!response.ok) throw new Error(response.statusText);
-  return query ? (await response.text()) || '{}' : url;
+  return query ? response.text() : url;
 }
 
 /**

@@ -51,7 +51,7 @@ const blank = () => ({
 });
 
 /**
- * Fills in what the page of a member before 0.1.3 does not record.
+ * Fills in what a record lacks if the browser stored it before 0.1.3.
  * @param {Partial<Reading> | null} some
  * @returns {Reading}
  */

@@ -132,7 +132,7 @@ async function sendReport(room, messages) {
   const position = { index: positionIn(room).index, time: Math.round(positionIn(room).at) };
   lastReport = performance.now();
   const outcome = await act({ do: 'read', ...(room !== MAIN && { room }), ...position, messages }, PATIENCE).catch(error => error);
-  // A home that is older, or out of reach, refuses for a while.
+  // A home that is out of reach refuses for a while.
   if (outcome instanceof Error) return sleep(outcome instanceof Refused ? 2 * RETRY : RETRY).then(() => false);
   shared.set(room, position);
   reported(messages);

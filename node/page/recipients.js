@@ -1,7 +1,7 @@
 // Whom a name means, and the warning when it has changed hands.
 
 /** @import { Recipient } from './session.js' */
-import { Refused, act } from './api.js';
+import { act } from './api.js';
 import { ask, button, find, make } from './dom.js';
 import { keyOf, readdress } from './drafts.js';
 import { memberCalled, members, personOf } from './group.js';
@@ -32,15 +32,13 @@ export function current(to) {
 }
 
 /**
- * Returns the person whom a name means. A member before 0.1.3 does not tell, so somebody who is away stays a bare name.
+ * Returns the person whom a name means.
  * @param {string} name
  */
 export async function lookUpRecipient(name) {
-  const reply = await act({ do: 'whois', name }).catch(error => {
-    if (!(error instanceof Refused && ['unknown_command', 'bad_command'].includes(error.code))) throw error;
-  });
-  if (reply?.id) identify(name, reply.id);
-  return recipientOf(name, reply?.id ?? memberCalled(name)?.id);
+  const { id } = await act({ do: 'whois', name });
+  identify(name, id);
+  return recipientOf(name, id);
 }
 
 /** @param {{ id: string, name: string, known?: boolean }} joined */

@@ -18,7 +18,7 @@ export async function refusalOf(response) {
   const code = response.headers.get('Folkmoot-Refusal'), link = response.headers.get('Folkmoot-Link');
   if (code === 'no_token' && (link === 'lapsed' || link === 'replaced')) return link;
   if (code) return REFUSALS[code] ?? null;
-  // Fallback for members before 0.1.3, which send no code. It also serves behind a proxy that drops the header.
+  // A proxy may drop the header.
   const text = (await response.text()).trim();
   if (response.status === 401 && text.startsWith('this needs the token')) return 'stranger';
   return response.status === 403 && text.endsWith(': join') ? 'nameless' : null;

@@ -11,7 +11,7 @@ import { attempt } from './log.js';
 import { linkTo } from './navigation.js';
 import { toggleMute } from './private.js';
 import { isRoomMuted } from './reading.js';
-import { MAIN, exists, hasRooms, isSupported, onRooms, openRoom, rooms, updateRoom, whyClosed } from './rooms.js';
+import { MAIN, areRoomsKnown, exists, hasRooms, onRooms, openRoom, rooms, updateRoom, whyClosed } from './rooms.js';
 import { changeTopic } from './topic.js';
 
 async function create() {
@@ -64,7 +64,6 @@ function display() {
   const { classList } = document.body;
   classList.toggle('has-rooms', hasRooms());
   classList.toggle('in-room', hasRooms() && !chosen());
-  classList.toggle('older', isSupported === false);
   classList.toggle('read-only', Boolean(obstacle));
   Object.assign($('#room'), { hidden: !hasRooms() || Boolean(chosen()), ariaLabel: `#${openRoom}: options` });
   $('#room span').textContent = `#${openRoom}`;
@@ -72,7 +71,7 @@ function display() {
   // A screen reader would read the same note again.
   if ($('#closed span').textContent !== obstacle) $('#closed span').textContent = obstacle;
   $('#closed button').hidden = !(mayModerate() && exists(openRoom));
-  $('#new-room').hidden = !(mayModerate() && isSupported);
+  $('#new-room').hidden = !(mayModerate() && areRoomsKnown);
   const place = $(hasRooms() ? '#rooms-heading' : '#you');
   if ($('#new-room').parentElement !== place) place.append($('#new-room'));
 }

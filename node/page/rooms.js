@@ -8,8 +8,8 @@ export const MAIN = 'main';
 /** @type {Map<string, Room>} All but the main room, by name. */
 export const rooms = new Map();
 
-/** @type {boolean | undefined} Whether the member has rooms, reactions and edits, once it has said so. */
-export let isSupported;
+/** True once a stream has begun, and so has told which rooms there are. */
+export let areRoomsKnown = false;
 
 /** The open room. It stays while a private conversation covers it. */
 export let openRoom = tab.draft.room ?? MAIN;
@@ -22,11 +22,11 @@ export const onRooms = listener => listeners.push(listener);
 
 const changed = () => listeners.forEach(listener => listener());
 
-/** @param {Room[] | null} all null for a member before 0.1.3 */
+/** @param {Room[]} all */
 export function resetRooms(all) {
-  isSupported = Boolean(all);
+  areRoomsKnown = true;
   rooms.clear();
-  for (const room of all ?? []) rooms.set(room.name, room);
+  for (const room of all) rooms.set(room.name, room);
   changed();
 }
 
@@ -76,6 +76,5 @@ export const bodyOf = ({ text, label = '' }) => text.slice(label.length);
  */
 export function whyClosed(room) {
   if (rooms.get(room)?.archived) return `#${room} is archived, and can only be read.`;
-  if (exists(room) || isSupported === undefined) return '';
-  return isSupported ? `#${room} is not a room that this member knows.` : `#${room} cannot be used at this member, which is too old for rooms.`;
+  return exists(room) || !areRoomsKnown ? '' : `#${room} is not a room that this member knows.`;
 }

@@ -21,9 +21,8 @@ const found = $('#found');
  * @param {Before} [before] the position before which to look
  */
 async function search(query, room, before) {
-  // Older members know only `words`.
   /** @type {Page | null} */
-  const page = await attempt({ do: 'search', query, words: query, last: RESULTS, room, ...before });
+  const page = await attempt({ do: 'search', query, last: RESULTS, room, ...before });
   if (!page) return close();
   const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction), count = entries.length;
   const hasOlder = page.truncated || (page.more && page.entries.some(({ index }) => index));

@@ -12,7 +12,7 @@ import { localStorage, parseJson, sessionStorage } from './storage.js';
 /**
  * @typedef {{ key: string, line: string, command: boolean, reply_to?: string, room?: string, typed?: string,
  *   writtenAt?: number }} Outgoing
- *   A message's `line` has its room's label, because older members and their pages ignore `room`. `typed` is the draft then.
+ *   A message's `line` has its room's label. `typed` is the draft then.
  */
 /**
  * @typedef {{ person: string, name: string, id?: string, wasHere?: boolean }} Recipient
@@ -121,18 +121,16 @@ function restore() {
     for (const setting of SETTINGS) {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
-    // The page of a member before 0.1.3 passes on what it does not know, even from one guest to the next.
     const { carried, ...rest } = moved.tab;
     const { drafts = [], trail = [], inHand } = carried?.mark === markOf(moved.guest.token) ? carried : {};
     extendTrail(moved.guest.token, trail);
-    if (inHand && rest.draft?.text) drafts.push(inHand);
-    else if (inHand) rest.draft = inHand;
+    // A page of 0.1.6 hands over the open draft here if it is a room's or a correction.
+    if (inHand) rest.draft = inHand;
     return { ...blank(''), ...rest, drafts, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
   }
   const { savedBy, ...kept } = parseJson(sessionStorage.getItem('tab')) ?? {};
   if (kept.link?.startsWith(PERSONAL) && !kept.guest && !guestOf(kept.link)) delete kept.link;
-  // Version 0.1.0 kept the link under a key of its own.
-  const link = given || kept.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
+  const link = given || kept.link || storedGuest()?.link || '';
   if (kept.link !== link) return { ...blank(link), unsent: unsentOf(kept) };
   // The guest may have left in another tab while this one was asleep or closed.
   return savedBy && savedBy !== (kept.guest ?? guestOf(link))?.token ? blank(link) : { ...blank(link), ...kept };
@@ -206,23 +204,18 @@ export function signOut(unsent) {
  * @param {string} url
  * @param {Reading} reading
  * @param {boolean} isRecorded whether that member has the private messages
- * @param {{ ticket?: string, key?: number[] }} seal keeps private text out of the browser's history. Older members have none.
+ * @param {{ ticket: string, key: number[] }} seal keeps private text out of the browser's history
  */
 export function moveTo(url, reading, isRecorded, { ticket, key }) {
-  // The page of a member before 0.1.3 takes a message with a `from_id` for a received one.
-  const whispers = (isRecorded ? [] : tab.whispers)
-    .map(whisper => (whisper.own ? { ...whisper, message: { ...whisper.message, from_id: undefined } } : whisper));
+  const whispers = isRecorded ? [] : [...tab.whispers];
   const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
   const { drafts, link, outbox, ...state } = keptState();
-  // Such a page would also send a room's draft, or a correction, as a new message to the main room.
-  const inHand = state.draft.room || state.draft.editing ? state.draft : undefined;
-  if (inHand) state.draft = blankDraft();
-  const carried = guest && { mark: markOf(guest.token), drafts, inHand, trail: extendTrail(guest.token, [url]) };
+  const carried = guest && { mark: markOf(guest.token), drafts, trail: extendTrail(guest.token, [url]) };
   const rest = { reading, ...state, whispers, carried };
-  const bytes = key && chacha20(new TextEncoder().encode(JSON.stringify(rest)), key);
-  const sealed = bytes && btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
-  const open = key ? { unanswered: ['Any draft from before the move'], carried: { mark: carried?.mark, trail: carried?.trail } } : rest;
+  const bytes = chacha20(new TextEncoder().encode(JSON.stringify(rest)), key);
+  const sealed = btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+  const open = { unanswered: ['Any draft from before the move'], carried: { mark: carried?.mark, trail: carried?.trail } };
   const moved = JSON.stringify({ guest, ...settings, ticket, sealed, tab: { link, outbox, ...open } });
   // A later visit to this origin must not find what has moved on.
   sessionStorage.removeItem('tab');

@@ -9,7 +9,7 @@ import { parseJson, sessionStorage } from './storage.js';
 
 /**
  * @typedef {{ kind?: string, name?: string, person?: string, account?: string | null }} Bearer
- *   `kind` is that of the reply, or the refusal. Older members and proxies leave it open.
+ *   `kind` is that of the reply, or the refusal. A proxy's answer leaves it open.
  */
 
 /** The longest wait for an answer, and the pause before another try, in ms. */

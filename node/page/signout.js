@@ -1,7 +1,7 @@
 // Signing out at every origin that the page has visited.
 //
 // Only a page of an origin can clear its storage, and no page may be framed. So a second window visits each in turn. If this
-// window went itself, a member that hangs or is older would never send it back.
+// window went itself, a member that hangs would never send it back.
 
 import { $, make } from './dom.js';
 import { THIS_PAGE, forgetGuest, markOf, pagesAmong } from './identity.js';

@@ -39,7 +39,7 @@ const LANGUAGE = new RegExp(`^(${[
 ].join('|')})\\r?\\n`);
 
 /** @param {string} text */
-export const withoutColours = text => text.replace(COLOUR, '');
+const withoutColours = text => text.replace(COLOUR, '');
 
 /**
  * Splits a text into pieces.

@@ -96,7 +96,7 @@ function send(copy) {
   }
 }
 
-/** Prepares a move. What still awaits its author's decision goes along as text, which a page of any version shows, and stays here too. */
+/** Prepares a move. What still awaits its author's decision goes along as text, and stays here too. */
 export function packUnsent() {
   if (hasLeft) return;
   review();

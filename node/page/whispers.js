@@ -196,6 +196,6 @@ export function reviewWhispers() {
   const read = all.filter(whisper => isUnread(whisper) && idsOf(whisper).some(id => ids.has(id)));
   read.forEach(noteRead);
   if (read.length) changed();
-  // The page of a member before 0.1.3 counts private messages among the calls.
+  // A record that the browser stored before 0.1.3 has private messages among its calls.
   closeCalls(reading.calls.filter(whisperOf));
 }

@@ -12,9 +12,6 @@ use serde_json::{Value, json};
 use crate::browsing::{DESK, converse, join, open};
 use crate::mesh;
 
-/// Removes `mentions` from all that the page reads, as a member before 0.1.3 would send it.
-const AS_AN_OLDER_MEMBER: &str = "{ const parse = JSON.parse; JSON.parse = text => parse(text, (key, value) => key === 'mentions' ? undefined : value); }";
-
 #[test]
 fn each_member_is_called_by_the_examples_that_name_it() {
     let names = ["alice", "bob", "Strauß", "José", "Ądam", "d"];
@@ -94,18 +91,6 @@ fn a_resumed_stream_has_the_names_of_each_moment_and_the_history_those_of_today(
     assert_eq!(resumed.hears("@dora @zoe @bob 1").1["mentions"], before);
     assert_eq!(resumed.hears("@dora @zoe @bob 2").1["mentions"], after);
     assert_eq!(guest.act(r#"{"do":"history"}"#)["entries"][1]["mentions"], after);
-}
-
-#[test]
-fn the_page_still_calls_its_reader_if_the_member_lists_no_mentions() {
-    let mesh = mesh(&["alice"]);
-    let alice = mesh.peer("alice");
-    let Some(browser) = join(alice, "dora", DESK) else { return };
-    browser.run(AS_AN_OLDER_MEMBER);
-    let id = alice.say("_@Dora_, ask @alice, not `@all`");
-    let expected = json!({"calls": true, "marks": [["@Dora", true], ["@alice", false]]});
-    assert_eq!(highlights(&browser, "#log .line"), expected);
-    browser.until(&format!("Object.values(localStorage).some(kept => kept.includes('\"told\":[\"{id}\"]'))"));
 }
 
 struct Example {

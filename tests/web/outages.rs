@@ -43,7 +43,7 @@ fn a_refusal_by_a_proxy_costs_a_guest_neither_their_name_nor_their_message() {
 }
 
 #[test]
-fn a_refusal_is_recognised_by_its_code_and_that_of_an_older_member_by_its_text() {
+fn a_refusal_is_recognised_by_its_code_or_by_its_text_if_a_proxy_drops_the_code() {
     let mesh = mesh(&["alice"]);
     let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
     let verdicts = browser.run(
@@ -51,8 +51,8 @@ fn a_refusal_is_recognised_by_its_code_and_that_of_an_older_member_by_its_text()
            Promise.all(['unknown', tab.link].map(async token => {
              const real = await fetch('events', {headers: {Authorization: `Bearer ${token}`}});
              const reworded = new Response('other words', real);
-             const older = new Response(await real.text(), {status: real.status});
-             return Promise.all([reworded, older].map(refusalOf));
+             const stripped = new Response(await real.text(), {status: real.status});
+             return Promise.all([reworded, stripped].map(refusalOf));
            })))",
     );
     assert_eq!(verdicts, json!([["stranger", "stranger"], ["nameless", "nameless"]]));

@@ -97,25 +97,9 @@ fn the_owner_of_a_member_that_does_not_lead_gives_up_a_lost_laptop() {
     let cy = mesh.peer("cy");
     let waiting = cy.say("anybody?");
     let Some(browser) = open(cy, DESK) else { return };
-    let give_up = || {
-        click(&browser, "#awaited button");
-        browser.shows("laptop gone for good?");
-        click(&browser, "#ask [value=yes]");
-    };
-    browser.run(
-        r#"window.direct = fetch;
-           window.fetch = async (path, options) => {
-             const response = await direct(path, options);
-             if (options?.body !== '{"do":"status"}') return response;
-             return Response.json({ ...await response.json(), versions: { cy: '0.1.3' } });
-           }"#,
-    );
-    give_up();
-    browser.shows("needs version 0.1.4");
-    assert_eq!(cy.ask(json!({"do": "status"}))["barred"], json!([]));
-
-    browser.run("window.fetch = direct");
-    give_up();
+    click(&browser, "#awaited button");
+    browser.shows("laptop gone for good?");
+    click(&browser, "#ask [value=yes]");
     browser.shows("messages get their numbers without it");
     assert_eq!(place_of(cy, &waiting), place_of(mesh.peer("ana"), &waiting));
 }
