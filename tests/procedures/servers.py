@@ -7,8 +7,6 @@ from belongings import Belongings
 from recovery.machines import eventually
 from team import Host, Team
 
-from harness import release_list
-
 LAPSED = "You were called in the chat, but your sign-in link has ended: ask a member to confirm or renew it."
 
 
@@ -198,17 +196,13 @@ def rollback_absent_laptop(team: Team, owned: Belongings) -> None:
 
 def rollback_forgot_to_drop_an_option(team: Team, owned: Belongings) -> None:
     alpha, beta, gamma = team.servers
-    gamma.role.append("--notify-repeat=1h")
-    steps.install(team.program, gamma)
     steps.install(team.old, team.laptop, alpha, beta)
     gamma.stop()
-    # This is the last release that lacks the option.
-    gamma.program = release_list.program_of("0.1.3")
-    gamma.start()
+    gamma.program = team.old
+    gamma.start("--option-of-a-later-release")
     gamma.await_exit(2)
     owned.dismiss_eli(alpha)
     steps.finish_day(team, owned)
-    gamma.role.remove("--notify-repeat=1h")
     gamma.resume()
 
 

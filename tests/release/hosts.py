@@ -6,13 +6,18 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "scripts"))
+
+from harness.release_list import latest_commit
+
 ROOT = Path(__file__).resolve().parents[2]
-RELEASED = Path(os.environ.get("MESH_RELEASES", ROOT / "target/releases")).resolve() / "73ed25f"
+RELEASED = Path(os.environ.get("MESH_RELEASES", ROOT / "target/releases")).resolve() / latest_commit()
 SERVERS = ("alpha", "beta", "gamma")
 
 # In seconds, for a command and for an event. A busy machine needs a fraction of it.
@@ -26,7 +31,7 @@ def package():
 
 
 def released_package():
-    """Returns the package of 0.1.1, which that release's own script builds once."""
+    """Returns the package of the latest release, which that release's own script builds once."""
     output = RELEASED / "dist"
     if not any(output.glob("*.deb")):
         build = [RELEASED / "scripts/package", "--program", RELEASED / "bin/node", "--output", output]

@@ -115,16 +115,14 @@ class OnCallGuide(HostsCase):
             export = "folkmoot export --group oncall.old"
             eventually("the old chat can be saved", lambda: UNSAVED in laptop.attempt(export)[1])
 
-    def test_it_upgrades_a_group_that_followed_the_guide_of_0_1_1(self):
+    def test_it_upgrades_a_group_that_followed_the_guide_of_the_latest_release(self):
         alpha, beta, gamma = self.servers
         current, self.guide = self.guide, read_guide(RELEASED / GUIDE)
         for host in self.servers:
             host.receive(released_package())
-        self.follow("Install and create a secret")
-        self.follow("Start the members")
-        self.until_quorum(self.servers, "oncall")
-        self.follow("Chat")
-        self.until_confirmed(self.servers, FIRST)
+        self.start_the_members()
+        self.chat()
+        former_version = alpha.run("folkmoot --version").split()[1]
 
         # Operators have made it their own: a file that only root reads, a stray variable, a drop-in, a second group.
         alpha.run("sudo chmod 600 /etc/folkmoot/oncall.env")
@@ -143,7 +141,7 @@ class OnCallGuide(HostsCase):
             host.run(upgrade_script())
             self.until_quorum(self.servers, "oncall")
         version = alpha.run("folkmoot --version").split()[1]
-        self.assertNotEqual(version, "0.1.1")
+        self.assertNotEqual(version, former_version)
         self.assertEqual(alpha.status("oncall")["versions"], dict.fromkeys(SERVERS, version))
         self.assertEqual([host.status("oncall")["id"] for host in self.servers], ids)
         self.assertIn("rack=two", alpha.run("sudo folkmoot members"))
@@ -309,10 +307,6 @@ class OnCallGuide(HostsCase):
         """Runs the next block of a section on its hosts, and returns what they print."""
         names, script = self.guide[title].pop(0)
         return "".join(self.hosts[name].run(script) for name in names)
-
-    def follow(self, title):
-        while self.guide[title]:
-            self.step(title)
 
     def until_confirmed(self, hosts, text):
         eventually(f"all have confirmed {text!r}", lambda: all(host.has_confirmed("oncall", text) for host in hosts))

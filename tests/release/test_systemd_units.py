@@ -249,9 +249,10 @@ class Upgrade(HostsCase):
     def test_it_spares_a_member_whose_settings_would_be_refused(self):
         host = self.boot("alpha")
         host.install(released_package())
-        host.write(SETTINGS, "export FOLKMOOT_WEB=8080\n")
+        host.write(SETTINGS, ONE_VOTER)
         host.run(f"sudo systemctl start {MEMBER}")
         process = host.show(MEMBER, "MainPID")
+        host.write(SETTINGS, ONE_VOTER + "export FOLKMOOT_WEB=8080\n")
         self.assertRegex(host.install(package()), r"(?s)export.*still runs the former version")
         self.assertEqual(host.show(MEMBER, "MainPID"), process)
 
