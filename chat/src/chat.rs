@@ -112,13 +112,10 @@ impl Chat {
 
     /// Greets a peer that has the chat's features. Call it again whenever messages to the peer may have been lost.
     pub fn handle_contact(&mut self, peer: PeerId, now: Instant) {
+        // The later facts go first, because they say who has taken a message down.
+        self.facts.handle_later_contact(peer, &mut self.actions, now);
         self.announce_page(peer);
         self.facts.handle_contact(peer, &mut self.actions, now);
-    }
-
-    /// Goes with [`handle_contact`](Self::handle_contact) for a peer that is newer than version 0.1.1.
-    pub fn handle_later_contact(&mut self, peer: PeerId, now: Instant) {
-        self.facts.handle_later_contact(peer, &mut self.actions, now);
     }
 
     /// Notes that a peer is unreachable.

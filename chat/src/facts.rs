@@ -24,7 +24,7 @@ use crate::guests::{Guests, SecretTag};
 use crate::hidden::Hidden;
 use crate::hooks::Hooks;
 use crate::id::{FileId, MessageKey, Person, Token};
-use crate::limits::{Full, MAX_GUESTS, ratio};
+use crate::limits::{Full, MAX_GUESTS};
 use crate::message::{Message, TAG_CHAT, TAG_LATER_FACTS};
 use crate::revocations::Revocations;
 use crate::rooms::{Room, RoomList};
@@ -343,11 +343,6 @@ impl Facts {
             _ => None,
         };
         released.into_iter().chain(later).reduce(|one, other| one && other)
-    }
-
-    /// Returns the part of the released set's room that is used, if any peer depends on that set alone.
-    pub(crate) fn released_usage(&self) -> Option<f64> {
-        self.peers().any(|peer| !self.later.has_peer(peer)).then(|| ratio(self.message_facts, MAX_MESSAGE_FACTS))
     }
 
     /// Applies a fact. Returns those that it makes obsolete.

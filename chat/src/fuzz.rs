@@ -16,7 +16,6 @@ pub fn chat(input: &[u8], now: Instant) {
     let peer = group::user_id(me, 1);
     let mut chat = Chat::new(me, Vec::new(), now);
     chat.handle_contact(peer, now);
-    chat.handle_later_contact(peer, now);
     chat.handle_message(peer, input, now);
     chat.handle_later_message(peer, input, now);
     while chat.poll_action().is_some() {}

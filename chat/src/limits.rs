@@ -47,8 +47,6 @@ pub enum Capacity {
     Waiting,
     /// The private messages that this member keeps until its reader has seen them.
     Unseen,
-    /// The retractions and files that members of version 0.1.1 can record.
-    ReleasedFacts,
     /// The group's decisions about removed members.
     Removals,
     /// The keys of `--locks`, by their number or their bytes.

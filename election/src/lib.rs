@@ -94,7 +94,6 @@
 mod backoff;
 mod bully;
 mod config;
-mod deprecated;
 mod epoch;
 mod event;
 mod leadership;
@@ -106,7 +105,6 @@ mod state;
 mod view;
 mod willingness;
 
-pub use crate::deprecated::*;
 #[doc(hidden)]
 pub use backoff::Backoff;
 pub use config::Config;

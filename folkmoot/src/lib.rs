@@ -164,7 +164,7 @@ pub use crate::services::leading::Leading;
 pub use crate::services::lock::{HeldLock, Lock, RevokedLock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
 pub use crate::settings::config::{Config, ConfigError};
-pub use crate::settings::error::{BuildError, StartError};
+pub use crate::settings::error::StartError;
 pub use crate::status::finding::{Finding, FindingKind};
 pub use crate::status::reports::{Details, Disk, Report};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
@@ -177,9 +177,9 @@ pub use ::group::service::{
 };
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
-    ExpressionError, HistoryError, HistoryQuery, Leader, LeaderError, LeftReason, Line, Member, Members, Message,
-    MsgError, Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError,
-    RemoveRefusal, RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
+    ExpressionError, HistoryError, Leader, LeaderError, LeftReason, Line, Member, Members, Message, MsgError, Name,
+    NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError, RemoveRefusal,
+    RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
 };
 pub use bytes::Bytes;
 pub use chat::file::Attachment;

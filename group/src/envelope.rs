@@ -19,18 +19,9 @@ use crate::service::level::Levels;
 use crate::service::resize::Counts;
 use crate::service::witness::Testimony;
 
-/// The bit of [`Hello::features`] for a peer that sends and understands tags 1 to 3.
-pub(crate) const RECOVERY: u64 = 1;
-
-/// The same for tags 4 to 6.
-pub(crate) const NETWORKS: u64 = 2;
-
-/// The same for a peer whose driver runs the layers of [`extension`](crate::extension).
-pub(crate) const EXTENSIONS: u64 = 4;
-
-/// The same for a peer that gives a returning member its name back from a user, and removes members by id. With
-/// [`EXTENSIONS`], it also has the chat's later facts.
-pub(crate) const IDENTITIES: u64 = 8;
+/// The bits of [`Hello::features`] that every member sets: 0 to 3, 7, and 9 to 19. Version 0.1.6 reads each as the
+/// promise that its peer understands some messages, and would otherwise not send those.
+pub(crate) const FEATURES: u64 = 0b1111_1111_1110_1000_1111;
 
 /// The bit of a hello whose sender has none of the receiver's yet, and so wants an answer.
 pub(crate) const UNANSWERED: u64 = 16;
@@ -41,42 +32,6 @@ pub(crate) const HEADLESS: u64 = 32;
 /// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
 /// Towards a peer with another charter, every member without a vote sets it.
 pub(crate) const OBSERVER: u64 = 64;
-
-/// The bit of a peer that sends and understands tags 15 and 16.
-pub(crate) const FITNESS: u64 = 128;
-
-/// The bit of a member that understands tag 17, and waits for a third member's messages if the leader names them.
-pub(crate) const FLOW: u64 = 512;
-
-/// The bit of a member that understands tags 18 and 19.
-pub(crate) const DOUBTS: u64 = 1024;
-
-/// The bit of a member whose layers honour accounts, and understand the envelopes about devices and pages.
-pub(crate) const PEOPLE: u64 = 2048;
-
-/// The bit of a member that understands tag 20.
-pub(crate) const COMPACT_LEARN: u64 = 4096;
-
-/// The bit of a member whose layers take over at another member's request.
-pub(crate) const TAKEOVER_REQUESTS: u64 = 8192;
-
-/// The bit of a member that withholds writes from other histories, and understands their placeholders.
-pub(crate) const PLACEHOLDERS: u64 = 16_384;
-
-/// The bit of a member that keeps accounts' private messages beyond a week, and takes deposits of them.
-pub(crate) const LASTING_RECORDS: u64 = 32_768;
-
-/// The bit of a member whose layers answer tags 270 and 271.
-pub(crate) const INQUIRIES: u64 = 65_536;
-
-/// The bit of a member that understands batches which are named by their running hashes.
-pub(crate) const CHAINED_NAMES: u64 = 131_072;
-
-/// The bit of a member whose layers take over at another member's request even if the voters are fixed.
-pub(crate) const FIXED_TAKEOVERS: u64 = 262_144;
-
-/// The bit of a member whose layers answer an inquiry about their clock.
-pub(crate) const CLOCK_INQUIRIES: u64 = 524_288;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
@@ -290,7 +245,7 @@ pub(crate) mod tests {
             (Envelope::Barrier(1), format!("02000b{one}")),
             (Envelope::BarrierAt(1, 2), format!("02000c{one}{two}")),
             (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),
-            (Envelope::Hello(Hello { version: "1".into(), features: RECOVERY }), format!("020000{one}31{one}")),
+            (Envelope::Hello(Hello { version: "1".into(), features: 1 }), format!("020000{one}31{one}")),
             (Envelope::Disk(disk), format!("0200010100000001{id}")),
             (Envelope::Voters(vec![voter]), format!("020002{one}{id}{one}61")),
             (Envelope::Offers(vec![offer]), format!("020003{one}00000001{id}{one}{two}")),

@@ -107,6 +107,7 @@ pub struct BacklogFull;
 
 /// The reasons why an entry was not appended, or has no known place.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
 pub enum AppendError {
     /// The entry is longer than [`MAX_ENTRY_BYTES`].
     #[error("{0} bytes are too long for an entry: at most {max}", max = MAX_ENTRY_BYTES)]
@@ -117,6 +118,12 @@ pub enum AppendError {
     /// The group confirmed the entry while this member was away, and this member does not know its place.
     #[error("the entry is confirmed, but this member got a snapshot instead of its number: do not append it again")]
     Unplaced,
+    /// A takeover has given up the entry, so it will never be confirmed. It is safe to append it again.
+    #[error("a takeover has dropped the entry: append it again if it is still wanted")]
+    Dropped,
+    /// This member cannot tell whether a takeover has kept the entry.
+    #[error("the entry may or may not have survived a takeover: look before you append it again")]
+    Unknown,
     /// See [`Ended`]. The group may still confirm the entry later, if another member has it.
     #[error(transparent)]
     Ended(#[from] Ended),

@@ -314,21 +314,6 @@ impl Group {
         self.step(now, |engine| engine.layers.recovery.start(recovered.former_id, now.instant));
     }
 
-    /// Announces that the driver runs [layers](crate::extension), before any input from the network. It must then take
-    /// all of [`poll_extension`](Self::poll_extension) before it carries out each output, and after the last.
-    pub fn enable_extensions(&mut self) {
-        let Engine { cx, .. } = &mut self.engine;
-        cx.outbox.enable_extensions();
-        cx.timeline.replay_annotations(&mut cx.outbox);
-    }
-
-    /// Lets one [`News`](crate::News) hold several of a program's entries, which is faster. This is not the default,
-    /// because a driver that only calls [`News::event`](crate::News::event) would miss them.
-    #[doc(hidden)]
-    pub fn enable_entry_batches(&mut self) {
-        self.engine.cx.outbox.enable_entry_batches();
-    }
-
     /// Announces that no person sits at this member, before any input from the network.
     pub fn announce_headless(&mut self) {
         self.engine.layers.versions.is_headless = true;
@@ -498,34 +483,22 @@ impl Group {
         self.ask(id, Request::Remove(name), now);
     }
 
-    /// Like [`remove`](Self::remove), but for a certain peer that had `name`, whoever has that name now. Returns false,
-    /// and asks nobody, if the name means somebody else and the leader is too old to take an id (version 0.1.1 or
-    /// before).
-    pub fn remove_peer(&mut self, id: u64, peer: PeerId, name: Name, now: Now) -> bool {
+    /// Like [`remove`](Self::remove), but for a certain peer that had `name`, whoever has that name now.
+    pub fn remove_peer(&mut self, id: u64, peer: PeerId, name: Name, now: Now) {
         let roster = self.engine.members.roster();
         let is_unambiguous = roster.is_some_and(|roster| roster.member_called(&name) == Ok(peer));
-        if is_unambiguous {
-            self.remove(id, name, now);
-            return true;
-        }
-        // The name could remove the wrong member, so the request carries the id, written as a name.
-        if roster.is_some_and(|roster| self.predates_identities(roster.leader())) {
-            return false;
-        }
-        self.remove(id, Name::for_id(peer), now);
-        true
+        // If the name could remove the wrong member, the request carries the id, written as a name.
+        self.remove(id, if is_unambiguous { name } else { Name::for_id(peer) }, now);
     }
 
     /// Like [`remove_peer`](Self::remove_peer), but names a voter by its id, because a namesake may join at any moment.
     #[doc(hidden)]
-    pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) -> bool {
-        let has_old_leader = self.leader().is_some_and(|leader| self.predates_identities(leader.id));
-        // An old leader takes no id. And for an id that is not a voter's, the leader may know no name to put on record.
-        if has_old_leader || !self.history().log().voters().contains(&peer) {
+    pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) {
+        // For an id that is not a voter's, the leader may know no name to put on record.
+        if !self.history().log().voters().contains(&peer) {
             return self.remove_peer(request, peer, name, now);
         }
         self.remove(request, Name::for_id(peer), now);
-        true
     }
 
     /// Asks the leader to let a removed peer back in. The answer follows as [`Output::Allowed`] with the same number.

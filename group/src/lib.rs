@@ -27,7 +27,8 @@
 //! [`Group::handle_frames`], ...). The others are commands of the application ([`Group::say`], [`Group::leave`], ...).
 //! After each input, the driver:
 //!
-//! 1. calls [`Group::poll_output`] until it returns `None`, and does what each [`Output`] says;
+//! 1. calls [`Group::poll_output`] until it returns `None`, and does what each [`Output`] says. Before each output,
+//!    and after the last, it takes all of [`Group::poll_extension`];
 //! 2. calls [`Group::poll_timeout`], and waits for that instant or the next input, whichever is first. At that instant
 //!    it calls [`Group::handle_timeout`].
 //!
@@ -118,7 +119,6 @@ mod clock;
 mod condition;
 #[doc(hidden)]
 pub mod delay;
-mod deprecated;
 mod envelope;
 mod error;
 mod event;
@@ -156,7 +156,6 @@ pub use crate::awaited::{Awaited, AwaitedVoter};
 pub use crate::body::{own_entry, user_id};
 pub use crate::calc::ExpressionError;
 pub use crate::condition::Condition;
-pub use crate::deprecated::*;
 pub use crate::error::{
     AllowError, AppendError, BacklogFull, CalcError, CastError, Ended, HistoryError, LeaderError, MsgError,
     NameRefusal, ProposeError, RemoveError, RemoveRefusal, RequestError, SayError, ServeError, TakeoverError,

@@ -106,8 +106,6 @@ pub enum Duty {
     Store(Charter),
     /// From now on exactly these peers get no *links* (connections to this member), because they have another history.
     Refuse(BTreeSet<PeerId>),
-    /// From now on peers that do not understand [level](Level) 2 get no new links, because they would misread the log.
-    RefuseOlder,
     /// Put this on the disk, to come back in [`Recovered::witness`](crate::Recovered::witness).
     StoreWitness {
         /// What this member knows about writes that its own disk or a voter's may have lost. It replaces the one
@@ -119,7 +117,7 @@ pub enum Duty {
     },
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.
     Quarantine,
-    /// From now on peers that do not understand level 3 get no new links.
+    /// From now on peers that do not understand [level](Level) 3 get no new links, because they would misread the log.
     RequireLevel3,
 }
 

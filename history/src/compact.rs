@@ -19,7 +19,7 @@ pub(crate) use self::naming::Naming;
 use crate::batch::Stamp;
 use crate::early::Early;
 use crate::log::{Chain, Entries, Log, LogMessage, Peer, Piece, within_message};
-use crate::{Ballot, Batch, Pool, Session, sha256};
+use crate::{Ballot, Batch, Pool, sha256};
 
 /// The fewest bytes of lines that are worth a name, which takes about 130 bytes and a hash at both ends.
 const MIN_KNOWN_BYTES: usize = 512;
@@ -65,16 +65,11 @@ struct KnownLines {
 }
 
 impl<P: Peer> CompactAccept<P> {
-    /// Leaves the lines of a session out of a message, because most receivers have them. Returns `None` if there are
-    /// too few of them.
-    pub fn new(message: &LogMessage<P>, session: Session) -> Option<Self> {
-        Self::naming(message, |lines| lines.session() == session && is_worth_a_name(lines), None)
-    }
-
-    /// Leaves the chosen lines out of a message. Returns `None` if there are none.
-    fn naming(message: &LogMessage<P>, is_known: impl Fn(&Batch) -> bool, log: Option<&mut Log<P>>) -> Option<Self> {
+    /// Leaves the long lines out of a message. Returns `None` if there are none. They are named by their running hashes
+    /// if a `log` has the one before them, and otherwise by their digests.
+    pub fn new(message: &LogMessage<P>, log: Option<&mut Log<P>>) -> Option<Self> {
         let LogMessage::Accept { ballot, prev_len, entries, decided } = message else { return None };
-        let pieces = CompactEntries::new(entries, is_known, || log?.chain_at(*prev_len))?;
+        let pieces = CompactEntries::new(entries, is_worth_a_name, || log?.chain_at(*prev_len))?;
         Some(Self { ballot: *ballot, prev_len: *prev_len, pieces, decided: *decided })
     }
 
@@ -205,6 +200,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::Session;
     use crate::pool::{Limits, Message};
     use crate::{Entry, LogConfig, MessageId, Regime, Say};
 
@@ -254,18 +250,16 @@ mod tests {
         let lines = [line(0, 3000, 1), line(1, 3000, 2), line(2, 5000, 3)];
         let [row, single] = [&lines[..2], &lines[2..]].map(|lines| Batch::gather(lines.to_vec()).remove(0));
         let message = accept([Piece::Lines(row), note(), Piece::Lines(single)]);
-        let compact = CompactAccept::new(&message, session()).unwrap();
+        let compact = CompactAccept::new(&message, None).unwrap();
         let are_known = compact.pieces.0.iter().map(|piece| matches!(piece, CompactPiece::Known(_)));
         assert!(are_known.eq([true, false, true]));
         assert_eq!(completed(compact, &lines), message);
     }
 
     #[test]
-    fn short_lines_and_those_of_others_travel_whole() {
+    fn short_lines_travel_whole() {
         let short = accept([entry(&line(0, 500, 1))]);
-        let long = accept([entry(&line(0, 5000, 1))]);
-        assert_eq!(CompactAccept::new(&short, session()), None);
-        assert_eq!(CompactAccept::new(&long, Session::new(Uuid::nil())), None);
+        assert_eq!(CompactAccept::new(&short, None), None);
     }
 
     #[test]
@@ -273,7 +267,7 @@ mod tests {
         let lines = [line(0, 5000, 1), line(1, 5000, 2)];
         let message = accept(lines.iter().map(entry));
         for chain in [None, Some(&mut log())] {
-            let compact = CompactAccept::naming(&message, is_worth_a_name, chain).unwrap();
+            let compact = CompactAccept::new(&message, chain).unwrap();
             assert_eq!(completed(compact.clone(), &lines), message);
             for others in [vec![], vec![lines[0].clone()], vec![lines[0].clone(), line(1, 5000, 9)]] {
                 assert_eq!(completed(compact.clone(), &others), accept([]));
@@ -286,7 +280,7 @@ mod tests {
     fn many_names_stand_for_no_more_than_a_message_may_hold() {
         let lines = [line(0, 60_000, 1)];
         let CompactAccept { ballot, prev_len, pieces, decided } =
-            CompactAccept::new(&accept(lines.iter().map(entry)), session()).unwrap();
+            CompactAccept::new(&accept(lines.iter().map(entry)), None).unwrap();
         let pieces = CompactEntries(std::iter::repeat_n(pieces.0, 100).flatten().collect());
         let many = CompactAccept { ballot, prev_len, pieces, decided };
         assert_eq!(completed(many, &lines), accept([]));

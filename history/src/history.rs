@@ -460,44 +460,15 @@ impl<P: Peer> History<P> {
     }
 
     /// Removes from a transmit the receivers that most likely have its lines, and returns them with a message that
-    /// leaves those out. `can_wait` tells if a receiver's version waits for lines that are still on their way to it.
-    pub fn split_compact(
-        &self,
-        transmit: &mut LogTransmit<P>,
-        can_wait: impl Fn(P) -> bool,
-        now: Instant,
-    ) -> Option<(Vec<P>, CompactAccept<P>)> {
-        self.naming.split(transmit, can_wait, None, now)
+    /// names those lines by their running hashes.
+    pub fn split_accept(&mut self, transmit: &mut LogTransmit<P>, now: Instant) -> Option<(Vec<P>, CompactAccept<P>)> {
+        self.naming.split(transmit, &mut self.log, now)
     }
 
-    /// Does the same, and names the lines by their running hashes if `is_chained`. All receivers must understand that.
-    #[doc(hidden)]
-    pub fn split_accept(
-        &mut self,
-        transmit: &mut LogTransmit<P>,
-        can_wait: impl Fn(P) -> bool,
-        is_chained: bool,
-        now: Instant,
-    ) -> Option<(Vec<P>, CompactAccept<P>)> {
-        self.naming.split(transmit, can_wait, is_chained.then_some(&mut self.log), now)
-    }
-
-    /// Does the same for a leader's news of decided entries, and the receivers whose version `understands` the result.
-    #[doc(hidden)]
-    pub fn split_lesson(
-        &mut self,
-        transmit: &mut LogTransmit<P>,
-        understands: impl Fn(P) -> bool,
-        is_chained: bool,
-        now: Instant,
-    ) -> Option<(Vec<P>, CompactLesson<P>)> {
+    /// Does the same for a leader's news of decided entries.
+    pub fn split_lesson(&mut self, transmit: &mut LogTransmit<P>, now: Instant) -> Option<(Vec<P>, CompactLesson<P>)> {
         self.log.established()?;
-        self.naming.split_lesson(transmit, understands, is_chained.then_some(&mut self.log), now)
-    }
-
-    /// Leaves own lines out of a message of this log, if all receivers most likely have them. Returns `None` otherwise.
-    pub fn compact(&self, message: &LogMessage<P>, now: Instant) -> Option<CompactAccept<P>> {
-        if self.naming.suits_all(now) { CompactAccept::new(message, self.pool.session()) } else { None }
+        self.naming.split_lesson(transmit, &mut self.log, now)
     }
 
     /// Returns the next message of the log.

@@ -73,7 +73,6 @@ mod batch;
 mod bodies;
 mod compact;
 mod confirmation;
-mod deprecated;
 mod earliest;
 mod early;
 mod event;
@@ -91,7 +90,6 @@ mod sha256;
 mod stranded;
 mod withholding;
 
-pub use crate::deprecated::*;
 pub use author::Author;
 pub use batch::Batch;
 pub use bodies::Bodies;

@@ -82,15 +82,11 @@ impl ChatLayer {
         }
     }
 
-    pub(crate) fn handle_extension(&mut self, extension: Extension, group: &Group, outbox: &mut Outbox, now: Now) {
+    pub(crate) fn handle_extension(&mut self, extension: Extension, outbox: &mut Outbox, now: Now) {
         let Now { instant: now, wall } = now;
         match &extension {
             Extension::Contact(peer) => {
                 self.holdback.handle_contact(wall);
-                // The later facts go first, because they say who has taken a message down.
-                if !group.predates_identities(*peer) {
-                    self.chat.handle_later_contact(*peer, now);
-                }
                 self.chat.handle_contact(*peer, now);
             }
             Extension::Envelope(from, TAG_LATER_FACTS, content) => {

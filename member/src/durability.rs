@@ -177,10 +177,6 @@ impl Durability {
             let has_failed = self.has_disk || group.have_all_disks_failed();
             return Witnesses::Answered(if has_failed { Storage::Failed } else { Storage::Memory });
         }
-        // An older member cannot be asked, so its report of a working disk has to do.
-        if holders.iter().any(|peer| group.peer_view().predates_inquiries(*peer)) {
-            return Witnesses::Answered(Storage::Disk);
-        }
         for peer in &holders {
             self.rpc.ask(*peer, &(), ticket, now + FLUSH_TIMEOUT, outbox);
         }

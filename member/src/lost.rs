@@ -40,7 +40,7 @@ fn last_seen(members: &[(PeerId, Option<Timestamp>)]) -> String {
     each.collect::<Vec<_>>().join(", ")
 }
 
-/// The reasons why messages are not confirmed again. Except for the first five, any removal has taken place.
+/// The reasons why messages are not confirmed again. Except for the first four, any removal has taken place.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GiveUpError {
     /// There is a quorum, or `takeover` does not name the missing voters.
@@ -51,17 +51,8 @@ pub enum GiveUpError {
     TooFewDisks(usize),
     /// The leader has refused the removal, or has not answered.
     NotRemoved(RemoveError),
-    /// The leader is too old to tell the member from another of this name.
-    Ambiguous(Name),
     /// These voters are missing too, so nothing was taken over.
     Awaited(Vec<AwaitedVoter>),
-    /// The leader takes over only if it is told so directly.
-    OldLeader {
-        /// Its name.
-        leader: Name,
-        /// The names that its `takeover` needs.
-        missing: Vec<Name>,
-    },
     /// The time is up, and these voters are missing. A takeover that has begun may still finish, but none will begin.
     Unfinished(Vec<AwaitedVoter>),
 }

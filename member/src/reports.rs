@@ -97,8 +97,6 @@ pub struct HostFinding {
 pub enum HostAnswer {
     /// It has answered.
     Report(HostReport),
-    /// Its version does not know the question.
-    Older,
     /// It is out of reach, or did not answer in time.
     Silent,
 }

@@ -152,9 +152,7 @@ impl<C: Copy> Safety<C> {
 
 /// Returns true if a confirmed message may be at this member alone, and another member could vouch for it.
 ///
-/// From three voters on, every quorum has two. A member that is the whole group has nobody to wait for, and members
-/// before version 0.1.2 do not answer the question.
+/// From three voters on, every quorum has two. A member that is the whole group has nobody to wait for.
 fn needs_witness(group: &Group) -> bool {
-    let can_ask = || group.partners().into_iter().any(|peer| !group.predates_identities(peer));
-    group.voters() < 3 && (!group.has_quorum() || can_ask())
+    group.voters() < 3 && (!group.has_quorum() || !group.partners().is_empty())
 }

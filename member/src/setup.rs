@@ -46,9 +46,6 @@ pub struct Setup {
     pub refuses_files: bool,
     /// True if the driver checks its files and saved state for rot when the member asks.
     pub audits: bool,
-    /// True if the driver takes a program's entries [in batches](group::Group::enable_entry_batches).
-    #[doc(hidden)]
-    pub batches_entries: bool,
     /// How private messages reach the member's reader.
     pub reading: Reading,
     /// True if no person sits at the member.

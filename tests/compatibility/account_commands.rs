@@ -4,7 +4,7 @@ use mesh_tests::http::Visitor;
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::V0_1_3;
+use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]
@@ -18,7 +18,7 @@ fn accounts_keep_their_fields_and_codes() {
     "#;
     const COMMANDS: &str = "person add cy,person add di --moderator,person add alice,person add,person,person list,\
                             msg cy hi,msg --keep cy hi,web close,person remove cy,person remove nobody,web open";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         recording.ask_each(solo.alice(), "accounts", ACCOUNTS);
         COMMANDS.split(',').for_each(|words| recording.outcome(words, &solo.run(words)));
@@ -27,7 +27,7 @@ fn accounts_keep_their_fields_and_codes() {
 
 #[test]
 fn devices_keep_their_commands_and_events() {
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let added = alice.ask(json!({"do": "person", "add": "ana", "moderator": true}));
@@ -64,7 +64,7 @@ fn devices_keep_their_commands_and_events() {
 
 #[test]
 fn tokens_keep_their_kinds_and_refusals_their_codes() {
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let owner = Visitor::owner(alice);

@@ -8,7 +8,7 @@ use mesh_tests::{Cluster, Peer, program};
 use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
-use crate::release::V0_1_4;
+use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]
@@ -21,7 +21,7 @@ fn alerts_keep_their_fields_and_codes() {
     "#;
     const COMMANDS: &str = "alerts,alerts --json,alerts --room nowhere,alerts take POWER,alerts close POWER --json,\
                             alerts take POWER,alerts take,ack --json,alerts close DISK,ack";
-    assert_compatible(V0_1_4, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let hook = Hook::create(alice, "prom");
@@ -56,7 +56,7 @@ fn missed_runs_renewals_and_further_options_keep_their_fields_and_exit_codes() {
     const COMMANDS: &str = "runs,run --once a --wait 1m --signal first -- true,run --once b --signal odd -- true,\
                             lock a --interactive -- true,backup copy.db --require-current --json,\
                             restore copy.db --check --json,person renew ana,upgrade --to 3,remove nobody --lost";
-    assert_compatible(V0_1_4, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let mut runner = solo.connect();
         recording.shape("claim", &runner.ask(&json!({"do": "once", "key": "backup", "wait_ms": 1000})).unwrap());
@@ -69,7 +69,7 @@ fn missed_runs_renewals_and_further_options_keep_their_fields_and_exit_codes() {
 
 #[test]
 fn paging_by_id_finds_the_same_unconfirmed_messages() {
-    assert_compatible(V0_1_4, |version, recording| {
+    assert_compatible(|version, recording| {
         let mut mesh = Cluster::empty();
         for name in ["ana", "ben", "cy"] {
             let launch = if name == "ana" { mesh.launch(name) } else { mesh.through_first(name) };
@@ -101,66 +101,62 @@ fn paging_by_id_finds_the_same_unconfirmed_messages() {
 
 #[test]
 fn an_alert_that_fires_at_one_version_is_taken_and_ended_at_the_other() {
-    for release in V0_1_4.and_later() {
-        let mut mesh = Cluster::empty();
-        start(&mut mesh, "old", &release.node());
-        start(&mut mesh, "new", program::node());
-        until_voters(&mesh, 2);
-        let [old, new] = ["old", "new"].map(|name| mesh.peer(name));
-        let hook = Hook::create(old, "cron");
-        let until_listed = |states: &[&str]| {
-            for peer in [old, new] {
-                eventually(&format!("{} lists {states:?}", peer.name()), || {
-                    alerts(peer).iter().map(|alert| &alert["state"]).eq(states)
-                });
-            }
-        };
-        for (first, second, resolution) in [(old, new, "[OK]"), (new, old, "[RESOLVED]")] {
-            assert_eq!(hook.post(first, &format!("[FIRING] Backup of {}\n[INFO] 1.5 GB", first.name())).status, 200);
-            until_listed(&["open"]);
-            assert!(second.ask(json!({"do": "ack"})).is("reply"));
-            until_listed(&["taken"]);
-            let text = format!("{resolution} Backup of {}\n[INFO] 2.5 GB", first.name());
-            assert_eq!(hook.post(second, &text).status, 200);
-            until_listed(&[]);
+    let release = Release::latest();
+    let mut mesh = Cluster::empty();
+    start(&mut mesh, "old", &release.node());
+    start(&mut mesh, "new", program::node());
+    until_voters(&mesh, 2);
+    let [old, new] = ["old", "new"].map(|name| mesh.peer(name));
+    let hook = Hook::create(old, "cron");
+    let until_listed = |states: &[&str]| {
+        for peer in [old, new] {
+            eventually(&format!("{} lists {states:?}", peer.name()), || {
+                alerts(peer).iter().map(|alert| &alert["state"]).eq(states)
+            });
         }
+    };
+    for (first, second, resolution) in [(old, new, "[OK]"), (new, old, "[RESOLVED]")] {
+        assert_eq!(hook.post(first, &format!("[FIRING] Backup of {}\n[INFO] 1.5 GB", first.name())).status, 200);
+        until_listed(&["open"]);
+        assert!(second.ask(json!({"do": "ack"})).is("reply"));
+        until_listed(&["taken"]);
+        let text = format!("{resolution} Backup of {}\n[INFO] 2.5 GB", first.name());
+        assert_eq!(hook.post(second, &text).status, 200);
+        until_listed(&[]);
     }
 }
 
 #[test]
 fn a_group_with_starts_and_mentions_fires_at_one_version_and_ends_at_the_other() {
-    for release in V0_1_4.and_later() {
-        let mut mesh = Cluster::empty();
-        start(&mut mesh, "old", &release.node());
-        start(&mut mesh, "new", program::node());
-        until_voters(&mesh, 2);
-        let [old, new] = ["old", "new"].map(|name| mesh.peer(name));
-        let hook = Hook::create(old, "prom");
-        let post = |peer: &Peer, status: &str, start: &str, hosts: &[&str]| {
-            let alert = |host: &&str| {
-                let labels = json!({"alertname": "DiskFull", "instance": host, "severity": "critical"});
-                json!({"status": status, "labels": labels, "startsAt": start})
-            };
-            let body = json!({"groupKey": "g", "status": status, "alerts": hosts.iter().map(alert).collect::<Value>()});
-            let route = format!("POST /hooks/{}?mention=old", hook.token());
-            assert_eq!(Visitor::owner(peer).request(&route, &[], &body.to_string()).status, 200);
+    let release = Release::latest();
+    let mut mesh = Cluster::empty();
+    start(&mut mesh, "old", &release.node());
+    start(&mut mesh, "new", program::node());
+    until_voters(&mesh, 2);
+    let [old, new] = ["old", "new"].map(|name| mesh.peer(name));
+    let hook = Hook::create(old, "prom");
+    let post = |peer: &Peer, status: &str, start: &str, hosts: &[&str]| {
+        let alert = |host: &&str| {
+            let labels = json!({"alertname": "DiskFull", "instance": host, "severity": "critical"});
+            json!({"status": status, "labels": labels, "startsAt": start})
         };
-        let until_listed = |count: usize| {
-            eventually(&format!("both list {count} alerts"), || [old, new].iter().all(|it| alerts(it).len() == count));
-        };
-        for hosts in [&["db1"][..], &["db2", "db3"]] {
-            for (first, second, start) in [(old, new, "2020-01-01T00:00:00Z"), (new, old, "2020-01-02T00:00:00Z")] {
-                post(first, "firing", start, hosts);
-                until_listed(hosts.len());
-                let knows_mention = first.name() == "new" || release != V0_1_4;
-                let calls = if knows_mention { json!(["old"]) } else { json!([]) };
-                for (at_old, at_new) in alerts(old).iter().zip(&alerts(new)) {
-                    assert_eq!((&at_old["id"], &at_old["calls"]), (&at_new["id"], &calls));
-                    assert!(!at_old["detail"].to_string().contains("2020"), "{at_old}");
-                }
-                post(second, "resolved", start, hosts);
-                until_listed(0);
+        let body = json!({"groupKey": "g", "status": status, "alerts": hosts.iter().map(alert).collect::<Value>()});
+        let route = format!("POST /hooks/{}?mention=old", hook.token());
+        assert_eq!(Visitor::owner(peer).request(&route, &[], &body.to_string()).status, 200);
+    };
+    let until_listed = |count: usize| {
+        eventually(&format!("both list {count} alerts"), || [old, new].iter().all(|it| alerts(it).len() == count));
+    };
+    for hosts in [&["db1"][..], &["db2", "db3"]] {
+        for (first, second, start) in [(old, new, "2020-01-01T00:00:00Z"), (new, old, "2020-01-02T00:00:00Z")] {
+            post(first, "firing", start, hosts);
+            until_listed(hosts.len());
+            for (at_old, at_new) in alerts(old).iter().zip(&alerts(new)) {
+                assert_eq!((&at_old["id"], &at_old["calls"]), (&at_new["id"], &json!(["old"])));
+                assert!(!at_old["detail"].to_string().contains("2020"), "{at_old}");
             }
+            post(second, "resolved", start, hosts);
+            until_listed(0);
         }
     }
 }

@@ -8,12 +8,12 @@ use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
-use crate::release::V0_1_5;
+use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]
 fn the_parts_of_alerts_and_the_shells_texts_about_them_stay() {
-    assert_compatible(V0_1_5, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let hook = Hook::create(alice, "prom");
@@ -33,7 +33,7 @@ fn the_parts_of_alerts_and_the_shells_texts_about_them_stay() {
 
 #[test]
 fn a_status_resolves_and_an_unknown_name_gets_a_complaint() {
-    assert_compatible(V0_1_5, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let hook = Hook::create(alice, "cron");
@@ -53,7 +53,7 @@ fn a_status_resolves_and_an_unknown_name_gets_a_complaint() {
 
 #[test]
 fn a_pager_keeps_getting_the_brief_the_link_and_the_mark_of_a_resolution() {
-    assert_compatible(V0_1_5, |version, recording| {
+    assert_compatible(|version, recording| {
         let mut mesh = Cluster::empty();
         let pages = mesh.path("pages");
         let launch = mesh.launch("alice").using(version).with("--web", 0).with("--web-name", "localhost");

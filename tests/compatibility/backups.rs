@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::each_level::until_level;
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_1, V0_1_3};
+use crate::release::Release;
 use crate::solo::Solo;
 use crate::trio::{NAMES, Trio, stop};
 use crate::visiting::{file_of, upload};
@@ -23,7 +23,7 @@ fn backup_and_restore_keep_their_fields_and_exit_codes() {
                             restore copy.db --files saved --data-dir restored --json,\
                             restore copy.db --data-dir restored,restore copy.db --files empty --check --json,\
                             restore copy.db,restore missing.db --check,restore data/mark --check";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         fill(&solo);
         fs::create_dir(solo.path("empty")).unwrap();
@@ -33,109 +33,70 @@ fn backup_and_restore_keep_their_fields_and_exit_codes() {
 
 #[test]
 fn either_version_restores_a_backup_of_the_other() {
-    for release in V0_1_3.and_later() {
-        restore(&release.node(), program::node());
-        restore(program::node(), &release.node());
-    }
-}
-
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_released_member_cannot_show_that_its_backup_is_current() {
-    let solo = Solo::found(&V0_1_3.node());
-    place_of(solo.alice(), &solo.alice().say("precious"));
-    let backup = solo.run_with(program::node(), "backup copy.db --require-current");
-    assert!(backup.code == 1 && backup.stderr.concat().contains("cannot be shown to be current"), "{backup:?}");
-    for words in ["restore copy.db --check", "export"] {
-        let outcome = solo.run_with(program::node(), words);
-        assert!(outcome.code == 0 && outcome.stderr.is_empty(), "{outcome:?}");
-    }
-}
-
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
-    let released = V0_1_3.node();
-    let trio = Trio::found([&*released; 3]);
-    fs::create_dir(trio.path("dave")).unwrap();
-    assert_eq!(trio.run("alice", "backup dave/history.db").code, 0);
-    let restart = || Process::spawn("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
-    let dave = restart();
-    eventually("the original is named", || {
-        let found = &trio.ask("dave", "doctor")["findings"][0];
-        found["kind"] == "second_group" && found["members"] == json!(["alice", "bob", "carol"])
-    });
-    stop(&dave, Signal::KILL);
-    let _dave = restart();
-    eventually("it goes on alone", || trio.ask("dave", "status")["quorum"] == false);
-    trio.until_the_job_runs_at("alice");
+    let release = Release::latest();
+    restore(&release.node(), program::node());
+    restore(program::node(), &release.node());
 }
 
 #[test]
 fn no_private_message_waits_under_the_name_of_a_guest_whom_the_releases_restore_forgot() {
-    for release in V0_1_3.and_later() {
-        let solo = Solo::found(&release.node());
-        let guest = Visitor::with_link(&solo.alice().ask(json!({"do": "web"})).text("link")).join("cy");
-        place_of(solo.alice(), guest.act(r#"{"do":"say","text":"hello"}"#)["message"].as_str().unwrap());
-        assert_eq!(solo.run("backup copy.db").code, 0);
-        solo.alice().leave();
-        fs::remove_dir_all(solo.path("data")).unwrap();
-        assert_eq!(solo.run("restore copy.db --data-dir data").code, 0);
+    let release = Release::latest();
+    let solo = Solo::found(&release.node());
+    let guest = Visitor::with_link(&solo.alice().ask(json!({"do": "web"})).text("link")).join("cy");
+    place_of(solo.alice(), guest.act(r#"{"do":"say","text":"hello"}"#)["message"].as_str().unwrap());
+    assert_eq!(solo.run("backup copy.db").code, 0);
+    solo.alice().leave();
+    fs::remove_dir_all(solo.path("data")).unwrap();
+    assert_eq!(solo.run("restore copy.db --data-dir data").code, 0);
 
-        let mut mesh = Cluster::empty();
-        let alice = mesh.start(solo.alice().launch().clone());
-        eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
-        place_of(alice, &alice.say("restored"));
-        alice.leave();
+    let mut mesh = Cluster::empty();
+    let alice = mesh.start(solo.alice().launch().clone());
+    eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
+    place_of(alice, &alice.say("restored"));
+    alice.leave();
 
-        let alice = mesh.start(solo.alice().launch().clone().using(program::node()));
-        let answer = alice.ask(json!({"do": "msg", "to": "cy", "text": "for the guest", "keep": true}));
-        assert_eq!(answer["code"], "unknown_member", "{answer:?}");
-    }
+    let alice = mesh.start(solo.alice().launch().clone().using(program::node()));
+    let answer = alice.ask(json!({"do": "msg", "to": "cy", "text": "for the guest", "keep": true}));
+    assert_eq!(answer["code"], "unknown_member", "{answer:?}");
 }
 
 #[test]
 fn the_release_restores_unconfirmed_chat() {
-    for release in V0_1_3.and_later() {
-        let home = Home::new();
-        let mut mesh = Cluster::of(["ben"]);
-        mesh.start(mesh.through_first("ana").with("--data-dir", home.path("ana").display())).ready();
-        mesh.join("cy");
-        until_voters(&mesh, 3);
-        let ana = mesh.peer("ana");
-        place_of(ana, &ana.say("confirmed"));
-        mesh.peer("ben").kill();
-        mesh.peer("cy").kill();
-        let question = ana.say("anybody?");
-        ana.ask(json!({"do": "reply", "message": question, "text": "no"}));
-        ana.leave();
-        for (version, words) in
-            [(program::node(), "backup copy.db --from ana"), (&*release.node(), "restore copy.db --data-dir eve")]
-        {
-            let outcome = home.run_using(version, words);
-            assert_eq!(outcome.code, 0, "{outcome:?}");
-        }
-        let eve = mesh.start(mesh.launch("eve").using(&release.node()).with("--data-dir", home.path("eve").display()));
-        eventually("the takeover begins", || {
-            eve.ask(json!({"do": "takeover", "lost": ["ana", "ben", "cy"]})).is("reply")
-        });
-        eventually("all are confirmed", || history(eve).len() == 3);
-        assert_eq!(history(eve)[2]["reply_to"], question);
+    let release = Release::latest();
+    let home = Home::new();
+    let mut mesh = Cluster::of(["ben"]);
+    mesh.start(mesh.through_first("ana").with("--data-dir", home.path("ana").display())).ready();
+    mesh.join("cy");
+    until_voters(&mesh, 3);
+    let ana = mesh.peer("ana");
+    place_of(ana, &ana.say("confirmed"));
+    mesh.peer("ben").kill();
+    mesh.peer("cy").kill();
+    let question = ana.say("anybody?");
+    ana.ask(json!({"do": "reply", "message": question, "text": "no"}));
+    ana.leave();
+    for (version, words) in
+        [(program::node(), "backup copy.db --from ana"), (&*release.node(), "restore copy.db --data-dir eve")]
+    {
+        let outcome = home.run_using(version, words);
+        assert_eq!(outcome.code, 0, "{outcome:?}");
     }
+    let eve = mesh.start(mesh.launch("eve").using(&release.node()).with("--data-dir", home.path("eve").display()));
+    eventually("the takeover begins", || eve.ask(json!({"do": "takeover", "lost": ["ana", "ben", "cy"]})).is("reply"));
+    eventually("all are confirmed", || history(eve).len() == 3);
+    assert_eq!(history(eve)[2]["reply_to"], question);
 }
 
 #[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn three_voters_of_every_release_are_restored_by_command_and_by_hand() {
-    for release in V0_1_1.and_later() {
-        for script in ["\"$0\" restore copy.db --data-dir alice", "mkdir -m 700 alice; cp copy.db alice/history.db"] {
-            restore_three_voters(&release.node(), script, release.level());
-        }
+fn three_voters_of_the_release_are_restored_by_command_and_by_hand() {
+    let release = Release::latest();
+    for script in ["\"$0\" restore copy.db --data-dir alice", "mkdir -m 700 alice; cp copy.db alice/history.db"] {
+        restore_three_voters(&release.node(), script);
     }
 }
 
 /// [`Trio`] checks that the job's tokens go on growing.
-fn restore_three_voters(writer: &Path, script: &str, level: u8) {
+fn restore_three_voters(writer: &Path, script: &str) {
     let mut trio = Trio::found([writer; 3]);
     let run = |version: &Path, script: &str| {
         let outcome =
@@ -149,7 +110,7 @@ fn restore_three_voters(writer: &Path, script: &str, level: u8) {
     run(writer, "\"$0\" backup copy.db --from alice; rm -r alice bob carol");
     run(program::node(), script);
     trio.start_restored();
-    until_level(&trio, level);
+    until_level(&trio, 3);
     for name in NAMES {
         trio.claim_the_used_keys(name);
         assert_eq!(first_message(&trio, name), "precious");

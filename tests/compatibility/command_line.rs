@@ -7,19 +7,17 @@ use mesh_tests::{Cluster, Home, Outcome, help, ports};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1, V0_1_2, V0_1_3};
+use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]
 fn every_command_keeps_its_flags() {
-    assert_compatible(V0_1_0, |version, recording| {
-        help::usages(version).into_iter().for_each(|usage| recording.note(usage))
-    });
+    assert_compatible(|version, recording| help::usages(version).into_iter().for_each(|usage| recording.note(usage)));
 }
 
 #[test]
 fn members_keep_their_exit_codes() {
-    assert_compatible(V0_1_0, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         let data = home.dir().display();
         let mut mesh = Cluster::empty();
@@ -50,7 +48,7 @@ fn members_keep_their_exit_codes() {
 
 #[test]
 fn shell_commands_keep_their_exit_codes() {
-    assert_compatible(V0_1_0, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         let socket = |name: &str| home.path(name);
         let mut mesh = Cluster::empty();
@@ -79,7 +77,7 @@ fn shell_commands_keep_their_exit_codes() {
 
 #[test]
 fn members_keep_the_exit_codes_of_their_later_options() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (home, mesh) = (Home::new(), Cluster::empty());
         let alice = || mesh.launch("alice").using(version);
         let stored = |folder: &str| alice().with("--data-dir", home.path(folder).display());
@@ -106,7 +104,7 @@ fn members_keep_the_exit_codes_of_their_later_options() {
 
 #[test]
 fn later_shell_commands_keep_their_exit_codes() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (home, mut mesh) = (Home::new(), Cluster::empty());
         let [socket, data, notes] = ["control", "data", "notes"].map(|name| home.path(name));
         fs::write(notes, "notes").unwrap();
@@ -154,7 +152,7 @@ fn members_keep_the_exit_codes_of_their_options_for_locks_checks_and_files() {
                          VOTER --host-check true --check-interval 1h,VOTER --host-check true --check-interval 0,\
                          --guest-quota 1MiB --file-expiry 30d,--file-expiry 1s,--file-expiry 1ms,--notify true,\
                          --web 0 --web-cert missing,--web 0 --web-cert missing --web-key missing";
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         for case in CASES.split(',') {
             let home = Home::new();
             let mut command = Cluster::empty().launch("alice").using(version).json();
@@ -173,7 +171,7 @@ fn shell_commands_for_locks_hooks_and_files_keep_their_exit_codes() {
                             hook,hook new ci,hook new ci,hook --json,hook revoke ci,hook revoke ci,\
                             topic,topic db1 is down,topic --json,topic -,search db* from:alice,\
                             files,fetch FILE --output -,export --files saved,discard FILE,discard nonsense,backup -";
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         fs::write(solo.path("notes"), "notes\n").unwrap();
         let mut holder = solo.connect();
@@ -192,7 +190,7 @@ fn init_keeps_its_settings_and_check_its_verdicts() {
                             init a/b alpha,init solo 127.0.0.1 --dir etc --port 9000,secret id etc/solo.secret,\
                             check --syntax crew.env,check good.env,check unknown.env,check bad.env,\
                             check --syntax bad.env,check --syntax exported.env,check missing.env";
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         fs::create_dir(home.path("etc")).unwrap();
         for (file, content) in [
@@ -223,7 +221,7 @@ fn the_options_for_announcements_accounts_and_locks_keep_their_exit_codes() {
                          MEMBER --web 0 --notify-person true,MEMBER --web 0 --web-name localhost,\
                          MEMBER --web-name localhost,MEMBER --web 0 --web-name a/b,dev --data-dir data,\
                          dev --invite-file missing,init crew 127.0.0.1 --locks,check --syntax crew.env";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         for case in CASES.split(',') {
             let words = case.replace("MEMBER", "--name alice --port 0 --control none --json");

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::consul_client::Api;
 use crate::recording::{Recording, assert_compatible};
-use crate::release::V0_1_2;
+use crate::release::Release;
 
 /// Requests in order, some with a body. `OURS` and `THEIRS` stand for two sessions, and `INDEX` for that of the latest
 /// read.
@@ -59,7 +59,7 @@ const VARYING: [&str; 4] = ["CreateIndex", "ID", "ModifyIndex", "Session"];
 
 #[test]
 fn keys_and_sessions_keep_their_statuses_headers_and_values() {
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = tempfile::tempdir().unwrap();
         let port = ports::free();
         let mut mesh = Cluster::empty();
@@ -89,7 +89,7 @@ fn keys_and_sessions_keep_their_statuses_headers_and_values() {
 #[test]
 fn the_same_requests_get_access() {
     const TOKEN: &str = "0123456789abcdef";
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = tempfile::tempdir().unwrap();
         let token_file = home.path().join("token");
         write_private(&token_file, TOKEN);

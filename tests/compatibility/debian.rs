@@ -10,7 +10,7 @@ use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::eventually;
 use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
 
-use crate::release::{Release, V0_1_1, V0_1_2};
+use crate::release::Release;
 
 const UNIT: &str = "packaging/folkmoot@.service";
 const JOB_UNIT: &str = "packaging/folkmoot-job@.service";
@@ -29,26 +29,12 @@ const LISTS: [&str; 5] = ["After", "Environment", "EnvironmentFile", "RestrictAd
 /// an installation that works.
 const GRANTS: [&str; 1] = ["ReadWritePaths"];
 
-/// The deliberate changes of 0.1.2, each with its exact new value. The unit's script checks the settings, reports a
-/// missing file, and then becomes the released command. `tests/release` upgrades from the released package under systemd.
-const CHANGED: [(&str, &str, Option<&str>); 8] = [
-    ("[Unit]", "AssertPathExists", None),
-    ("[Service]", "EnvironmentFile", Some("-/etc/folkmoot/%i.env")),
-    ("[Service]", "ExecStartPre", Some("+/usr/libexec/folkmoot/service prepare %n")),
-    ("[Service]", "ExecStart", Some("/usr/libexec/folkmoot/service run %n /usr/bin/folkmoot --headless")),
-    ("[Service]", "ExecReload", Some("+/usr/libexec/folkmoot/service reload %n")),
-    ("[Service]", "RestartPreventExitStatus", Some("2 7 78")),
-    ("[Service]", "NotifyAccess", Some("exec")),
-    ("[Service]", "SyslogIdentifier", Some("folkmoot")),
-];
-
 /// The values of each directive, in order, by its section and name.
 type Unit = BTreeMap<(String, String), Vec<String>>;
 
-/// Returns each release with each of its units.
+/// Returns the release with each of its units.
 fn released_units() -> impl Iterator<Item = (Release, &'static str)> {
-    let units = [(V0_1_1, UNIT), (V0_1_2, JOB_UNIT)];
-    units.into_iter().flat_map(|(first, unit)| first.and_later().map(move |release| (release, unit)))
+    [UNIT, JOB_UNIT].into_iter().map(|unit| (Release::latest(), unit))
 }
 
 fn read_unit(path: &Path) -> Unit {
@@ -76,12 +62,7 @@ fn the_units_keep_their_settings() {
     for (release, path) in released_units() {
         println!("comparing {path} with {release:?}");
         let current = read_unit(&program::root().join(path));
-        let mut released = read_unit(&release.path(path));
-        if release == V0_1_1 {
-            for (section, name, value) in CHANGED {
-                released.insert((section.into(), name.into()), value.into_iter().map(String::from).collect());
-            }
-        }
+        let released = read_unit(&release.path(path));
         for (directive, values) in &released {
             let now = current.get(directive).map_or(&[][..], Vec::as_slice);
             let has_grown = LISTS.contains(&&*directive.1) && values.iter().all(|value| now.contains(value));
@@ -97,13 +78,12 @@ fn the_units_keep_their_settings() {
 fn the_settings_file_keeps_its_place_and_its_variables() {
     let conffiles = fs::read_to_string(program::root().join(CONFFILES)).unwrap();
     let variables = variables_in(&program::root().join(SETTINGS));
-    for release in V0_1_1.and_later() {
-        for path in fs::read_to_string(release.path(CONFFILES)).unwrap().lines() {
-            assert!(conffiles.lines().any(|line| line == path), "{path} is no longer a conffile");
-        }
-        for variable in variables_in(&release.path(SETTINGS)) {
-            assert!(variables.contains(&variable), "{variable} is no longer in {SETTINGS}");
-        }
+    let release = Release::latest();
+    for path in fs::read_to_string(release.path(CONFFILES)).unwrap().lines() {
+        assert!(conffiles.lines().any(|line| line == path), "{path} is no longer a conffile");
+    }
+    for variable in variables_in(&release.path(SETTINGS)) {
+        assert!(variables.contains(&variable), "{variable} is no longer in {SETTINGS}");
     }
 }
 
@@ -154,8 +134,7 @@ fn the_program_runs_under_the_released_units_and_settings() {
         member.close_stdin();
         ["READY=1", "WATCHDOG=1"].iter().for_each(|state| until_notified(&systemd, state));
 
-        let scheme = if release == V0_1_1 { "http" } else { "https" };
-        let leads = format!("--silent --fail --noproxy * --cacert web.crt {scheme}://localhost:{web}/leader");
+        let leads = format!("--silent --fail --noproxy * --cacert web.crt https://localhost:{web}/leader");
         eventually("alpha leads", || {
             Outcome::of("curl", Command::new("curl").args(leads.split(' ')).current_dir(&root)).code == 0
         });

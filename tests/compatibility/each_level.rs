@@ -1,4 +1,4 @@
-//! Three fixed voters roll from 0.1.2 or a later release and back, at each level, with all that the level offers.
+//! Three fixed voters roll from the release and back, with all that their level offers.
 //!
 //! [`Trio`] checks the job and the once-keys at every step.
 
@@ -11,119 +11,39 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
-use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3, V0_1_4};
+use crate::release::Release;
 use crate::trio::{NAMES, Trio, stop};
 
 #[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_group_at_level_1_rolls_forward_and_back_and_can_be_raised_while_mixed() {
-    for release in V0_1_2.and_later() {
-        let released = release.node();
-        let mut hooks = Hooks::new();
-        // One founder that knows no other level is enough.
-        let mut trio = Trio::found_with([&released, &released, &V0_1_1.node()], |at| hooks.option(at));
-        stop(trio.voter(2), Signal::TERM);
-        trio.start(2, &released);
-        hooks.add(&trio, 0);
-        for (at, version, signal) in steps(&released) {
-            trio.restart(at, version, signal);
-            hooks.check(&trio, at);
-            hooks.add(&trio, at);
-            until_level(&trio, 1);
-        }
-        trio.restart(1, program::node(), Signal::TERM);
-        eventually("the upgrade is accepted", || trio.run("bob", "upgrade").code == 0);
-        until_level(&trio, release.level());
-        NAMES.iter().for_each(|name| trio.claim_the_used_keys(name));
-    }
-}
-
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
-    roll_with_locks(V0_1_2);
-}
-
-#[test]
 fn a_group_at_level_3_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
-    roll_with_locks(Release::latest());
-}
+    let release = Release::latest();
+    let released = release.node();
+    let mut hooks = Hooks::new();
+    let apis = NAMES.map(|_| Api(ports::free()));
+    let mut trio =
+        Trio::found_with([released.as_path(); 3], |at| format!("{} --consul {}", hooks.option(at), apis[at].0));
+    eventually("locks have begun", || NAMES.iter().all(|name| trio.ask(name, "status")["locks"]["begun"] == true));
+    hooks.add(&trio, 0);
+    let session = apis[0].session(r#"{"TTL":"1h"}"#);
+    for (step, (at, version, signal)) in steps(&released).enumerate() {
+        // The lock is held at a member that stays.
+        let other = (at + 1) % 3;
+        let mut holder = connect(&trio, other);
+        let first = holder.ask(&json!({"do": "lock", "name": "mail", "ttl_ms": 600_000})).unwrap();
+        assert_eq!(apis[at].json(&format!("PUT kv/{step}?acquire={session}"), "held"), true);
+        let keys = apis[other].json("GET kv/?recurse", "");
+        assert_eq!(keys.as_array().unwrap().len(), step + 1);
 
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_group_that_an_earlier_release_has_founded_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
-    roll_with_locks(V0_1_3);
-    roll_with_locks(V0_1_4);
-}
+        trio.restart(at, version, signal);
 
-/// One voter begins as the `founder`, which gives the group its level.
-fn roll_with_locks(founder: Release) {
-    for release in founder.and_later() {
-        let released = release.node();
-        let mut hooks = Hooks::new();
-        let apis = NAMES.map(|_| Api(ports::free()));
-        let founders = [&*released, &released, &founder.node()];
-        let mut trio = Trio::found_with(founders, |at| format!("{} --consul {}", hooks.option(at), apis[at].0));
-        eventually("locks have begun", || NAMES.iter().all(|name| trio.ask(name, "status")["locks"]["begun"] == true));
-        hooks.add(&trio, 0);
-        let session = apis[0].session(r#"{"TTL":"1h"}"#);
-        for (step, (at, version, signal)) in steps(&released).enumerate() {
-            // A holder ends with a member of 0.1.2, so the lock is held at one that stays.
-            let other = (at + 1) % 3;
-            let mut holder = connect(&trio, other);
-            let first = holder.ask(&json!({"do": "lock", "name": "mail", "ttl_ms": 600_000})).unwrap();
-            assert_eq!(apis[at].json(&format!("PUT kv/{step}?acquire={session}"), "held"), true);
-            let keys = apis[other].json("GET kv/?recurse", "");
-            assert_eq!(keys.as_array().unwrap().len(), step + 1);
-
-            trio.restart(at, version, signal);
-
-            assert_same_keys(&apis[at].json("GET kv/?recurse", ""), &keys);
-            assert_eq!(apis[at].json(&format!("PUT session/renew/{session}"), "")[0]["ID"], session);
-            let second = pass_the_lock(holder, connect(&trio, at));
-            assert!(first["fence"].as_str().unwrap() < second["fence"].as_str().unwrap(), "{first} {second}");
-            hooks.check(&trio, at);
-            hooks.add(&trio, at);
-            until_level(&trio, founder.level());
-        }
+        assert_same_keys(&apis[at].json("GET kv/?recurse", ""), &keys);
+        assert_eq!(apis[at].json(&format!("PUT session/renew/{session}"), "")[0]["ID"], session);
+        let second = pass_the_lock(holder, connect(&trio, at));
+        assert!(first["fence"].as_str().unwrap() < second["fence"].as_str().unwrap(), "{first} {second}");
+        hooks.check(&trio, at);
+        hooks.add(&trio, at);
+        until_level(&trio, 3);
     }
-}
-
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_group_that_is_founded_with_a_member_of_0_1_2_starts_at_level_2() {
-    until_level(&Trio::found([program::node(), &V0_1_2.node(), program::node()]), 2);
-}
-
-#[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
-    let released = V0_1_2.node();
-    let mut trio = Trio::found_with([&released, program::node(), program::node()], |_| "--locks".into());
-    let mut command = program::command(["lock", "mail", "--ttl", "1m", "--control"]);
-    command.arg(trio.path("bob.sock"));
-    let holder = Process::spawn("holder", command.args(["--", "sh", "-c", "echo running; cat"]));
-    holder.line("its start", |line| line == "running");
-    eventually("its age is known", || trio.ask("carol", "locks")["since"]["mail"].is_string());
-    trio.restart(1, program::node(), Signal::TERM);
-    assert_eq!(trio.ask("bob", "upgrade")["level"], 2);
-    assert!(trio.run("bob", "unlock mail").stderr.concat().contains("needs level 3"));
-
-    trio.restart(0, program::node(), Signal::TERM);
-    until_level(&trio, 2);
-    eventually("the upgrade is accepted", || trio.ask("carol", "upgrade")["level"] == 3);
-    until_level(&trio, 3);
-    trio.restart(1, program::node(), Signal::KILL);
-    NAMES.iter().for_each(|name| trio.claim_the_used_keys(name));
-    assert!(holder.is_running());
-    assert_eq!((trio.run("alice", "unlock mail").code, holder.exit_code()), (0, 76));
-
-    let joining = format!("--port 0 --secret-file secret --leader {}", trio.address(0));
-    let newcomer = Process::spawn("dave", &mut trio.member("dave", &released, &joining));
-    newcomer.complaint("with the version", |line| line.contains("it speaks version 903"));
-    stop(trio.voter(2), Signal::KILL);
-    let rolled_back = Process::spawn("carol", &mut trio.member("carol", &released, "--port 0 --data-dir carol"));
-    rolled_back.complaint("with the schema", |line| line.contains("(tables 7, known 6)"));
 }
 
 /// Upgrades voters that leave, and downgrades killed ones. The leader is second, so each version leads the other.
@@ -142,7 +62,7 @@ fn connect(trio: &Trio, at: usize) -> Control {
     Control::connect(&trio.path(&format!("{}.sock", NAMES[at]))).unwrap()
 }
 
-/// Compares only the fields of 0.1.2, because either list may come from a version that has more.
+/// Compares only these fields, because either list may come from a version that has more.
 fn assert_same_keys(actual: &Value, expected: &Value) {
     const FIELDS: [&str; 7] = ["Key", "Value", "Flags", "Session", "CreateIndex", "ModifyIndex", "LockIndex"];
     let fields = |keys: &Value| -> Vec<_> {

@@ -8,24 +8,25 @@ use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, program};
 use serde_json::json;
 
-use crate::release::V0_1_1;
+use crate::release::Release;
 
 #[test]
 fn the_current_version_gets_a_file_from_a_release() {
-    V0_1_1.and_later().for_each(|release| pass_a_file(&release.node(), program::node()));
+    let release = Release::latest();
+    pass_a_file(&release.node(), program::node());
 }
 
 #[test]
 fn a_release_gets_a_file_from_the_current_version() {
-    V0_1_1.and_later().for_each(|release| pass_a_file(program::node(), &release.node()));
+    let release = Release::latest();
+    pass_a_file(program::node(), &release.node());
 }
 
 #[test]
 fn retractions_and_guests_hold_across_versions() {
-    for release in V0_1_1.and_later() {
-        pass_facts(&release.node(), program::node());
-        pass_facts(program::node(), &release.node());
-    }
+    let release = Release::latest();
+    pass_facts(&release.node(), program::node());
+    pass_facts(program::node(), &release.node());
 }
 
 /// A `receiver` gets a file that only a `sender` holds: as a download without room to store it, and as a copy.

@@ -3,7 +3,7 @@
 use mesh_tests::program;
 use rustix::process::Signal;
 
-use crate::release::V0_1_1;
+use crate::release::Release;
 use crate::trio::Trio;
 
 #[test]
@@ -17,12 +17,11 @@ fn a_job_survives_a_roll_of_killed_members_that_begins_with_its_successor() {
 }
 
 fn roll(order: [usize; 3], stop: Signal) {
-    for release in V0_1_1.and_later() {
-        let released = release.node();
-        let mut trio = Trio::found([&released; 3]);
-        for version in [program::node(), &released] {
-            order.into_iter().for_each(|at| trio.restart(at, version, stop));
-        }
-        assert!(trio.starts().len() >= 5, "the job moves to bob and back in each direction");
+    let release = Release::latest();
+    let released = release.node();
+    let mut trio = Trio::found([&released; 3]);
+    for version in [program::node(), &released] {
+        order.into_iter().for_each(|at| trio.restart(at, version, stop));
     }
+    assert!(trio.starts().len() >= 5, "the job moves to bob and back in each direction");
 }

@@ -13,7 +13,7 @@ use mesh_tests::{Cluster, PATIENCE};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
-use crate::release::{V0_1_0, V0_1_1, V0_1_2};
+use crate::release::Release;
 use crate::routes::metrics;
 
 /// Commands whose outcome depends on no id, valid ones first.
@@ -31,7 +31,7 @@ const COMMANDS: &str = r#"
 
 #[test]
 fn replies_and_events_keep_their_fields_and_codes() {
-    assert_compatible(V0_1_0, |version, recording| {
+    assert_compatible(|version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let secret = SecretFile::create(directory.path().join("secret"), Secrets::new(Secret::random())).unwrap();
         let mut mesh = Cluster::empty();
@@ -87,7 +87,7 @@ const LATER_COMMANDS: &str = r##"
 
 #[test]
 fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
         let (file, copy) = (home.path().join("notes.txt"), home.path().join("copy"));
         fs::write(&file, "notes").unwrap();
@@ -139,7 +139,7 @@ fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
 
 #[test]
 fn leases_claims_and_tags_keep_their_fields_and_codes() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
         let socket = home.path().join("control");
         let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--tag", "role=test");
@@ -181,7 +181,7 @@ const COMMANDS_OF_0_1_2: &str = r#"
 
 #[test]
 fn hooks_topics_takedowns_and_streams_keep_their_fields_and_codes() {
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = tempfile::tempdir().unwrap();
         let socket = home.path().join("control");
         let mut mesh = Cluster::empty();
@@ -215,7 +215,7 @@ fn hooks_topics_takedowns_and_streams_keep_their_fields_and_codes() {
 
 #[test]
 fn locks_and_work_keep_their_fields_codes_and_metrics() {
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = tempfile::tempdir().unwrap();
         let socket = home.path().join("control");
         let mut mesh = Cluster::empty();

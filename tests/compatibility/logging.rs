@@ -7,12 +7,12 @@ use std::process::Command;
 
 use mesh_tests::{Cluster, program};
 
-use crate::release::{Release, V0_1_2, V0_1_3};
+use crate::release::Release;
 
 #[test]
 fn a_filter_selects_the_same_events_of_the_library_and_of_the_program() {
     let filter = "node::gateway::server=debug,node::cli::session=info";
-    for version in V0_1_2.and_later().map(Release::node).chain([program::node().to_owned()]) {
+    for version in [Release::latest().node(), program::node().to_owned()] {
         let mut mesh = Cluster::empty();
         let alice = mesh.start(mesh.launch("alice").using(&version).with("--gateway", 0).env("RUST_LOG", filter));
         let _client = TcpStream::connect(("127.0.0.1", alice.gateway())).unwrap();
@@ -23,26 +23,13 @@ fn a_filter_selects_the_same_events_of_the_library_and_of_the_program() {
 }
 
 #[test]
-#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
-fn every_module_that_logged_still_has_its_target() {
-    let files = grep(&V0_1_2.path("node/src"), &["-rlE", r"\b(trace|debug|info|warn|error)!\("]);
-    assert!(files.len() > 30, "{files:?}");
-    let targets = targets_in(program::root());
-    for file in files {
-        let module = file.trim_end_matches(".rs").trim_end_matches("/mod").replace('/', "::");
-        assert!(targets.contains(&format!("node::{module}")), "no event has the target node::{module}");
-    }
-}
-
-#[test]
 fn every_declared_target_remains() {
     let current = targets_in(program::root());
-    for release in V0_1_3.and_later() {
-        let released = targets_in(&release.path("."));
-        assert!(released.len() > 30, "{released:?}");
-        let lost: Vec<_> = released.difference(&current).collect();
-        assert!(lost.is_empty(), "only in {release:?}: {lost:?}");
-    }
+    let release = Release::latest();
+    let released = targets_in(&release.path("."));
+    assert!(released.len() > 30, "{released:?}");
+    let lost: Vec<_> = released.difference(&current).collect();
+    assert!(lost.is_empty(), "only in {release:?}: {lost:?}");
 }
 
 fn targets_in(sources: &Path) -> BTreeSet<String> {

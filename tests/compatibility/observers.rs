@@ -5,14 +5,15 @@ use mesh_tests::{Process, program};
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::release::V0_1_2;
+use crate::release::Release;
 use crate::trio::{Trio, stop};
 
 #[test]
 fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
-    for (release, locks) in V0_1_2.and_later().flat_map(|release| [(release, ""), (release, "--locks")]) {
+    let release = Release::latest();
+    for locks in ["", "--locks"] {
         let trio = Trio::found_with([&*release.node(); 3], |_| locks.into());
-        eventually("the group has its level", || trio.ask("alice", "status")["level"] == release.level());
+        eventually("the group has its level", || trio.ask("alice", "status")["level"] == 3);
         let options = "open --headless --data-dir ana --secret-file secret --bind 127.0.0.1 --discover=false";
         let _ana =
             Process::spawn("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use mesh_tests::{PATIENCE, Process, ports, program};
 
-use crate::release::{Release, V0_1_1, V0_1_3, V0_1_4, V0_1_5};
+use crate::release::Release;
 
 /// Runs the modules that its arguments name, without the test that compares the wheel's version with its program's.
 ///
@@ -31,40 +31,39 @@ unittest.main(module=None, verbosity=2)
 
 #[test]
 fn the_released_client_passes_its_tests_with_the_current_program() {
-    run_tests(V0_1_1, &["test_client"]);
+    run_tests(&["test_client"]);
 }
 
 #[test]
 fn the_released_client_passes_its_tests_of_restarts_and_rooms_with_the_current_program() {
-    run_tests(V0_1_3, &["test_restarts", "test_rooms"]);
+    run_tests(&["test_restarts", "test_rooms"]);
 }
 
 #[test]
 fn the_released_client_passes_its_tests_of_listeners_with_the_current_program() {
-    run_tests(V0_1_4, &["test_listeners"]);
+    run_tests(&["test_listeners"]);
 }
 
 #[test]
 fn the_released_client_passes_its_tests_of_resuming_with_the_current_program() {
-    run_tests(V0_1_5, &["test_resuming"]);
+    run_tests(&["test_resuming"]);
 }
 
-fn run_tests(first: Release, modules: &[&str]) {
-    for release in first.and_later() {
-        // One test starts Python with an empty environment, so the client has to be installed.
-        let home = tempfile::tempdir().unwrap();
-        run(Command::new("python3").args(["-m", "venv", "--without-pip"]).arg(home.path()));
-        let python = || program::clean(home.path().join("bin/python"));
-        let packages = run(python().args(["-c", "import site; print(site.getsitepackages()[0])"]));
-        let packages = Path::new(&packages);
-        symlink(release.path("clients/python/src/folkmoot"), packages.join("folkmoot")).unwrap();
-        // This is where the client looks after `pip install --target`.
-        std::fs::create_dir(packages.join("bin")).unwrap();
-        symlink(program::node(), packages.join("bin/folkmoot")).unwrap();
-        let ports = [(); 100].map(|()| ports::free().to_string()).join(" ");
-        let tests = release.path("clients/python/tests");
-        run(python().args(["-B", "-c", RUN_TESTS]).args(modules).env("FREE_PORTS", ports).current_dir(tests));
-    }
+fn run_tests(modules: &[&str]) {
+    let release = Release::latest();
+    // One test starts Python with an empty environment, so the client has to be installed.
+    let home = tempfile::tempdir().unwrap();
+    run(Command::new("python3").args(["-m", "venv", "--without-pip"]).arg(home.path()));
+    let python = || program::clean(home.path().join("bin/python"));
+    let packages = run(python().args(["-c", "import site; print(site.getsitepackages()[0])"]));
+    let packages = Path::new(&packages);
+    symlink(release.path("clients/python/src/folkmoot"), packages.join("folkmoot")).unwrap();
+    // This is where the client looks after `pip install --target`.
+    std::fs::create_dir(packages.join("bin")).unwrap();
+    symlink(program::node(), packages.join("bin/folkmoot")).unwrap();
+    let ports = [(); 100].map(|()| ports::free().to_string()).join(" ");
+    let tests = release.path("clients/python/tests");
+    run(python().args(["-B", "-c", RUN_TESTS]).args(modules).env("FREE_PORTS", ports).current_dir(tests));
 }
 
 /// Runs a command that must succeed, and returns its output.

@@ -17,22 +17,21 @@ const MEASURED: [&str; 1] = ["rtt_us"];
 #[derive(Default)]
 pub(crate) struct Recording(BTreeSet<String>);
 
-/// Plays a scenario with the current program, and with the releases of [`Release::and_later`]. The current one may add
+/// Plays a scenario with the current program, and with the release. The current one may add
 /// facts, but must not lose or change any.
-pub(crate) fn assert_compatible(first: Release, scenario: fn(&Path, &mut Recording)) {
+pub(crate) fn assert_compatible(scenario: fn(&Path, &mut Recording)) {
     let record = |version: &Path| {
         let mut recording = Recording::default();
         scenario(version, &mut recording);
         recording.0
     };
     let current = record(program::node());
-    for release in first.and_later() {
-        let released = record(&release.node());
-        assert!(released.len() > 10, "too little was recorded: {released:#?}");
-        let lost: Vec<_> = released.difference(&current).collect();
-        let added: Vec<_> = current.difference(&released).collect();
-        assert!(lost.is_empty(), "only in {release:?}: {lost:#?}\nonly in this version: {added:#?}");
-    }
+    let release = Release::latest();
+    let released = record(&release.node());
+    assert!(released.len() > 10, "too little was recorded: {released:#?}");
+    let lost: Vec<_> = released.difference(&current).collect();
+    let added: Vec<_> = current.difference(&released).collect();
+    assert!(lost.is_empty(), "only in {release:?}: {lost:#?}\nonly in this version: {added:#?}");
 }
 
 impl Recording {

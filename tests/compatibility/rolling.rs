@@ -7,7 +7,7 @@ use mesh_tests::{Cluster, Launch, program};
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::release::V0_1_0;
+use crate::release::Release;
 
 /// The members, from the lowest priority to the highest.
 const NAMES: [&str; 3] = ["carol", "bob", "alice"];
@@ -28,7 +28,8 @@ fn killed_members_come_back_as_the_other_version() {
 }
 
 fn roll(order: [&str; 3], stop: Signal) {
-    V0_1_0.and_later().for_each(|release| roll_from(&release.node(), order, stop));
+    let release = Release::latest();
+    roll_from(&release.node(), order, stop);
 }
 
 fn roll_from(released: &Path, order: [&str; 3], stop: Signal) {

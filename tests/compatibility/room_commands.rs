@@ -7,7 +7,7 @@ use mesh_tests::places::{history, place_of};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::V0_1_3;
+use crate::release::Release;
 use crate::solo::Solo;
 use crate::visiting::upload;
 
@@ -32,7 +32,7 @@ const QUERIES: &str = r#"
 
 #[test]
 fn rooms_reactions_and_edits_keep_their_fields_and_codes() {
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let hook = Hook::create(alice, "prom");
@@ -67,7 +67,7 @@ fn shell_commands_for_rooms_keep_their_exit_codes() {
                             export --room db,files --room db,hook new ci --room db,hook move ci --room main,\
                             hook move ci,hook confirm ci,react TYPO +1,unreact TYPO +1,react TYPO yes,ack,ack TYPO,\
                             edit TYPO corrected,edit 1000 corrected,room archive db,say --room db late,room reopen db";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         fs::write(solo.path("notes"), "notes").unwrap();
         let typo = solo.alice().say("disk ful");

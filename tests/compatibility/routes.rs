@@ -6,13 +6,13 @@ use mesh_tests::{Cluster, Process, ports};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
-use crate::release::{V0_1_0, V0_1_1, V0_1_2};
+use crate::release::Release;
 
 const PATHS: [&str; 9] = ["/", "/page.js", "/page.css", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
 
 #[test]
 fn routes_keep_their_statuses_and_content() {
-    assert_compatible(V0_1_0, |version, recording| {
+    assert_compatible(|version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
         for name in ["alice", "bob"] {
@@ -47,7 +47,7 @@ fn routes_keep_their_statuses_and_content() {
 
 #[test]
 fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let mut mesh = Cluster::empty();
         let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
         let owner = Visitor::owner(alice);
@@ -64,11 +64,7 @@ fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
         let sent = note_answer(recording, "upload", &upload(dora.token(), "?name=notes.txt", content));
         let file = format!("/files/{}", sent["file"]["id"].as_str().unwrap());
         assert_eq!(dora.get(&file).body, "notes");
-        // 0.1.1 refused this with the status 200, which passed for a success. The error itself is the same.
-        let mut oversized = upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n");
-        if V0_1_1.is_node(version) {
-            oversized.status = 413;
-        }
+        let oversized = upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n");
         for (case, answer) in [
             ("nameless upload", upload(dora.token(), "", content)),
             ("upload without a length", upload(dora.token(), "?name=a", "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")),
@@ -105,7 +101,7 @@ fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
 
 #[test]
 fn a_member_that_waits_for_its_founders_keeps_its_statuses() {
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (directory, mesh, web) = (tempfile::tempdir().unwrap(), Cluster::empty(), ports::free());
         let founders = [(); 3].map(|()| ports::free());
         let launch = mesh.launch("alice").using(version).port(founders[0]).with("--voters", 3).with("--web", web);
@@ -123,7 +119,7 @@ fn hooks_keep_their_statuses_and_post_the_same_messages() {
         {"status":"firing","labels":{"alertname":"DiskFull","host":"db1"},"annotations":{"summary":"call @bob"}}]}"#;
     const SLACK: &str = r#"{"text":"<!here> deployed","attachments":[{"fields":[{"title":"host","value":"db1"}]}]}"#;
     const KUMA: &str = r#"{"msg":"down","heartbeat":{"status":0},"monitor":{"name":"shop","basic_auth_pass":"x"}}"#;
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let mut mesh = Cluster::empty();
         let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
         place_of(alice, &alice.say("hi"));
@@ -166,7 +162,7 @@ fn hooks_keep_their_statuses_and_post_the_same_messages() {
 #[test]
 fn downloads_keep_their_names_and_ranges() {
     const HEADERS: [&str; 3] = ["accept-ranges", "content-disposition", "content-range"];
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let mut mesh = Cluster::empty();
         let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
         let owner = Visitor::owner(alice);

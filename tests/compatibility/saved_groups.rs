@@ -9,13 +9,13 @@ use serde_json::Value;
 
 use crate::access::texts;
 use crate::recording::assert_compatible;
-use crate::release::V0_1_3;
+use crate::release::Release;
 
 #[test]
 fn open_keeps_its_exit_codes_and_its_saved_choices() {
     const CASES: &str = "crew --name ana,crew --new,crew --new --name ana,crew --new --name ben,crew,crew --insecure,\
                          a/b --new --name ana,other --name ana --invite-file missing";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = tempfile::tempdir().unwrap();
         for case in CASES.split(',') {
             let outcome = open(version, home.path(), &format!("{case} --port 0 --web 0"));
@@ -30,64 +30,62 @@ fn open_keeps_its_exit_codes_and_its_saved_choices() {
 
 #[test]
 fn a_saved_group_goes_to_the_other_version_and_back() {
-    for release in V0_1_3.and_later() {
-        swap_versions(&release.node(), program::node());
-        swap_versions(program::node(), &release.node());
-    }
+    let release = Release::latest();
+    swap_versions(&release.node(), program::node());
+    swap_versions(program::node(), &release.node());
 }
 
 #[test]
 fn after_a_week_of_meetings_in_pairs_laptops_of_both_versions_have_the_same_messages_in_the_same_order() {
-    for release in V0_1_3.and_later() {
-        let released = release.node();
-        let homes = [(); 4].map(|()| tempfile::tempdir().unwrap());
-        let mut mesh = Cluster::empty();
-        let mut launches = Vec::new();
-        let versions = [program::node(), &released, program::node(), &released];
-        for ((name, version), home) in ["ana", "ben", "cy", "dee"].into_iter().zip(versions).zip(&homes) {
-            launches.push(laptop(&mesh, name, home.path()).using(version).port(ports::free()).with("--web", 0));
-        }
-        let created = mesh.start(launches[0].clone().switch("--new")).ready();
-        let invitation = homes[0].path().join("invitation");
-        write_private(&invitation, created["invitation"].as_str().unwrap());
-        for launch in &launches[1..3] {
-            mesh.start(launch.clone().with("--invite-file", invitation.display())).ready();
-        }
-        // Cy leaves last, and so takes the only vote home.
-        for (name, voters) in [("ana", 3), ("ben", 2), ("cy", 1)] {
-            until_voters(&mesh, voters);
-            mesh.peer(name).leave();
-        }
+    let release = Release::latest();
+    let released = release.node();
+    let homes = [(); 4].map(|()| tempfile::tempdir().unwrap());
+    let mut mesh = Cluster::empty();
+    let mut launches = Vec::new();
+    let versions = [program::node(), &released, program::node(), &released];
+    for ((name, version), home) in ["ana", "ben", "cy", "dee"].into_iter().zip(versions).zip(&homes) {
+        launches.push(laptop(&mesh, name, home.path()).using(version).port(ports::free()).with("--web", 0));
+    }
+    let created = mesh.start(launches[0].clone().switch("--new")).ready();
+    let invitation = homes[0].path().join("invitation");
+    write_private(&invitation, created["invitation"].as_str().unwrap());
+    for launch in &launches[1..3] {
+        mesh.start(launch.clone().with("--invite-file", invitation.display())).ready();
+    }
+    // Cy leaves last, and so takes the only vote home.
+    for (name, voters) in [("ana", 3), ("ben", 2), ("cy", 1)] {
+        until_voters(&mesh, voters);
+        mesh.peer(name).leave();
+    }
 
-        // Dee is new, so her pool has never heard of a time. On the last day, Cy brings the quorum back.
-        launches[3] = launches[3].clone().with("--invite-file", invitation.display());
-        let mut said = Vec::new();
-        for (day, pair) in [[0, 1], [0, 3], [1, 3], [1, 0], [3, 0], [3, 1], [0, 2]].into_iter().enumerate() {
-            let names = pair.map(|at| launches[at].name());
-            mesh.start(launches[pair[0]].clone()).ready();
-            mesh.start(launches[pair[1]].clone().leader(mesh.peer(names[0]).address())).ready();
-            for [writer, reader] in [names, [names[1], names[0]]] {
-                let text = format!("day {day}, {writer}");
-                mesh.peer(writer).say(&text);
-                mesh.peer(reader).hears(&text);
-                said.push(text);
-            }
-            names.iter().for_each(|name| mesh.peer(name).leave());
+    // Dee is new, so her pool has never heard of a time. On the last day, Cy brings the quorum back.
+    launches[3] = launches[3].clone().with("--invite-file", invitation.display());
+    let mut said = Vec::new();
+    for (day, pair) in [[0, 1], [0, 3], [1, 3], [1, 0], [3, 0], [3, 1], [0, 2]].into_iter().enumerate() {
+        let names = pair.map(|at| launches[at].name());
+        mesh.start(launches[pair[0]].clone()).ready();
+        mesh.start(launches[pair[1]].clone().leader(mesh.peer(names[0]).address())).ready();
+        for [writer, reader] in [names, [names[1], names[0]]] {
+            let text = format!("day {day}, {writer}");
+            mesh.peer(writer).say(&text);
+            mesh.peer(reader).hears(&text);
+            said.push(text);
         }
+        names.iter().for_each(|name| mesh.peer(name).leave());
+    }
 
-        mesh.start(launches[2].clone()).ready();
-        for at in [0, 1, 3] {
-            mesh.start(launches[at].clone().leader(mesh.peer("cy").address())).ready();
-        }
-        for peer in mesh.live() {
-            eventually(&format!("{} has confirmed all", peer.name()), || texts(peer).len() == said.len());
-        }
-        let order = texts(mesh.peer("cy"));
-        assert!(mesh.live().into_iter().all(|peer| texts(peer) == order));
-        for meeting in said.chunks(2) {
-            let [question, answer] = [0, 1].map(|at| order.iter().position(|text| *text == meeting[at]).unwrap());
-            assert!(question < answer, "{order:?}");
-        }
+    mesh.start(launches[2].clone()).ready();
+    for at in [0, 1, 3] {
+        mesh.start(launches[at].clone().leader(mesh.peer("cy").address())).ready();
+    }
+    for peer in mesh.live() {
+        eventually(&format!("{} has confirmed all", peer.name()), || texts(peer).len() == said.len());
+    }
+    let order = texts(mesh.peer("cy"));
+    assert!(mesh.live().into_iter().all(|peer| texts(peer) == order));
+    for meeting in said.chunks(2) {
+        let [question, answer] = [0, 1].map(|at| order.iter().position(|text| *text == meeting[at]).unwrap());
+        assert!(question < answer, "{order:?}");
     }
 }
 

@@ -8,7 +8,7 @@ use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{PATIENCE, ports, program};
 use rustix::process::Signal;
 
-use crate::release::{Release, V0_1_1};
+use crate::release::Release;
 
 const NAMES: [&str; 3] = ["alice", "bob", "carol"];
 
@@ -21,12 +21,14 @@ const FIRST: &str = "only-in-a-snapshot";
 
 #[test]
 fn the_current_version_fetches_a_snapshot_from_a_release() {
-    V0_1_1.and_later().for_each(|release| replace_a_voter(release, &release.kv(), program::example("kv")));
+    let release = Release::latest();
+    replace_a_voter(release, &release.kv(), program::example("kv"));
 }
 
 #[test]
 fn a_release_fetches_a_snapshot_from_the_current_version() {
-    V0_1_1.and_later().for_each(|release| replace_a_voter(release, program::example("kv"), &release.kv()));
+    let release = Release::latest();
+    replace_a_voter(release, program::example("kv"), &release.kv());
 }
 
 /// Replaces one of three `holder`s with an empty `newcomer`, whose directory then goes to a `holder` again.

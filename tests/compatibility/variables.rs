@@ -8,12 +8,12 @@ use mesh_tests::{Cluster, Control, Home, Outcome, PATIENCE, help, unique_group};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1, V0_1_2, V0_1_3};
+use crate::release::Release;
 
 /// A value that no option accepts shows that the variable is read.
 #[test]
 fn every_member_option_keeps_its_variable() {
-    assert_compatible(V0_1_0, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         // It is no number, name or address, and as a path it leads through a file.
         fs::write(home.path("file"), "").unwrap();
@@ -36,7 +36,7 @@ fn variables_configure_a_member_and_its_job_finds_it() {
     const JOB: &str = r#"
         echo "${#FOLKMOOT_FENCE} $FOLKMOOT_NAME $FOLKMOOT_GROUP"
         test -S "$FOLKMOOT_CONTROL" && "$0" members --json && "$0" status --json"#;
-    assert_compatible(V0_1_1, |version, recording| {
+    assert_compatible(|version, recording| {
         let (home, group) = (Home::new(), unique_group());
         let mut command = home.command(version);
         command.args(["run", "--on-leader", "--name", "alice", "--", "sh", "-c", JOB]).arg(version);
@@ -64,7 +64,7 @@ fn variables_configure_a_member_and_its_job_finds_it() {
 #[test]
 fn checks_and_the_pager_keep_their_variables_and_input() {
     const COMMANDS: [&str; 3] = ["FOLKMOOT_HOST_CHECK", "FOLKMOOT_JOB_CHECK", "FOLKMOOT_NOTIFY"];
-    assert_compatible(V0_1_2, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         let path = |name: &str| home.path(name);
         let mut mesh = Cluster::empty();
@@ -94,7 +94,7 @@ fn checks_and_the_pager_keep_their_variables_and_input() {
 fn the_pager_of_accounts_keeps_its_variables_and_input() {
     const PAGER: &str = r#"cd "$OUTPUT" && cat >"$FOLKMOOT_PERSON.part" &&
         mv "$FOLKMOOT_PERSON.part" "$FOLKMOOT_PERSON at $FOLKMOOT_NAME of $FOLKMOOT_GROUP""#;
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let home = Home::new();
         let mut mesh = Cluster::empty();
         let launch = mesh.launch("alice").using(version).with("--web", 0).env("FOLKMOOT_NOTIFY_PERSON", PAGER);

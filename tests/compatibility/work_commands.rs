@@ -7,7 +7,7 @@ use mesh_tests::places::eventually;
 use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
-use crate::release::V0_1_3;
+use crate::release::Release;
 use crate::routes::metrics;
 use crate::solo::Solo;
 
@@ -16,7 +16,7 @@ fn runs_handles_and_revocations_keep_their_fields_codes_and_metrics() {
     const REVOCATIONS: &str = r#"
         {"do":"locks"} {"do":"unlock","name":"mail"} {"do":"unlock","name":"free"} {"do":"locks"}
     "#;
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         let alice = solo.alice();
         let ask = |command: Value| solo.connect().ask(&command).unwrap();
@@ -49,7 +49,7 @@ fn shell_commands_for_runs_and_limited_locks_keep_their_exit_codes() {
                             lock a --stop-after 0.1 --leave-running -- sh daemon,unlock taken,unlock free,unlock";
     /// Leaves a process behind, which ends when the test deletes this script.
     const DAEMON: &str = "while test -e daemon; do sleep 0.1; done >/dev/null 2>&1 &";
-    assert_compatible(V0_1_3, |version, recording| {
+    assert_compatible(|version, recording| {
         let solo = Solo::found(version);
         fs::write(solo.path("daemon"), DAEMON).unwrap();
         let mut holder = solo.connect();

@@ -8,7 +8,7 @@ use mesh_tests::program;
 
 use crate::{run, survives_its_leader};
 
-/// A program for version 0.1.2 that has a database of its own beside a member's.
+/// A program that has a database of its own beside a member's.
 const EMBEDDING: &str = r#"
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let own: String = rusqlite::Connection::open("own.db")?.query_row("SELECT 'own'", [], |row| row.get(0))?;
@@ -18,7 +18,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let (node, _events) = node::Node::start(config).await?;
         node.leading().await?.fence();
         node.say(&own).await?;
-        println!("{}", node.history(node::HistoryQuery::Last(9)).await?.lines.len());
+        println!("{}", node.archive().posts(node::Query::Last(9)).await?.posts.len());
         node.leave().await;
         Ok(())
     })
@@ -85,10 +85,10 @@ fn a_program_with_its_own_rusqlite_embeds_the_library_from_git() {
 }
 
 #[test]
-fn a_program_that_was_written_for_the_crate_node_still_runs() {
+fn a_program_that_was_written_for_the_crate_node_runs_after_one_change_to_its_manifest() {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("main.rs"), EMBEDDING).unwrap();
-    depend_on(home.path(), &format!("node = {{ git = '{}', default-features = false }}\nrusqlite = '0.37'", url()));
+    depend_on(home.path(), &format!("node = {{ package = 'folkmoot', git = '{}' }}\nrusqlite = '0.37'", url()));
     assert_eq!([(); 2].map(|()| run(cargo(home.path()).args(["run", "--quiet"]))), ["1\n", "2\n"]);
 }
 

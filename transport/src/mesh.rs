@@ -261,11 +261,6 @@ impl Mesh {
         self.shared.end_unwelcome_links();
     }
 
-    /// From now on makes no new links with releases that do not understand level 2: see [`overlay::LEVEL_2_VERSION`].
-    pub fn refuse_older(&self) {
-        self.shared.local.versions.require(overlay::LEVEL_2_VERSION);
-    }
-
     /// From now on makes no new links with releases that do not understand level 3: see [`overlay::LEVEL_3_VERSION`].
     pub fn require_level_3(&self) {
         self.shared.local.versions.require(overlay::LEVEL_3_VERSION);

@@ -98,10 +98,9 @@ impl Versions {
             return;
         }
         *quiet_until = Some(now + WARN_INTERVAL);
-        let (release, level) = if self.own() == LEVEL_3_VERSION { ("0.1.2", 3) } else { ("0.1.1", 2) };
         warn!(
-            "a member at {from} was asked for a newer protocol, and has not dialled again; if it runs version {release} or \
-             older, it cannot join this group, which is at level {level}: upgrade it"
+            "a member at {from} was asked for a newer protocol, and has not dialled again; it may run version 0.1.2 or \
+             older, and this version works only beside 0.1.6 or later: upgrade that member"
         );
     }
 }

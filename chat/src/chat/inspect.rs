@@ -139,7 +139,7 @@ impl Chat {
     pub fn usage(&self) -> Vec<(Capacity, f64)> {
         let guests = (Capacity::Guests, ratio(self.guests().len(), MAX_GUESTS));
         let all = [guests, (Capacity::Waiting, self.mailbox.usage(self.me)), (Capacity::Unseen, self.inbox.usage())];
-        all.into_iter().chain(self.facts.released_usage().map(|used| (Capacity::ReleasedFacts, used))).collect()
+        all.into()
     }
 
     /// Returns the reachable peers with the chat's features. Each comes with true if this member has all the facts that

@@ -90,10 +90,10 @@ fn a_hook_that_floods_must_wait_and_its_copies_cost_nothing() {
 fn a_revocation_ends_every_hook_of_a_name_and_frees_it() {
     let (mut one, mut other) = (Poster::new().0, Stored::start(1, Vec::new()));
     create(&mut other, Token([8; 16]), "Prom").unwrap();
-    one.meet(&mut other, true);
+    one.meet(&mut other);
     assert!(matches!(create(&mut one, Token([7; 16]), "PROM"), Err(HookError::Exists(_))));
     assert_eq!(other.chat.revoke_hook("prom[hook]", testkit::start()).unwrap().len(), 2);
-    one.meet(&mut other, true);
+    one.meet(&mut other);
     let mut one = one.restart();
     assert_eq!((one.chat.hooks(), one.chat.hook_author(TOKEN.hook())), (Vec::new(), Err(AlertError::Unknown)));
     assert_eq!(create(&mut one, Token([7; 16]), "prom"), Ok(()));
@@ -110,7 +110,7 @@ fn members_keep_only_the_latest_topic_which_may_be_as_long_as_the_limit() {
     let longest = "x".repeat(300);
     set(&mut one, "first", 1).and(set(&mut other, "second", 2)).and(set(&mut one, &longest, 3)).unwrap();
     assert_eq!(set(&mut one, &"x".repeat(301), 4), Err(TopicError::TooLong(301)));
-    one.meet(&mut other, true);
+    one.meet(&mut other);
     for stored in [one.restart(), other.restart()] {
         assert_eq!(stored.chat.topic().unwrap().text, longest);
         assert_eq!(stored.disk.iter().filter(|record| record.kind == Record::LATER).count(), 1);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chat::file::{Attachment, Manifest};
-use chat::{Action, Annotation, Capacity, FileId, FileLimits, Full, Notice, Person, Role};
+use chat::{Action, Annotation, FileId, FileLimits, Full, Notice, Person, Role};
 use group::Private;
 use overlay::PeerId;
 
@@ -26,17 +26,11 @@ fn private(number: u64, from_id: PeerId) -> Private {
 #[test]
 #[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn retractions_beyond_the_released_limit_spread_and_survive_a_restart() {
-    let ([mut alice, mut bob, mut older], none) =
-        ([0, 1, 2].map(|at| Stored::start(at, Vec::new())), Annotation::default());
+    let ([mut alice, mut bob], none) = ([0, 1].map(|at| Stored::start(at, Vec::new())), Annotation::default());
     let receipts: Vec<_> =
         (0..100_001).map(|n| alice.chat.retract(message(n), &none, testkit::start()).unwrap()).collect();
-    alice.meet(&mut bob, true);
-    assert!(alice.chat.usage().iter().all(|(limit, _)| *limit != Capacity::ReleasedFacts));
-    alice.meet(&mut older, false);
-    assert!(alice.chat.usage().contains(&(Capacity::ReleasedFacts, 1.0)));
-    let reached = |number| [1, 2].map(|at| alice.chat.has_reached(peer(at), receipts[number]));
-    assert_eq!([reached(99_999), reached(100_000)], [[true, true], [true, false]]);
-    assert!(alice.chat.has_spread(receipts[100_000]), "nobody waits for a member that cannot take it");
+    alice.meet(&mut bob);
+    assert!([99_999, 100_000].iter().all(|number| alice.chat.has_reached(peer(1), receipts[*number])));
     assert!(bob.restart().chat.is_retracted(message(100_000), &none));
 }
 
@@ -45,7 +39,7 @@ fn a_later_fact_of_an_unknown_kind_is_stored_and_passed_on() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
     let future = overlay::encode(&(0_u32, vec![overlay::encode(&(999_u32, "a future kind")).unwrap()])).unwrap();
     alice.chat.handle_later_message(peer(2), &future, testkit::start());
-    alice.restart().meet(&mut bob, true);
+    alice.restart().meet(&mut bob);
     assert!(bob.disk.iter().any(|record| record.key.ends_with(b"a future kind")));
 }
 
@@ -106,7 +100,7 @@ fn an_upload_that_a_crash_interrupts_is_withdrawn_unless_a_message_brings_it() {
         alice.chat.handle_uploaded(number, file);
     }
     alice.chat.attach(files[1], message(1), &Annotation::default(), now.instant);
-    alice.restart().meet(&mut bob, true);
+    alice.restart().meet(&mut bob);
     assert_eq!(files.map(|file| bob.chat.is_withdrawn(file)), [true, false]);
 }
 

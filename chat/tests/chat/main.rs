@@ -73,13 +73,12 @@ impl Stored {
         token.person().user_id(peer(self.number), 0)
     }
 
-    /// Exchanges messages with another chat until both are silent. A peer of version 0.1.1 is not `current`.
-    fn meet(&mut self, other: &mut Self, current: bool) {
+    /// Exchanges messages with another chat until both are silent.
+    fn meet(&mut self, other: &mut Self) {
         let (now, mut pair) = (testkit::start(), [self, other]);
         for _ in 0..2 {
             let [one, other] = &mut pair;
             one.chat.handle_contact(peer(other.number), now);
-            current.then(|| one.chat.handle_later_contact(peer(other.number), now));
             pair.reverse();
         }
         let mut silent = 0;

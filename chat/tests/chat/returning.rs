@@ -85,10 +85,10 @@ fn neither_of_two_lapsed_links_is_confirmed_and_a_renewal_replaces_both() {
     let [first, second] = RENEWALS[0];
     let mut absent = with_eli();
     let mut survivor = Stored::start(1, Vec::new());
-    survivor.meet(&mut absent, true);
+    survivor.meet(&mut absent);
     renew(&mut absent, first);
     renew(&mut survivor, second);
-    survivor.meet(&mut absent, true);
+    survivor.meet(&mut absent);
 
     survivor.chat.issue_link(Token([8; 16]), true, testkit::start());
     assert_eq!(confirm_all(&mut survivor), Err(AccountError::Duplicated(name("eli"))));
@@ -125,10 +125,10 @@ fn merging_two_links_does_not_bring_back_a_moderator() {
     for [promoted, demoted] in RENEWALS {
         let mut absent = with_eli();
         let mut survivor = Stored::start(1, Vec::new());
-        survivor.meet(&mut absent, true);
+        survivor.meet(&mut absent);
         absent.chat.renew_account("eli", promoted, LINK, Some(true), testkit::start()).unwrap();
         renew(&mut survivor, demoted);
-        survivor.meet(&mut absent, true);
+        survivor.meet(&mut absent);
         renew(&mut survivor, Token([6; 16]));
         assert!(!survivor.chat.guests().reserved("eli").unwrap().is_moderator);
     }
@@ -161,7 +161,7 @@ fn restore(mut backup: Vec<Record>, second: u64) -> Stored {
 fn rejoin(absent: Stored, restored: &mut Stored) -> Stored {
     let mut member = absent.restart();
     member.chat.set_secrets(vec![[1; 5]], testkit::start());
-    restored.meet(&mut member, true);
+    restored.meet(&mut member);
     member
 }
 

@@ -76,7 +76,7 @@ fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
     let dora = bob.enrol(1, "dora");
     let eve = bob.enrol(2, "eve");
-    alice.meet(&mut bob, true);
+    alice.meet(&mut bob);
     read_message_by_user(&mut alice.chat, dora, "dora", 1);
     assert_eq!(alice.chat.find_guest("dora"), Some(dora));
     read_message_by_user(&mut alice.chat, eve, "dora", 2);
@@ -90,7 +90,7 @@ fn no_guest_is_picked_by_a_name_that_an_unmet_one_has_used_since() {
 fn an_unmet_guest_is_doubted_under_a_nick_but_succeeds_a_revoked_namesake() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
     let dora = bob.enrol(1, "dora");
-    alice.meet(&mut bob, true);
+    alice.meet(&mut bob);
     read_message_by_user(&mut alice.chat, dora, "eve", 1);
     assert_eq!([alice.chat.directory().recipient_id("eve"), alice.chat.find_guest("eve")], [None; 2]);
     let revoked = Token([77; 16]).person().user_id(peer(1), 1);
@@ -172,7 +172,7 @@ fn a_user_becomes_a_guest_when_the_facts_arrive_and_their_mail_goes_to_no_namesa
     alice.chat.handle_joined(peer(0), "alice".parse().unwrap(), Role::Member, now.wall);
     visit(&mut alice.chat, dora, "dora", Role::User, 0);
     alice.chat.keep(message(1), peer(0), "dora", "psst".into(), now).unwrap();
-    alice.meet(&mut bob, true);
+    alice.meet(&mut bob);
     let mut alice = alice.restart();
     assert_eq!(alice.chat.find("dora"), Some((dora, Role::Guest)));
     let deliveries = [(group::user_id(peer(1), 7), "dora"), (dora, "dora-2")].map(|(id, name)| {

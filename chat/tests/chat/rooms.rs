@@ -14,9 +14,9 @@ fn the_largest_room_fits_a_fact_and_a_slow_clock_can_change_it() {
     let name = "障".repeat(16);
     let by = "𠀀".repeat(32).parse().unwrap();
     ana.chat.change_room(&name, Create("x".repeat(256)), by, after(Duration::from_secs(3600))).unwrap();
-    ana.meet(&mut ben, true);
+    ana.meet(&mut ben);
     change(&mut ben, &name, Archive).unwrap();
-    ana.meet(&mut ben, true);
+    ana.meet(&mut ben);
     assert!(matches!(ana.restart().chat.rooms().find_open(&name), Err(RoomError::Archived(_))));
 }
 
@@ -57,13 +57,13 @@ fn an_alert_goes_to_the_room_of_its_hook_and_never_to_one_that_it_names() {
 fn of_two_edits_at_once_all_pick_the_same_and_a_retraction_takes_both() {
     let [mut laptop, mut phone] = pair();
     let annotations = [edit(&mut laptop, 1, "one").unwrap(), edit(&mut phone, 2, "two").unwrap()];
-    laptop.meet(&mut phone, true);
+    laptop.meet(&mut phone);
     assert_eq!(laptop.chat.versions(message(1)), phone.chat.versions(message(2)));
     let shown =
         |member: &Stored| (1..).zip(&annotations).filter(|(id, it)| !member.chat.hides(message(*id), it)).count();
     laptop.chat.finish_edit(message(1), testkit::start());
     phone.chat.finish_edit(message(2), testkit::start());
-    laptop.meet(&mut phone, true);
+    laptop.meet(&mut phone);
     assert_eq!(shown(&laptop), 1);
     laptop.chat.retract(message(0), &Annotation::default(), testkit::start()).unwrap();
     assert_eq!(shown(&laptop), 0);
@@ -81,7 +81,7 @@ fn a_retraction_takes_a_correction_from_the_other_side_of_a_partition() {
             None => laptop.chat.retract(message(0), &Annotation::default(), now).unwrap(),
         };
         let mut laptop = laptop.restart();
-        laptop.meet(&mut phone, true);
+        laptop.meet(&mut phone);
         assert!([laptop, phone].iter().all(|member| member.chat.hides(message(1), &correction)));
     }
 }
@@ -93,7 +93,7 @@ fn of_two_corrections_on_both_sides_of_a_partition_one_stays() {
     let two = edit(&mut phone, 2, "two").unwrap();
     laptop.chat.finish_edit(message(1), testkit::start());
     phone.chat.finish_edit(message(2), testkit::start());
-    laptop.meet(&mut phone, true);
+    laptop.meet(&mut phone);
     for member in [laptop, phone] {
         assert_ne!(member.chat.hides(message(1), &one), member.chat.hides(message(2), &two));
     }
@@ -104,7 +104,7 @@ fn an_edit_that_is_repeated_at_another_member_does_not_retract_itself() {
     let [mut first, mut second] = pair();
     let annotation = edit(&mut first, 1, "same").unwrap();
     assert_eq!(edit(&mut second, 2, "same").unwrap(), annotation);
-    first.meet(&mut second, true);
+    first.meet(&mut second);
     second.chat.finish_edit(message(2), testkit::start());
     assert!(second.chat.hides(message(0), &Annotation::default()));
     assert!(!second.chat.hides(message(2), &annotation));

@@ -3,7 +3,7 @@
 //! The member does no I/O, so it cannot answer a call directly. The driver gives each request a number and keeps the
 //! caller's channel under it. Later the member emits an output with that number and the answer.
 //!
-//! For example, `Node::upgrade` registers a `Caller::Upgraded` under the number 7 and calls `Member::upgrade(7)`. When
+//! For example, `Node::upgrade` registers a `Caller::Upgraded` under the number 7 and calls `Member::upgrade_to(7)`. When
 //! `Output::Upgraded(7, verdict)` appears, the driver sends the verdict through that channel. Each variant here has the
 //! name and the type of its output, so the compiler checks that both ends agree on the answer.
 

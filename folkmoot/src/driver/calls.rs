@@ -27,7 +27,6 @@ use crate::messaging::query::Query;
 use crate::services::handlers::{Fence, Handlers};
 use crate::status::Status;
 use crate::status::finding::Finding;
-use crate::status::reports::Details;
 
 /// A call of the application.
 pub(crate) enum Call {
@@ -78,15 +77,11 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     pub(crate) fn status(&self) -> Status {
-        let mut status = status::status(self.member.group(), self.outputs.mesh(), self.outputs.storage.as_ref());
+        let mut status = status::status(self.member, self.outputs.mesh(), self.outputs.storage.as_ref(), self.now);
         // If the links do not prove that this member leads, a lease that it holds still gives it a fencing token.
         let lease_fence = self.lease().map(|(lease, _)| Fence(lease.ballot));
         status.fence = status.fence.or(lease_fence);
         status
-    }
-
-    pub(crate) fn details(&self) -> Details {
-        status::details(self.member, self.outputs.storage.as_ref(), self.now)
     }
 
     /// Returns the lease (the leader's permission to work) under which this member may issue guards, and the time from

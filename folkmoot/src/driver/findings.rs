@@ -48,9 +48,7 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     foreigners::diagnose(group, joining.group_name, &mut findings, now.instant);
 
     // The level is the version of the rules that the group follows. An old one is reported only if it could be raised.
-    let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
-    let old_level = if can_upgrade { Some(group.level()) } else { None };
-    findings.extend(work::diagnose(&member.work(now.instant), old_level));
+    findings.extend(work::diagnose(&member.work(now.instant)));
     outage::explain(&mut findings, member);
     outage::explain_stall_after_takeover(&mut findings, group, now.wall);
 
@@ -66,7 +64,7 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     if let Some(status) = member.lock_status()
         && (status.begun || group.readiness(now.instant).is_ok())
     {
-        findings.extend(locks::diagnose(status, group.level()));
+        findings.extend(locks::diagnose(status));
     }
     let shared_limits = usage(member, outputs, now).into_iter().filter(|(limit, _)| !capacity::is_per_host(*limit));
     findings.extend(capacity::diagnose(member, shared_limits));

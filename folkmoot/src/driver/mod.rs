@@ -80,7 +80,7 @@ use crate::messaging::commands::UserCommand;
 use crate::notice::Notice;
 use crate::services::handlers::Handlers;
 use crate::settings::config::Config;
-use crate::settings::error::{BuildError, StartError};
+use crate::settings::error::StartError;
 use crate::status::reports::Report;
 use crate::storage::{Done, Job, Storage};
 use crate::time::clock::{alarm, now};
@@ -112,7 +112,7 @@ struct Exit {
     /// What the application is told in its last event.
     bye: ByeReason,
     /// The error for the caller of the start, in case that caller is still waiting.
-    failure: Option<BuildError>,
+    failure: Option<StartError>,
 }
 
 impl Driver {
@@ -490,15 +490,15 @@ impl Driver {
                 let not_joined = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
                 // If the group knows what stood in the way, that says more than the list of attempts.
                 let failure = match (group.obstacle(), self.config.data_dir.clone()) {
-                    (Some(Obstacle::OwnVoters(count)), Some(path)) => BuildError::OtherVoters(path, count),
-                    (Some(obstacle), _) => BuildError::Obstacle(obstacle),
+                    (Some(Obstacle::OwnVoters(count)), Some(path)) => StartError::OtherVoters(path, count),
+                    (Some(obstacle), _) => StartError::Obstacle(obstacle),
                     (None, _) => not_joined.into(),
                 };
                 self.exit(ByeReason::Left, Some(failure));
             }
             // The group replicates locks where this member has a program's state machine, or the other way round.
             Output::OtherMachine(theirs) => {
-                let failure = if theirs == Machine::Keyspace { BuildError::HasLocks } else { BuildError::HasProgram };
+                let failure = if theirs == Machine::Keyspace { StartError::HasLocks } else { StartError::HasProgram };
                 if self.outputs.replies.is_starting() {
                     self.exit(ByeReason::Left, Some(failure));
                 } else {
@@ -517,7 +517,7 @@ impl Driver {
     }
 
     /// Ends the loop after this turn. The first reason stands.
-    fn exit(&mut self, bye: ByeReason, failure: Option<BuildError>) {
+    fn exit(&mut self, bye: ByeReason, failure: Option<StartError>) {
         self.exit.get_or_insert(Exit { bye, failure });
     }
 
@@ -525,7 +525,7 @@ impl Driver {
     ///
     /// Callers get their answers last, when the port and the data directory are free. So a program can start another
     /// member as soon as it hears that this one has left, or has failed to start.
-    async fn finish(self, bye: ByeReason, failure: Option<BuildError>, tasks: impl Future) {
+    async fn finish(self, bye: ByeReason, failure: Option<StartError>, tasks: impl Future) {
         let Self { mut inputs, mut outputs, .. } = self;
         outputs.layers.close();
         inputs.close_users();

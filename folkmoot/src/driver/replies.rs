@@ -12,18 +12,18 @@ use std::collections::BTreeMap;
 
 use chat::Kept;
 use futures::channel::oneshot;
-use group::{AppendError, BacklogFull, Delivery, Ended, Entry, Member, SayError};
+use group::{AppendError, Delivery, Entry, Member, SayError};
 use history::{Fate, Index, MessageId};
 
 use super::callers::{Caller, Kind};
 use crate::messaging::commands::Submit;
-use crate::settings::error::BuildError;
+use crate::settings::error::StartError;
 
 /// A test of whether the member is in the state for which a caller waits.
 type Condition = fn(&member::Member) -> bool;
 
 /// The caller that waits until the member has started.
-type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
+type Started = oneshot::Sender<Result<Vec<Member>, StartError>>;
 
 /// A function that is told how many bytes are copied. It must not block.
 type Progress = Box<dyn Fn(u64) + Send + Sync>;
@@ -159,7 +159,7 @@ impl Replies {
     }
 
     /// Answers the caller of the start. Later calls change nothing.
-    pub(super) fn handle_start(&mut self, outcome: Result<Vec<Member>, BuildError>) {
+    pub(super) fn handle_start(&mut self, outcome: Result<Vec<Member>, StartError>) {
         if let Some(started) = self.started.take() {
             let _ = started.send(outcome);
         }
@@ -229,15 +229,13 @@ impl Replies {
         while let Some(first) = self.entries.first_entry()
             && is_settled(*first.key())
         {
-            // `AppendError` is released and cannot get new variants. So each outcome takes the variant that tells the
-            // caller correctly whether it is safe to append the entry again.
             let error = match fate(*first.key()) {
                 // The entry is confirmed, but its index is unknown.
                 None => AppendError::Unplaced,
                 // The entry will never be confirmed.
-                Some(Fate::Skipped) => BacklogFull.into(),
+                Some(Fate::Skipped) => AppendError::Dropped,
                 // The entry may or may not be confirmed.
-                Some(Fate::Unknown) => Ended.into(),
+                Some(Fate::Unknown) => AppendError::Unknown,
             };
             let _ = first.remove().send(Err(error));
         }

@@ -17,7 +17,8 @@ use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status, outage};
 use crate::storage::Storage;
 
 /// Returns this member's view of its links, its leader and its history.
-pub(super) fn status(group: &Group, mesh: &Mesh, storage: Option<&Storage>) -> Status {
+pub(super) fn status(member: &member::Member, mesh: &Mesh, storage: Option<&Storage>, now: Now) -> Status {
+    let group = member.group();
     let members = group.members();
     let me = group.me();
     Status {
@@ -39,11 +40,12 @@ pub(super) fn status(group: &Group, mesh: &Mesh, storage: Option<&Storage>) -> S
         traffic: mesh.traffic(),
         syncs: storage.map(Storage::syncs),
         barred: group.register().barred().cloned().map(BarredPeer::from).collect(),
+        details: details(member, storage, now),
     }
 }
 
-/// Returns what `Status` leaves out: the versions, the disk, the state of each voter, and the locks and runs.
-pub(super) fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Details {
+/// Returns the versions, the disk, the state of each voter, and the locks and runs.
+fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Details {
     let group = member.group();
     let log = group.history().log();
     let version = |member: Member| Some((member.name, group.version_of(member.id)?.to_owned()));

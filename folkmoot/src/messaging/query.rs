@@ -1,7 +1,7 @@
 //! Questions about the history, and their answers.
 
 use chat::{Annotation, Parts, RoomName};
-use group::{Direction, HistoryQuery, Line, Page, Timestamp};
+use group::{Direction, Line, Page, Timestamp};
 use history::{Index, MessageId};
 
 /// A query for at most so many messages.
@@ -161,16 +161,6 @@ impl Query {
             Some(line) => Self::Beyond(line.message.id, next.into()),
             None => next,
         })
-    }
-}
-
-impl From<HistoryQuery> for Query {
-    fn from(query: HistoryQuery) -> Self {
-        match query {
-            HistoryQuery::Last(most) => Self::Last(most),
-            HistoryQuery::From(from, most) => Self::From(from, most),
-            HistoryQuery::Search(words, most) => Self::Search(words, most, None),
-        }
     }
 }
 

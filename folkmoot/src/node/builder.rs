@@ -18,7 +18,7 @@ use crate::events::Events;
 use crate::services::checks::Check;
 use crate::services::machine::{self, Builtin, Replicated, StateMachine};
 use crate::settings::config::Config;
-use crate::settings::error::{BuildError, StartError};
+use crate::settings::error::StartError;
 use crate::settings::extras::{Extras, Listener};
 
 /// A member that is about to start: see [`Node::builder`].
@@ -173,7 +173,7 @@ impl Builder {
     /// # Errors
     ///
     /// Those of [`Node::start`], or the settings here do not fit each other, the data directory or the group.
-    pub async fn start(self) -> Result<(Node, Events), BuildError> {
+    pub async fn start(self) -> Result<(Node, Events), StartError> {
         let keyspace = self.extras.has_locks.then(|| self.starter(Builtin::default()).0);
         self.launch(keyspace).await
     }
@@ -187,9 +187,9 @@ impl Builder {
     pub async fn start_with<M: StateMachine>(
         mut self,
         machine: M,
-    ) -> Result<(Node, Events, Replicated<M>), BuildError> {
+    ) -> Result<(Node, Events, Replicated<M>), StartError> {
         if self.extras.has_locks {
-            return Err(BuildError::HasProgram);
+            return Err(StartError::HasProgram);
         }
         self.extras.needs_voters = Some("a state machine");
         let (start, replicated) = self.starter(machine);
@@ -208,13 +208,13 @@ impl Builder {
                 Ok(started)
             };
             runtime::spawn_blocking(restore)
-                .map(move |done| done.flatten().map_err(|error| BuildError::State(folder, error)))
+                .map(move |done| done.flatten().map_err(|error| StartError::State(folder, error)))
                 .boxed()
         });
         (start, replicated)
     }
 
-    async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), BuildError> {
+    async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), StartError> {
         start(self.config, self.extras, machine).await
     }
 }

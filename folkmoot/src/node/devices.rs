@@ -55,12 +55,6 @@ impl Devices<'_> {
         self.node.ask_member(Caller::Placed, move |member, request, now| member.place_guest(request, person, now)).await
     }
 
-    /// Returns true if an older member has taken a guest, so that no device here gets their private messages.
-    pub async fn is_at_older_member(self, person: Person) -> bool {
-        let Some(guest) = self.node.lobby().guests().get(person) else { return false };
-        self.node.call(move |cx| cx.member.group().predates_accounts(guest.home)).await == Ok(true)
-    }
-
     /// Returns the changes of a guest's record after each of some versions, all as of one moment.
     pub async fn record_changes<const N: usize>(self, person: Person, after: [u64; N]) -> Result<[Changes; N], Ended> {
         self.node

@@ -13,7 +13,6 @@ use super::Node;
 use crate::driver::Caller;
 use crate::services::handlers::Fence;
 use crate::status::Status;
-use crate::status::reports::Details;
 use crate::storage::Storage;
 
 impl Node {
@@ -24,15 +23,6 @@ impl Node {
     /// This member has left.
     pub async fn status(&self) -> Result<Status, Ended> {
         self.call(|cx| cx.status()).await
-    }
-
-    /// Returns the members' versions and the state of the data directory.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn details(&self) -> Result<Details, Ended> {
-        self.call(|cx| cx.details()).await
     }
 
     /// Returns the members in reach at which no person sits, such as those started with `--headless`.

@@ -85,14 +85,13 @@ impl Node {
         self.call(|cx| cx.member.group().tags().clone()).await
     }
 
-    /// Raises a group with fixed voters to the highest [`Level`] that all its members understand, and returns that.
-    /// There is no way back: versions that lack the level can neither join the group nor open its data directories.
+    /// Waits until a group with fixed voters has reached [`Level`] 3, which it does by itself. Returns its level.
     ///
     /// # Errors
     ///
     /// See [`UpgradeError`].
     pub async fn upgrade(&self) -> Result<Level, UpgradeError> {
-        self.ask_member(Caller::Upgraded, member::Member::upgrade).await?
+        self.upgrade_to(Level::THREE).await
     }
 
     /// Raises a group with fixed voters to `goal` and no further, which keeps the way back to the versions that

@@ -33,11 +33,11 @@ use async_channel::Sender;
 use bytes::Bytes;
 use futures::channel::oneshot;
 use group::{
-    AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError, Member,
-    Members, MsgError, Name, Now, Page, SayError, TakeoverError, UserRefusal, text,
+    AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, Leader, LeaderError, Member, Members,
+    MsgError, Name, Now, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
-use overlay::{Address, DialError, PeerId};
+use overlay::{Address, PeerId};
 use transport::Mesh;
 
 pub use self::archive::{Archive, FileSpace, HeldFile};
@@ -54,10 +54,9 @@ use crate::events::Events;
 use crate::messaging::cast::Casts;
 use crate::messaging::commands::{Msg, Submit, UserCommand, take_together};
 use crate::messaging::inbox::PrivateLines;
-use crate::messaging::query::Query;
 use crate::messaging::user::{User, Users};
 use crate::settings::config::Config;
-use crate::settings::error::{BuildError, StartError};
+use crate::settings::error::StartError;
 use crate::transfer::exchange::Exchange;
 
 /// The most entries in one answer.
@@ -119,17 +118,7 @@ impl Node {
     /// A setting makes no sense, a port or the data directory is not usable, or the leader refuses the name. It is also
     /// an error if nobody admits the member in time. No part of it keeps running.
     pub async fn start(config: Config) -> Result<(Self, Events), StartError> {
-        let limit = config.join_timeout;
-        let addresses = config.leaders.clone();
-        Self::builder(config).start().await.map_err(|error| match error {
-            BuildError::Start(error) => error,
-            // Without the builder's settings, only another history can be in the way.
-            other => {
-                let attempts =
-                    addresses.into_iter().map(|at| (at, Some(DialError::Connect(other.to_string())))).collect();
-                StartError::NotJoined { limit, attempts }
-            }
-        })
+        Self::builder(config).start().await
     }
 
     /// Prepares a start with settings that [`Config`] does not have.
@@ -274,8 +263,8 @@ impl Node {
     /// the entry is confirmed, but not its place: [`AppendError::Unplaced`].
     ///
     /// With fixed voters, an entry that still waits when this member gives up its history after a takeover is dropped.
-    /// The error is then [`AppendError::BacklogFull`], as for any entry that can safely be appended again, or
-    /// [`AppendError::Ended`] if this member cannot tell whether the takeover has kept it.
+    /// The error is then [`AppendError::Dropped`], or [`AppendError::Unknown`]
+    /// if this member cannot tell whether the takeover has kept it.
     pub async fn append(&self, kind: u16, bytes: Bytes) -> Result<Index, AppendError> {
         if bytes.len() > Self::MAX_ENTRY_BYTES {
             return Err(AppendError::TooLong(bytes.len()));
@@ -285,18 +274,6 @@ impl Node {
             Err(full) => drop(reply.send(Err(full.into()))),
         })
         .await?
-    }
-
-    /// Returns lines of the history, without retracted ones. [`archive`](Self::archive) adds replies and files,
-    /// and says whether lines are missing because the member is still catching up.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Archive::posts`].
-    pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
-        let query = Query::from(query);
-        let most = query.most();
-        Ok(self.archive().posts(query).await?.last(most).into())
     }
 
     /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.

@@ -19,8 +19,8 @@ pub struct People<'a>(&'a Node);
 pub struct Spread {
     /// Those that do not have it yet.
     pub unreached: Vec<Name>,
-    /// Those that serve a page with version 0.1.2 or before, which reserves no name and cannot close the guest URL.
-    pub older: Vec<Name>,
+    /// The reference promises this field in the JSON replies.
+    older: [Name; 0],
 }
 
 /// The outcome of [`People::confirm`].
@@ -121,7 +121,7 @@ impl People<'_> {
     pub async fn set_closed(self, is_closed: bool) -> Result<Spread, Ended> {
         let closing = is_closed.then(rand::random);
         let receipts = self.0.call(move |cx| cx.member.set_closed(closing, cx.now)).await?;
-        self.spread(self.0.settle(receipts).await?.unreached).await
+        Ok(Spread { unreached: self.0.settle(receipts).await?.unreached, older: [] })
     }
 
     /// Removes a plain guest for a moderator. Returns their id, the members not reached yet, and the number of files.
@@ -160,15 +160,6 @@ impl People<'_> {
 
     async fn store(self, receipts: Vec<Receipt>, failure: DiskError) -> Result<Spread, AccountError> {
         let unreached = self.0.settle(receipts).await?.stored().or(Err(failure))?;
-        Ok(self.spread(unreached).await?)
-    }
-
-    async fn spread(self, unreached: Vec<Name>) -> Result<Spread, Ended> {
-        let older = self.0.call(|cx| {
-            let group = cx.member.group();
-            let older = cx.member.chat().pages().keys().filter(|peer| group.predates_accounts(**peer));
-            older.map(|peer| group.name_of(*peer)).collect()
-        });
-        Ok(Spread { unreached, older: older.await? })
+        Ok(Spread { unreached, older: [] })
     }
 }

@@ -6,7 +6,7 @@ use member::reports::FileCount;
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::{Caller, answer};
+use crate::driver::Caller;
 
 impl Node {
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -74,17 +74,9 @@ impl Removals<'_> {
         Ok(count.map_or(0, |count| count.at_risk))
     }
 
-    /// Removes the member with this id. Returns `None` if the leader is too old to tell it from another of that name.
-    pub async fn remove_member(self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
-        let asked = self.node.ask(move |cx, reply| {
-            let id = cx.outputs.replies.add(Caller::Removed(reply));
-            if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
-                answer!(cx.outputs.replies.take(id), Removed, Err(group::RemoveRefusal::Unknown.into()));
-            }
-        });
-        match asked.await.map_err(LeaderError::from)? {
-            Err(RemoveError::Refused(group::RemoveRefusal::Unknown)) => Ok(None),
-            removed => removed.map(Some),
-        }
+    /// Removes the member with this id, whoever has its name now.
+    pub async fn remove_member(self, peer: PeerId, name: Name) -> Result<PeerId, RemoveError> {
+        let asked = self.node.ask_group(Caller::Removed, move |group, id, now| group.remove_peer(id, peer, name, now));
+        asked.await.map_err(LeaderError::from)?
     }
 }

@@ -19,6 +19,7 @@ use crate::settings::config::ConfigError;
 
 /// The reasons why a member did not start. No part of it keeps running.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum StartError {
     /// A setting that makes no sense.
     #[error(transparent)]
@@ -70,15 +71,6 @@ pub enum StartError {
     /// A runtime that ended during the start.
     #[error("the program's runtime ended while this member started")]
     Interrupted,
-}
-
-/// The reasons why a member with the settings of a [`Builder`](crate::Builder) did not start.
-#[derive(Debug, Error)]
-#[non_exhaustive]
-pub enum BuildError {
-    /// A reason that any member may have.
-    #[error(transparent)]
-    Start(#[from] StartError),
     /// A number that cannot be that of the voters.
     #[error(transparent)]
     Voters(#[from] VoterCountError),

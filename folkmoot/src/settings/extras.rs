@@ -14,7 +14,7 @@ use store::Keep;
 use crate::presence::RuntimeDirectories;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
-use crate::settings::error::BuildError;
+use crate::settings::error::StartError;
 use crate::status::finding::Finding;
 use crate::storage::Saved;
 
@@ -97,7 +97,7 @@ type Listen = dyn Fn(&Obstacle, &str) + Send + Sync;
 
 impl Extras {
     /// Returns the member's part of the settings, after the checks that need no disk.
-    pub fn setup(&self, config: &Config) -> Result<Setup, BuildError> {
+    pub fn setup(&self, config: &Config) -> Result<Setup, StartError> {
         let mut setup = Setup::default();
         setup.service.voters = self.voters.map(TryInto::try_into).transpose()?;
         setup.service.stopping = self.stopping;
@@ -108,7 +108,7 @@ impl Extras {
         setup.keep = match self.keep {
             Some(Keep::Bytes(bytes)) if bytes >= MIN_KEEP.0 => Some(Limit::Bytes(bytes)),
             Some(Keep::Age(age)) if age >= MIN_KEEP.1 => Some(Limit::Age(age)),
-            Some(_) => return Err(BuildError::Keep),
+            Some(_) => return Err(StartError::Keep),
             None => None,
         };
         setup.files.guest_quota = self.guest_quota;
@@ -126,19 +126,19 @@ impl Extras {
         setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.is_unattended();
         match self.voters {
-            _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(BuildError::CheckInterval),
-            _ if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) => Err(BuildError::FileExpiry),
-            _ if self.stopping > MAX_STOPPING => Err(BuildError::Stopping),
-            Some(_) if config.data_dir.is_none() => Err(BuildError::NoDataDir),
+            _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(StartError::CheckInterval),
+            _ if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) => Err(StartError::FileExpiry),
+            _ if self.stopping > MAX_STOPPING => Err(StartError::Stopping),
+            Some(_) if config.data_dir.is_none() => Err(StartError::NoDataDir),
             _ => Ok(setup),
         }
     }
 
     /// Checks the settings against what the data directory has kept.
-    pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), BuildError> {
+    pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), StartError> {
         let has_group = saved.is_some_and(|saved| !saved.restored.log.is_empty() || !saved.peers.is_empty());
         if self.never_founds() && config.leaders.is_empty() && !has_group {
-            return Err(if self.is_observer { BuildError::NothingToObserve } else { BuildError::NothingToJoin });
+            return Err(if self.is_observer { StartError::NothingToObserve } else { StartError::NothingToJoin });
         }
         let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
@@ -149,17 +149,17 @@ impl Extras {
         });
         match (self.voters, stored) {
             (Some(wanted), Some(stored)) if wanted != stored && !may_have_changed => {
-                Err(BuildError::OtherVoters(path(), stored))
+                Err(StartError::OtherVoters(path(), stored))
             }
             (Some(_), None) if saved.is_some_and(|saved| !saved.restored.log.is_empty()) => {
-                Err(BuildError::Unfixed(path()))
+                Err(StartError::Unfixed(path()))
             }
             (None, None) => {
                 // A new observer learns only from its group whether the voters are fixed.
                 let is_new = !config.leaders.is_empty() && saved.is_none_or(|saved| saved.restored.log.is_empty());
                 let will_learn = (self.is_roaming || self.is_observer) && is_new;
                 match self.feature_that_needs_voters() {
-                    Some(feature) if !will_learn => Err(BuildError::NeedsVoters(feature)),
+                    Some(feature) if !will_learn => Err(StartError::NeedsVoters(feature)),
                     _ => Ok(()),
                 }
             }

@@ -102,11 +102,6 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::Unseen => {
             ("unseen", "unseen private messages", "open that member's web page as its owner, and read the messages")
         }
-        Capacity::ReleasedFacts => (
-            "released_facts",
-            "retractions and files at members of version 0.1.1",
-            "upgrade those members, which would miss further retractions",
-        ),
         Capacity::Removals => (
             "removals",
             "removals of members",

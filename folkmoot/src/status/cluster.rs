@@ -41,7 +41,6 @@ impl Diagnosis {
                     diagnosis.answered.insert(host.clone(), report.audit_age.map(|age| age.as_secs()));
                     report.findings.clone()
                 }
-                HostAnswer::Older => vec![older(host)],
                 HostAnswer::Silent => vec![silent(host, has_quorum)],
             };
             theirs.extend(gap(host, answers).map(Finding::into_text));
@@ -69,7 +68,7 @@ pub(crate) fn with_older_entries(host: &Name, answers: &BTreeMap<Name, HostAnswe
     };
     let has_older = |answer: &HostAnswer| match answer {
         HostAnswer::Report(report) => report.log_base.is_some_and(|theirs| theirs < *base),
-        HostAnswer::Older | HostAnswer::Silent => false,
+        HostAnswer::Silent => false,
     };
     answers.iter().filter(|(_, answer)| has_older(answer)).map(|(name, _)| name.clone()).collect()
 }
@@ -96,15 +95,6 @@ fn silent(host: &Name, has_quorum: bool) -> HostFinding {
     }
 }
 
-fn older(host: &Name) -> HostFinding {
-    HostFinding {
-        kind: "not_asked".into(),
-        problem: format!("{host} runs a version that cannot be asked about its host"),
-        remedy: "run `folkmoot doctor` there, or upgrade it".into(),
-        advice: true,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -124,9 +114,9 @@ mod tests {
     }
 
     #[test]
-    fn an_older_host_is_advice_and_a_silent_one_a_fault() {
-        let answers = [("a".parse().unwrap(), HostAnswer::Older), ("b".parse().unwrap(), HostAnswer::Silent)].into();
+    fn a_silent_host_is_a_fault() {
+        let answers = [("b".parse().unwrap(), HostAnswer::Silent)].into();
         let elsewhere = Diagnosis::new(&"me".parse().unwrap(), Vec::new(), &answers).elsewhere;
-        assert!(elsewhere.iter().map(|found| found.finding.advice).eq([true, false]));
+        assert!(elsewhere.iter().map(|found| found.finding.advice).eq([false]));
     }
 }

@@ -72,7 +72,7 @@ mod tests {
             ["only a pages people", "only a keeps people's private messages"]
         );
         assert!(problems([serving(None), bare()], 1).is_empty());
-        for other in [serving(None), HostAnswer::Older, HostAnswer::Silent] {
+        for other in [serving(None), HostAnswer::Silent] {
             assert!(problems([serving(None), other], 2).is_empty());
         }
     }

@@ -61,8 +61,6 @@ pub enum FindingKind {
     Resting,
     /// Members have different jobs.
     MixedCommands,
-    /// The group could be raised to a higher level.
-    OldLevel,
     /// This member has used most of a lasting limit.
     NearLimit,
     /// The certificate of this member's page has expired or soon will, or its files cannot be used.
@@ -168,12 +166,11 @@ impl Finding {
 impl FindingKind {
     /// Returns true if nothing is wrong, and the finding only suggests a step.
     ///
-    /// Advice does not make `folkmoot doctor` fail, or a script would press for a restart or an irreversible upgrade.
+    /// Advice does not make `folkmoot doctor` fail, or a script would press for a restart.
     pub fn is_advice(self) -> bool {
         matches!(
             self,
-            Self::OldLevel
-                | Self::OutdatedVoters
+            Self::OutdatedVoters
                 | Self::SeatedObserver
                 | Self::Quarantined
                 | Self::AuditPending

@@ -2,7 +2,6 @@
 
 use chat::Capacity;
 use group::Name;
-use group::service::Level;
 use group::text::quote;
 use keyspace::{Keyspace, MAX_BYTES, MAX_KEYS, Query, Usage};
 use member::locks::LockStatus;
@@ -13,13 +12,10 @@ use super::finding::{Finding, FindingKind};
 const LONG_QUEUE: usize = 200;
 
 /// Reports what keeps locks from beginning, or the members that cannot serve them.
-pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Level) -> Option<Finding> {
+pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus) -> Option<Finding> {
     let kind = FindingKind::LacksLocks;
     let names = lacking.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     let (problem, remedy) = match (begun, lacking.is_empty()) {
-        (false, true) if level < Level::TWO => {
-            ("locks do not work yet, because they need level 2".into(), FindingKind::OldLevel.remedy())
-        }
         (_, true) => return None,
         (false, false) => {
             (format!("locks do not work yet, because these voters are absent or lack --locks: {names}"), kind.remedy())

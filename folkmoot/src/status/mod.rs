@@ -29,10 +29,12 @@ use serde::{Serialize, Serializer};
 use store::Syncs;
 use transport::Traffic;
 
+use self::reports::Details;
 use crate::services::handlers::Fence;
 
 /// The status of a peer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct Status {
     /// The identity of this peer.
     #[serde(serialize_with = "text::display")]
@@ -74,6 +76,37 @@ pub struct Status {
     pub barred: Vec<BarredPeer>,
     /// The matrix of links between all reachable members, this one included, the oldest first.
     pub mesh: Vec<Row>,
+    /// The versions, the disk and the state of each voter. They are not serialized, because guests may not see them.
+    #[serde(skip)]
+    pub details: Details,
+}
+
+impl Status {
+    /// Returns the status of a peer that knows nobody else yet.
+    #[doc(hidden)]
+    pub fn alone(id: PeerId, name: Name, address: Address) -> Self {
+        Self {
+            id,
+            name,
+            address,
+            links: Vec::new(),
+            leader: None,
+            fence: None,
+            epoch: 0,
+            members: 1,
+            confirmed: 0,
+            unconfirmed: 0,
+            voters: 0,
+            quorum: false,
+            missing: Vec::new(),
+            secrets: Vec::new(),
+            traffic: Traffic::default(),
+            syncs: None,
+            barred: Vec::new(),
+            mesh: Vec::new(),
+            details: Details::default(),
+        }
+    }
 }
 
 fn id_of<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {

@@ -1,4 +1,4 @@
-//! The kinds of events and status that were added after [`Event`](crate::Event) and [`Status`](crate::Status) were frozen.
+//! What a member reports about its history, its disk and its voters.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -48,7 +48,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// The rest of a member's status.
+/// The part of a [`Status`](crate::Status) that is for operators.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Details {

@@ -23,8 +23,8 @@ pub(crate) fn sole_worker(member: &Member, now: Now) -> Option<Finding> {
     if group.charter().is_none() || hosts < 2 {
         return None;
     }
-    // Without a quorum, most hosts are out of reach. Version 0.1.1 does not say whether it has a job.
-    if !group.has_quorum() || group.reachable().any(|peer| group.predates_identities(peer)) {
+    // Without a quorum, most hosts are out of reach. One that has only just arrived has not told of its job.
+    if !group.has_quorum() || group.reachable().any(|peer| !group.has_hello_of(peer)) {
         return None;
     }
     let mut workers = member.work(now.instant).members;

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use group::service::Level;
 use member::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
 
 use super::finding::{Finding, FindingKind, list};
 
-/// Returns the findings about the work. `old_level` is the group's level, if it could be raised now.
-pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Finding> {
+/// Returns the findings about the work.
+pub(crate) fn diagnose(work: &WorkStatus) -> Vec<Finding> {
     let why_stalled = if work.stalled { work.why.as_ref() } else { None };
     let stall = why_stalled.map(|why| {
         let troubled = work.members.iter().filter(|member| member.reason.is_some());
@@ -27,17 +26,8 @@ pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Findi
         let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
         member.is_faulty.then(|| Finding::new(kind, vec![member.name.clone()], member.to_string()))
     };
-    let old_level = old_level.map(|level| {
-        let problem = if level == Level::ONE {
-            "the group is at level 1, where a wrong clock or a month without runs can make `run --once` run a key again"
-        } else {
-            "the group is at level 2, which lacks `folkmoot unlock`, and where frequent keys of `run --once` can make \
-             a daily key run twice"
-        };
-        Finding::new(FindingKind::OldLevel, Vec::new(), problem.into())
-    });
     let faults = work.members.iter().filter_map(fault);
-    stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).chain(old_level).collect()
+    stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).collect()
 }
 
 fn mixed_commands(members: &[MemberWork]) -> Option<Finding> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use folkmoot::{Config, Event, HistoryQuery, Index, Node, runtime};
+use folkmoot::{Config, Event, Index, Node, Query, runtime};
 use futures::StreamExt as _;
 use futures::future::join;
 use rusqlite::{Connection, OpenFlags};
@@ -20,14 +20,10 @@ fn a_line_that_was_told_as_confirmed_is_found_and_marked_so_though_nothing_else_
         let id = alice.say("pizza tonight").await.unwrap();
         let told = |event: &Event| matches!(event, Event::Confirmed { id: confirmed, .. } if *confirmed == id);
         while !told(&events.next().await.unwrap()) {}
-        for query in [
-            HistoryQuery::Search("PIZZA".into(), 5),
-            HistoryQuery::Last(5),
-            HistoryQuery::From(Index::new(1).unwrap(), 5),
-        ] {
-            let page = alice.history(query.clone()).await.unwrap();
-            assert_eq!(page.lines.iter().map(|line| line.message.id).collect::<Vec<_>>(), [id], "{query:?}");
-            assert!(page.lines[0].index.is_some(), "{query:?}");
+        for query in [Query::Search("PIZZA".into(), 5, None), Query::Last(5), Query::From(Index::new(1).unwrap(), 5)] {
+            let page = alice.archive().posts(query.clone()).await.unwrap();
+            assert_eq!(page.posts.iter().map(|post| post.line.message.id).collect::<Vec<_>>(), [id], "{query:?}");
+            assert!(page.posts[0].line.index.is_some(), "{query:?}");
         }
         // No event says that the mark is on disk: a person who looks there sees it soon.
         let person =
@@ -104,7 +100,7 @@ const _: fn(Node, folkmoot::User, Config) = |node, user, config| {
     let (name, bytes, id) = (|| node.name().clone(), bytes::Bytes::new, "".parse().expect("this never runs"));
     send((Node::start(config), node.say(""), node.say_all(Vec::new()), node.msg("", ""), node.cast(bytes())));
     send((node.append(0, bytes()), node.entries(Index::FIRST, 0), node.applied(Index::FIRST)));
-    send((node.history(HistoryQuery::Last(0)), node.takeover(Vec::new()), node.rename(name()), node.remove(name())));
+    send((node.archive().posts(Query::Last(0)), node.takeover(Vec::new()), node.rename(name()), node.remove(name())));
     send((node.allow(node.id()), node.members(), node.calc(""), node.request("", bytes()), node.propose("")));
     send((node.vote(id, true), node.proposals(), node.leader(), node.leaders(), node.status(), node.present()));
     send((node.handle_requests("", |job| async { Ok(job.bytes) }), node.subscribe(), node.leave()));

@@ -273,7 +273,7 @@ impl Engine {
     pub(super) fn is_observer(&self, peer: PeerId) -> bool {
         let versions = &self.layers.versions;
         let says_so =
-            if peer == self.members.me().id { versions.is_observer } else { versions.supports(peer, OBSERVER) };
+            if peer == self.members.me().id { versions.is_observer } else { versions.has_role(peer, OBSERVER) };
         // Without fixed voters everybody may vote. And a voter that restarts as an observer stays a full voter until it
         // has handed its seat over, or the group could lose its quorum (decision 30).
         says_so && self.gate.charter().is_some() && !self.cx.timeline.history().log().voters().contains(&peer)

@@ -16,7 +16,7 @@
 //! I/O, to deny it links for a while. So is a peer that is too old.
 //!
 //! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
-//! Any other member needs no proof from its peers. A group that is *restored* from a backup gets a new charter, so the
+//! Any other member blocks only peers whose hello names an outdated release. A group that is *restored* from a backup gets a new charter, so the
 //! hosts of the old group are foreigners to it.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
@@ -32,6 +32,7 @@ use overlay::{Address, PeerId, PeerInfo};
 use tracing::warn;
 
 use super::context::Context;
+use super::layers::UPGRADE_ADVICE;
 use super::outbox::Outbox;
 use super::peers::Path;
 use super::resize::Resize;
@@ -42,7 +43,7 @@ use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
 use crate::service::foreigners::Foreigners;
-use crate::service::{Charter, Duty, Foreigner, Level, Service};
+use crate::service::{Charter, Duty, Foreigner, Service};
 
 /// The child module logs under this module's path, so that one filter selects all of the gate's events.
 const LOG_TARGET: &str = module_path!();
@@ -58,8 +59,8 @@ const MAX_UNANSWERED: u32 = 6;
 /// How long a peer with another history gets no link. Then it is asked again, in case it was misjudged.
 const REFUSAL: Duration = Duration::from_secs(30);
 
-/// How long a peer that is too old gets no link. This only has to end its present link. The handshake refuses the next
-/// one, in a way that the old program can report as a matter of versions.
+/// How long a peer that may be too old gets no link. This only has to end its present link. With fixed voters, the
+/// handshake refuses the next one, in a way that an old program can report as a matter of versions.
 const OLDER_REFUSAL: Duration = Duration::from_secs(1);
 
 /// The most peers that are refused at once, which bounds the memory. Further ones keep their links, but stay blocked.
@@ -85,6 +86,10 @@ pub(super) struct Gate {
     pub(super) stopping: Duration,
     /// The reachable peers that the other parts do not see.
     blocked: BTreeMap<PeerId, BlockedPeer>,
+    /// The reachable peers of releases that are too old. They are blocked too, and are asked nothing.
+    outdated: BTreeSet<PeerId>,
+    /// The refused peers that only have to lose their present links, for which this member need not be strict.
+    dropped: BTreeSet<PeerId>,
     /// The time of the next round of questions to the blocked peers.
     ask_at: Option<Instant>,
     /// The peers that are to get no links, each with the time at which that ends.
@@ -137,13 +142,15 @@ impl Gate {
         }
         Self {
             bootstrap,
-            upgrade: Upgrade::new(level, is_blank_with_voters),
+            upgrade: Upgrade::new(level),
             resize: Resize::new(service.and_then(|service| service.voters), is_blank_with_voters),
             witness: Witness::new(settings),
             foreigners: Foreigners::default(),
             is_laptop: service.is_some_and(|service| service.is_observer && !service.is_application_host),
             stopping: service.map(|service| service.stopping).unwrap_or_default(),
             blocked: BTreeMap::new(),
+            outdated: BTreeSet::new(),
+            dropped: BTreeSet::new(),
             ask_at: None,
             refused_until: BTreeMap::new(),
             has_links_to_close: false,
@@ -172,7 +179,7 @@ impl Gate {
     }
 
     pub(super) fn is_blocked(&self, peer: PeerId) -> bool {
-        self.blocked.contains_key(&peer)
+        self.blocked.contains_key(&peer) || self.outdated.contains(&peer)
     }
 
     pub(super) fn blocked_peer(&self, peer: PeerId) -> Option<&PeerInfo> {
@@ -185,6 +192,20 @@ impl Gate {
         self.send_stance(vec![info.id], Reply::Wanted, &mut cx.outbox);
         self.ask_at.get_or_insert(cx.now.instant + ASK_INTERVAL);
         self.blocked.insert(info.id, BlockedPeer { info, path, questions: 0 });
+    }
+
+    /// Blocks a peer of a release that is too old, until it becomes unreachable. It may then come back upgraded.
+    pub(super) fn block_outdated(&mut self, peer: PeerId) {
+        self.outdated.insert(peer);
+    }
+
+    /// Has the link to a peer closed, and lets it make a new one soon. Returns false if that has begun already.
+    pub(super) fn drop_link(&mut self, peer: PeerId, now: Instant) -> bool {
+        let is_new = self.refuse(peer, OLDER_REFUSAL, now);
+        if is_new {
+            self.dropped.insert(peer);
+        }
+        is_new
     }
 
     /// Notes that a blocked peer is reached another way.
@@ -200,7 +221,7 @@ impl Gate {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) -> bool {
         self.bootstrap.handle_unreachable(peer);
         self.upgrade.handle_unreachable(peer);
-        self.blocked.remove(&peer).is_some()
+        self.blocked.remove(&peer).is_some() || self.outdated.remove(&peer)
     }
 
     /// Handles the stance of a reachable peer, and sends this member's in return if the peer wants that.
@@ -214,17 +235,6 @@ impl Gate {
             self.refuse_older(from, cx.now.instant);
         }
         self.bootstrap.handle_report(from.id, stance);
-    }
-
-    /// Handles any other message from a blocked peer. The message is dropped, but it may give away version 0.1.0, the
-    /// only one that talks without ever reporting a stance. That version has no fixed voters.
-    pub(super) fn handle_other(&mut self, from: PeerId, cx: &mut Context) {
-        let Some(blocked) = self.blocked.get(&from) else { return };
-        // A relay may lose the answers, so silence counts only on a direct link.
-        let ignores_questions = blocked.path == Path::Direct && blocked.questions >= MAX_UNANSWERED;
-        if ignores_questions && self.bootstrap.report_of(from).is_none() {
-            self.handle_bootstrap_state(&blocked.info.clone(), Stance::Unfixed, Reply::Unwanted, cx);
-        }
     }
 
     /// Notes that the charter of a [`Duty::Store`] is on disk. Only then does it become the stance that peers are told,
@@ -245,11 +255,14 @@ impl Gate {
         let has_any_expired = self.refused_until.len() < refused_before;
         // Links are closed only with the next round, so that the peer first gets this member's stance and learns why.
         let must_close_links = is_round_due && self.has_links_to_close;
-        // Only a strict member denies links. A duty replaces the driver's whole set of refused peers, so one is also
-        // due when a refusal has expired.
-        if self.bootstrap.is_strict() && (has_any_expired || must_close_links) {
+        // Only a strict member denies links to foreigners. A duty replaces the driver's whole set of refused peers, so
+        // one is also due when a refusal has expired.
+        let is_strict = self.bootstrap.is_strict();
+        if (has_any_expired || must_close_links) && (is_strict || !self.dropped.is_empty()) {
             self.has_links_to_close = false;
-            self.duties.push_back(Duty::Refuse(self.refused_until.keys().copied().collect()));
+            self.dropped.retain(|peer| self.refused_until.contains_key(peer));
+            let refused = if is_strict { self.refused_until.keys().copied().collect() } else { self.dropped.clone() };
+            self.duties.push_back(Duty::Refuse(refused));
         }
 
         if is_round_due {
@@ -268,10 +281,7 @@ impl Gate {
     pub(super) fn poll_bound(&mut self, admitted: impl Iterator<Item = PeerId>, outbox: &mut Outbox) -> bool {
         let has_risen = self.upgrade.poll_bound();
         if has_risen {
-            self.duties.push_back(Duty::RefuseOlder);
-            if self.upgrade.own().bound >= Level::THREE {
-                self.duties.push_back(Duty::RequireLevel3);
-            }
+            self.duties.push_back(Duty::RequireLevel3);
             self.send_levels(admitted.collect(), outbox);
         }
         has_risen
@@ -283,7 +293,9 @@ impl Gate {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.ask_at
+        // Nothing else may wake this member when the only link that it had was dropped.
+        let ends = self.dropped.iter().filter_map(|peer| self.refused_until.get(peer).copied());
+        ends.chain(self.ask_at).min()
     }
 
     /// Tells peers the number of voters, and then which levels this member understands and is bound to.
@@ -347,7 +359,7 @@ impl Gate {
         let who = Foreigner::from(peer);
         let Some((own, theirs)) = self.bootstrap.stance().sealed().zip(stance.sealed()) else {
             if is_newly_refused {
-                warn!("{who} has another history or version 0.1.0, which a group with --voters refuses");
+                warn!("{who} has another history, which a group with --voters refuses");
             }
             return;
         };
@@ -372,12 +384,7 @@ impl Gate {
         let is_version_known = blocked.path == Path::Direct || self.upgrade.has_report_of(peer.id);
         let is_newly_refused = self.refuse(peer.id, OLDER_REFUSAL, now);
         if is_newly_refused && is_version_known {
-            let why = if self.upgrade.own().bound < Level::THREE {
-                "runs version 0.1.1, which a group at level 2 refuses: upgrade it"
-            } else {
-                "runs version 0.1.2 or older, which a group at level 3 refuses: upgrade it"
-            };
-            warn!("{} {why}", Foreigner::from(peer));
+            warn!("{} is refused, because it runs version 0.1.2 or older, and {UPGRADE_ADVICE}", Foreigner::from(peer));
         }
     }
 

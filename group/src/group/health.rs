@@ -20,7 +20,6 @@ use std::time::Instant;
 use overlay::PeerId;
 
 use super::{Group, Now};
-use crate::envelope::FITNESS;
 use crate::fitness::{Bottleneck, BottleneckKind, DiskSample, Fitness};
 
 /// How long a leader stays slow before it yields, in multiples of the member's configured timeout. The others measure
@@ -102,13 +101,8 @@ impl Group {
         let layers = &self.engine.layers;
         if peer == self.me().id {
             layers.checkup.own.fitness
-        } else if layers.versions.supports(peer, FITNESS) {
-            layers.checkup.reports.get(peer).map(|theirs| theirs.fitness).unwrap_or_default()
-        } else if self.conditions().get(&peer).is_some_and(|theirs| theirs.has_slow_disk) {
-            // An older version sends no such reports, and tells only whether its disk is slow.
-            Fitness::Slow
         } else {
-            Fitness::Fit
+            layers.checkup.reports.get(peer).map(|theirs| theirs.fitness).unwrap_or_default()
         }
     }
 
@@ -173,11 +167,6 @@ impl Group {
     /// Returns true if a peer lacks what makes this member slow, and could make use of that as the leader.
     fn would_lead_better(&self, peer: PeerId) -> bool {
         let layers = &self.engine.layers;
-        if !layers.versions.supports(peer, FITNESS) {
-            // An older member cannot prove itself, and gets the benefit of the doubt, as it would from a leader of its
-            // own version. It relieves only a slow disk, because it cannot try its links.
-            return layers.checkup.has_stalling_disk() && self.is_fast(peer);
-        }
         // The peer must be fit, and have shown a clearly faster disk or enough bandwidth, whichever this member lacks.
         // And the fast voters must be a majority. A successor that depends on a slow voter confirms no sooner, and
         // takes so long to begin that locks expire.

@@ -29,11 +29,8 @@ pub(super) struct Outbox {
     outputs: VecDeque<Output>,
     /// True while the application knows that this peer is a member.
     is_member: bool,
-    /// The inputs for the layers above. It is `None` if the driver runs none, because nobody would empty the queue.
-    extensions: Option<VecDeque<Extension>>,
-    /// True if the driver has asked for batches of a program's entries, the data that the application itself appends to
-    /// the log. One that has not may read each `News` as a single event, and would miss a batch.
-    batches_entries: bool,
+    /// The inputs for the layers above.
+    extensions: VecDeque<Extension>,
 }
 
 impl Outbox {
@@ -65,13 +62,9 @@ impl Outbox {
         }
     }
 
-    pub(super) fn enable_entry_batches(&mut self) {
-        self.batches_entries = true;
-    }
-
     /// Adds the events for a program's own entries, which were confirmed together.
     pub(super) fn emit_entries(&mut self, entries: Vec<Entry>) {
-        if self.batches_entries && entries.len() > 1 {
+        if entries.len() > 1 {
             self.emit_all(News::of_entries(entries));
         } else {
             for entry in entries {
@@ -91,19 +84,9 @@ impl Outbox {
         }
     }
 
-    pub(super) fn enable_extensions(&mut self) {
-        self.extensions.get_or_insert_default();
-    }
-
-    pub(super) fn has_extensions(&self) -> bool {
-        self.extensions.is_some()
-    }
-
-    /// Adds an input for the layers, or drops it if the driver runs none.
+    /// Adds an input for the layers.
     pub(super) fn extend(&mut self, extension: Extension) {
-        if let Some(extensions) = &mut self.extensions {
-            extensions.push_back(extension);
-        }
+        self.extensions.push_back(extension);
     }
 
     /// Passes an entry to the layers if it is an *annotation*, such as the note that a message is a reply. An author
@@ -116,7 +99,7 @@ impl Outbox {
     }
 
     pub(super) fn pop_extension(&mut self) -> Option<Extension> {
-        self.extensions.as_mut()?.pop_front()
+        self.extensions.pop_front()
     }
 
     pub(super) fn pop(&mut self) -> Option<Output> {

@@ -1,22 +1,15 @@
-//! What a member knows about the peers that it reaches: what their versions lack, and what they may be sent.
+//! What a member knows about the peers that it reaches, and what they may be sent.
 //!
-//! Groups upgrade one member at a time, so code above the group checks here before it relies on a peer. For example, a
-//! member of version 0.1.3 drops a question about its disk, so `doctor` calls [`PeerView::predates_inquiries`] and does
-//! not wait for an answer. Each peer lists its features in its *hello*, the first message of a contact.
-//!
-//! Removals spread one member at a time too. If Ana has removed Ben's laptop and host c has missed that, c would pass
+//! Removals spread one member at a time. If Ana has removed Ben's laptop and host c has missed that, c would pass
 //! her later messages on to the laptop. So c gets none until it is *cleared*, by showing that it knows of the removal
 //! (decision 18 in `docs/decisions`).
-//!
-//! The *roster* is the leader's list of members. *Voters* are the members that count towards a quorum, and a group with
-//! *fixed voters* has a set number of them.
 
 use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
 use super::Group;
-use crate::envelope::{CLOCK_INQUIRIES, FIXED_TAKEOVERS, INQUIRIES, LASTING_RECORDS, OBSERVER, TAKEOVER_REQUESTS};
+use crate::envelope::OBSERVER;
 
 /// The reachable peers as one member sees them.
 #[derive(Clone, Copy, Debug)]
@@ -33,30 +26,6 @@ impl Group {
 }
 
 impl PeerView<'_> {
-    /// Returns true for a reachable peer of version 0.1.3 or before, which deletes every private message after a week.
-    pub fn predates_lasting_records(self, peer: PeerId) -> bool {
-        self.group.lacks(peer, LASTING_RECORDS)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.3 or before, which answers no question about its host or its
-    /// disk.
-    pub fn predates_inquiries(self, peer: PeerId) -> bool {
-        self.group.lacks(peer, INQUIRIES)
-    }
-
-    /// Returns true for a reachable peer of version 0.1.4 or before, which answers no inquiry about its clock.
-    pub fn predates_clock_inquiries(self, peer: PeerId) -> bool {
-        self.group.lacks(peer, CLOCK_INQUIRIES)
-    }
-
-    /// Returns true for a reachable peer that cannot be asked by another member to go on without lost voters, and must
-    /// be given that command directly. Those are the versions before 0.1.4, and with fixed voters 0.1.4 too.
-    pub fn predates_takeover_requests(self, peer: PeerId) -> bool {
-        // Only a group with fixed voters has a charter, the list of its founders.
-        let feature = if self.group.charter().is_some() { FIXED_TAKEOVERS } else { TAKEOVER_REQUESTS };
-        self.group.lacks(peer, feature)
-    }
-
     /// Returns true if the leader's roster has a reachable peer's present process, and not only one from before its
     /// restart.
     pub fn is_admitted(self, peer: PeerId) -> bool {
@@ -66,7 +35,7 @@ impl PeerView<'_> {
     /// Returns true for a reachable peer that was started with `open` or `--observer`, and so may come and go. Such a
     /// peer is typically a laptop or an application's host.
     pub fn is_roaming(self, peer: PeerId) -> bool {
-        self.group.engine.layers.versions.supports(peer, OBSERVER)
+        self.group.engine.layers.versions.has_role(peer, OBSERVER)
     }
 
     /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown

@@ -24,7 +24,6 @@ use super::layers::Cause;
 use super::{Group, Now};
 use crate::delay::Delay;
 use crate::fitness::Fitness;
-use crate::lease::{MAX_LEASE, Record};
 use crate::service::Unready;
 
 impl Group {
@@ -122,15 +121,6 @@ impl Group {
     #[doc(hidden)]
     pub fn probation(&self, now: Instant) -> Option<Delay> {
         self.engine.layers.checkup.probation(now)
-    }
-
-    /// Returns true if the confirmed lease includes a time for the leader's work to stop, as that of a job does by
-    /// default. It is the only sign of work that a leader of version 0.1.1 gives.
-    pub fn lease_has_stopping_time(&self) -> bool {
-        let Record::Noted(note) = self.engine.voting.lease() else { return false };
-        let Some(condition) = self.leader().and_then(|leader| self.conditions().get(&leader.id)) else { return false };
-        // The note has only the sum of both times. The lease itself lasts for the leader's timeout, up to a limit.
-        condition.timeout.min(MAX_LEASE) < note.length
     }
 
     /// Returns the time that an answer may take: the timeout, or more over slow links.

@@ -1,15 +1,13 @@
 //! This member's part in raising the [level](crate::service::Level) of a group with fixed voters.
 //!
 //! The *level* is the version of the rules by which members read the log. Members that read one log by different rules
-//! would disagree, for example about who may run a job. So a group stays at its level until a person raises it, and
-//! then shuts out older programs for good.
+//! would disagree, for example about who may run a job. So a group that has reached a level shuts out programs that do
+//! not understand it. Every log begins at level 1, and a group rises to level 3 by itself.
 //!
-//! Only a group with *fixed voters* has a level. Its *founders* have started it with `--voters`, the set number of
-//! members that confirm the entries of its log.
+//! Only a group with *fixed voters* has a level. Suppose that host b is started in such a group, while a leads at
+//! level 1:
 //!
-//! Suppose that Ana types `folkmoot upgrade` at host b, while a leads at level 1.
-//!
-//! 1. b *binds* itself to the higher level. From then on, it refuses peers that do not understand that level.
+//! 1. b *binds* itself to level 3. From then on, it refuses peers that do not understand that level.
 //! 2. b reports its [`Levels`] to all peers: the highest that it understands, and the one to which it is bound.
 //! 3. a sees the report, and appends a *note* to the log, which raises the level once it is confirmed.
 //! 4. Each member that stores the note is bound too, even before it is confirmed.
@@ -34,9 +32,6 @@ pub(super) struct Upgrade {
     bound: Level,
     /// The bound that the other parts of this member have acted on.
     applied: Level,
-    /// True while this member, which began without a history, may still find that all founders understand a higher
-    /// level.
-    is_founding: bool,
     /// The reports of the reachable peers.
     reports: BTreeMap<PeerId, Levels>,
     noted: Option<Noted>,
@@ -50,10 +45,10 @@ struct Noted {
 }
 
 impl Upgrade {
-    /// Creates the state of a member whose disk is bound to the `stored` level. One that `is_blank` has no history yet.
-    pub(super) fn new(stored: Level, is_blank: bool) -> Self {
+    /// Creates the state of a member whose disk is bound to the `stored` level.
+    pub(super) fn new(stored: Level) -> Self {
         // `applied` starts at the bottom, so that the other parts act on a stored bound after each start.
-        Self { bound: stored, applied: Level::ONE, is_founding: is_blank, reports: BTreeMap::new(), noted: None }
+        Self { bound: stored, applied: Level::ONE, reports: BTreeMap::new(), noted: None }
     }
 
     /// Binds this member to a level, unless it is bound to a higher one. A bound never goes down.
@@ -71,25 +66,6 @@ impl Upgrade {
     /// Forgets a peer's report, since it may come back with another version.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.reports.remove(&peer);
-    }
-
-    /// Starts a new group at the highest level that all its founders understand. `is_admitted` returns true for a peer
-    /// that this member has let in. A peer reports its levels before that, unless it is too old to know any.
-    pub(super) fn review_founding(&mut self, me: PeerId, founders: &[PeerId], is_admitted: impl Fn(PeerId) -> bool) {
-        // A member that is bound above level 1 has made this choice already, or has learnt the level from its group.
-        if !self.is_founding || Level::ONE < self.bound {
-            return;
-        }
-        let others = || founders.iter().copied().filter(|founder| *founder != me);
-        // A founder that has not reported may merely be slow. It is known to be older only once it is admitted.
-        if !founders.contains(&me) || others().any(|founder| self.is_older(founder) && is_admitted(founder)) {
-            // This member only joins, or the group begins at level 1. That is final. Otherwise the level would rise
-            // unasked once the older founder is upgraded, and the operator would lose the way back.
-            self.is_founding = false;
-        } else {
-            // A founder that has not reported counts as level 1, so this changes nothing until all have.
-            self.bind(self.common_level(others()));
-        }
     }
 
     /// Returns true once after each rise of the bound. The caller must then refuse older peers, and tell the others.
@@ -125,16 +101,6 @@ impl Upgrade {
         Levels { understood: Level::LATEST, bound: self.bound }
     }
 
-    /// Returns the highest level that this member and all these peers are known to understand.
-    pub(super) fn common_level(&self, peers: impl Iterator<Item = PeerId>) -> Level {
-        peers.map(|peer| self.understood_by(peer)).fold(Level::LATEST, Level::min)
-    }
-
-    /// Returns true unless a peer is known to understand level 2.
-    pub(super) fn is_older(&self, peer: PeerId) -> bool {
-        self.understood_by(peer) < Level::TWO
-    }
-
     pub(super) fn has_report_of(&self, peer: PeerId) -> bool {
         self.reports.contains_key(&peer)
     }
@@ -144,7 +110,7 @@ impl Upgrade {
         self.bound <= self.understood_by(peer)
     }
 
-    /// Returns the highest level that a peer is known to understand. Version 0.1.1 has level 1, and reports nothing.
+    /// Returns the highest level that a peer is known to understand.
     pub(super) fn understood_by(&self, peer: PeerId) -> Level {
         self.reports.get(&peer).map_or(Level::ONE, |report| report.understood)
     }

@@ -430,18 +430,7 @@ impl Leasing {
         if let Some(rounds) = self.rounds_under(ballot, log)
             && round <= rounds.last
         {
-            rounds.answering.insert(from);
             rounds.grant(from, round, log);
-        }
-    }
-
-    /// Counts a Paxos vote of version 0.1.0 as a grant, because that version answers no renewal. The vote names no
-    /// round, so it is taken for the one before the last. That is only a guess.
-    pub(crate) fn handle_base_vote(&mut self, from: PeerId, ballot: Ballot<PeerId>, log: &impl Ledger) {
-        if let Some(rounds) = self.rounds_under(ballot, log)
-            && !rounds.answering.contains(&from)
-        {
-            rounds.grant(from, rounds.last.saturating_sub(1), log);
         }
     }
 

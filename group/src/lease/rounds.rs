@@ -9,7 +9,7 @@
 //! arrives at 12:00:02, the round is carried, and the lease lasts until 12:00:05. It counts from the sending, because b
 //! may have promised a successor right after it answered, and the successor's wait of 5 s may have begun then.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use overlay::PeerId;
@@ -27,8 +27,6 @@ pub(super) struct Rounds {
     open: VecDeque<OpenRound>,
     /// The latest round that each voter has granted.
     granted: BTreeMap<PeerId, u64>,
-    /// The voters that have answered a round. The others may run version 0.1.0, whose grants have to be guessed.
-    pub(super) answering: BTreeSet<PeerId>,
     /// The time at which the last round was sent.
     pub(super) sent_at: Option<Instant>,
     /// The end of the lease that the carried rounds give.
@@ -52,7 +50,6 @@ impl Rounds {
         self.open.push_back(OpenRound { number: self.last, until: now + length });
         // The voters can change while one ballot lasts, and the answers of former ones count for nothing.
         self.granted.retain(|peer, _| voters.contains(peer));
-        self.answering.retain(|peer| voters.contains(peer));
         self.grant(log.me(), self.last, log);
     }
 

@@ -339,7 +339,7 @@ fn compact() -> (Message, String) {
     let say = Say { id: said(), lamport: 6, after: None, heads: vec![], body, author: None };
     let entries = vec![Arc::new(LogEntry::Line(say))].into();
     let accept = LogMessage::Accept { ballot: ballot(), prev_len: 1, entries, decided: 1 };
-    let accept = CompactAccept::new(&accept, said().session).expect("the line is long");
+    let accept = CompactAccept::new(&accept, None).expect("the line is long");
     let digest = "eea64c8d7f9cea2a23a4fa9260d87cf1c927a0a5cbdd1f268978aa0efcaedb61";
     let line_hex = format!("00000001{}{}00{}0000000001{digest}", said_hex(), number(6), number(0));
     (Message::Compact(Box::new(accept)), format!("0000000f{}{}{line_hex}{}", ballot_hex(), numbers(&[1, 1]), number(1)))

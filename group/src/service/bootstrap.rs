@@ -220,10 +220,6 @@ impl Bootstrap {
         &self.stance
     }
 
-    pub(crate) fn report_of(&self, peer: PeerId) -> Option<&Stance> {
-        self.reports.get(&peer)
-    }
-
     pub(crate) fn counts_of(&self, peer: PeerId) -> Option<Counts> {
         self.counts.get(&peer).copied()
     }

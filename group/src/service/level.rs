@@ -136,9 +136,6 @@ pub enum UpgradeError {
     /// These voters are absent, and may run an older version.
     #[error("every voter must be present, because an older one could never return: bring back or replace {}", list(.0))]
     Absent(Vec<Name>),
-    /// These members run an older version.
-    #[error("every member must run version 0.1.2 or later: upgrade or stop {}", list(.0))]
-    Older(Vec<Name>),
     /// This member does not know the voters yet, or has no leader.
     #[error("this member has not caught up with its group yet: try again")]
     Behind,

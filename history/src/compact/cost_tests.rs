@@ -14,16 +14,15 @@ const MESSAGE_BYTES: usize = 40_000;
 const MEMBERS: [u8; 4] = [0, 1, 2, 3];
 
 #[test]
-fn each_member_hashes_a_message_once_or_twice_beside_an_older_release() {
+fn each_member_hashes_a_message_once() {
     for author in MEMBERS {
-        assert_eq!(passes(author, true), MEMBERS.len());
-        assert!(passes(author, false) >= 2 * MEMBERS.len());
+        assert_eq!(passes(author), MEMBERS.len());
     }
 }
 
 /// Returns how often each message of an author is hashed in the whole group.
-fn passes(author: u8, is_chained: bool) -> usize {
-    let mut group = Group::new(is_chained);
+fn passes(author: u8) -> usize {
+    let mut group = Group::new();
     let before = group.members[0].log().decided();
     HASHED.set(0);
     for _ in 0..MESSAGES / 3 {
@@ -44,12 +43,11 @@ fn passes(author: u8, is_chained: bool) -> usize {
 
 struct Group {
     members: [History<u8>; 4],
-    is_chained: bool,
     now: Instant,
 }
 
 impl Group {
-    fn new(is_chained: bool) -> Self {
+    fn new() -> Self {
         let now = testkit::start();
         let members = MEMBERS.map(|me| {
             let session = Session::new(Uuid::from_u128(me.into()));
@@ -61,7 +59,7 @@ impl Group {
             member.handle_leader(Some(0), now);
             member
         });
-        let mut group = Self { members, is_chained, now };
+        let mut group = Self { members, now };
         group.run();
         group.members[0].lead(group.now);
         group
@@ -75,7 +73,7 @@ impl Group {
     }
 
     fn send(&mut self, from: u8) {
-        let Self { ref mut members, is_chained, now } = *self;
+        let Self { ref mut members, now } = *self;
         let sender = usize::from(from);
         members[sender].handle_timeout(now);
         while let Some(write) = members[sender].poll_write() {
@@ -87,10 +85,10 @@ impl Group {
             }
         }
         while let Some(mut transmit) = members[sender].poll_log_transmit() {
-            if let Some((to, accept)) = members[sender].split_accept(&mut transmit, |_| true, is_chained, now) {
+            if let Some((to, accept)) = members[sender].split_accept(&mut transmit, now) {
                 to.into_iter().for_each(|to| members[usize::from(to)].handle_compact(from, accept.clone(), now));
             }
-            if let Some((to, lesson)) = members[sender].split_lesson(&mut transmit, |_| true, is_chained, now) {
+            if let Some((to, lesson)) = members[sender].split_lesson(&mut transmit, now) {
                 to.into_iter().for_each(|to| members[usize::from(to)].handle_lesson(from, lesson.clone(), now));
             }
             for to in transmit.to {

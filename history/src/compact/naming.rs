@@ -1,14 +1,13 @@
 //! The leader's choice of the followers to which it names messages instead of sending them.
 //!
 //! An author sends its messages to everybody, so a follower usually has them already in its *pool* of unconfirmed
-//! messages. `can_wait` says whether a follower's version waits for messages that are still on their way, and
-//! `understands` whether it can read names in the news of decided entries.
+//! messages. If one is still on its way, the follower waits for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::{CompactAccept, CompactLesson, is_worth_a_name};
-use crate::{Batch, Log, LogMessage, LogTransmit, Peer};
+use crate::{Log, LogMessage, LogTransmit, Peer};
 
 /// The time for which a follower gets whole entries after it has lost some. During a flood, its pool may lack messages
 /// for longer than its log.
@@ -65,32 +64,21 @@ impl<P: Peer> Naming<P> {
         self.learners.remove(&follower);
     }
 
-    /// Returns true if no follower needs whole entries.
-    pub(crate) fn suits_all(&self, now: Instant) -> bool {
-        self.whole_until.values().all(|until| *until <= now)
-    }
-
-    /// See [`History::split_compact`](crate::History::split_compact). With a `log`, the names are running hashes.
+    /// See [`History::split_accept`](crate::History::split_accept).
     pub(crate) fn split(
         &self,
         transmit: &mut LogTransmit<P>,
-        can_wait: impl Fn(P) -> bool,
-        log: Option<&mut Log<P>>,
+        log: &mut Log<P>,
         now: Instant,
     ) -> Option<(Vec<P>, CompactAccept<P>)> {
-        let LogMessage::Accept { ballot, entries, .. } = &transmit.message else { return None };
-        let named = || entries.batches().filter(|lines| is_worth_a_name(lines));
-        named().next()?;
-        let resolves = |follower: &P| {
-            // The leader's messages travel ahead of their entries, whereas a third member's may arrive after them.
-            let is_there = |lines: &Batch| lines.stamp().is_from(ballot.peer) || lines.stamp().is_from(*follower);
-            self.suits(*follower, now) && (can_wait(*follower) || named().all(is_there))
-        };
+        let LogMessage::Accept { entries, .. } = &transmit.message else { return None };
+        entries.batches().find(|lines| is_worth_a_name(lines))?;
+        let resolves = |follower: &P| self.suits(*follower, now);
         let (resolving, others): (Vec<P>, Vec<P>) = transmit.to.iter().copied().partition(resolves);
         if resolving.is_empty() {
             return None;
         }
-        let accept = CompactAccept::naming(&transmit.message, is_worth_a_name, log)?;
+        let accept = CompactAccept::new(&transmit.message, Some(log))?;
         transmit.to = others;
         Some((resolving, accept))
     }
@@ -99,15 +87,14 @@ impl<P: Peer> Naming<P> {
     pub(crate) fn split_lesson(
         &mut self,
         transmit: &mut LogTransmit<P>,
-        understands: impl Fn(P) -> bool,
-        log: Option<&mut Log<P>>,
+        log: &mut Log<P>,
         now: Instant,
     ) -> Option<(Vec<P>, CompactLesson<P>)> {
         let LogMessage::Learn(lesson) = &transmit.message else { return None };
         let is_news = |peer: &P| self.fetched_through.get(peer).is_none_or(|end| *end <= lesson.from);
-        let resolves = |peer: &P| understands(*peer) && is_news(peer) && self.suits(*peer, now);
+        let resolves = |peer: &P| is_news(peer) && self.suits(*peer, now);
         transmit.to.iter().find(|peer| resolves(peer))?;
-        let compact = CompactLesson::new(lesson, log)?;
+        let compact = CompactLesson::new(lesson, Some(log))?;
         let resolving: Vec<P> = transmit.to.extract_if(.., |peer| resolves(peer)).collect();
         self.learners.extend(&resolving);
         Some((resolving, compact))

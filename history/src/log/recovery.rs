@@ -25,11 +25,6 @@ impl<P: Peer> Log<P> {
         }
     }
 
-    /// Names the leader if it is too old to make inquiries. A peer in doubt votes under it, or it could never recover.
-    pub fn set_older_leader(&mut self, leader: Option<P>) {
-        self.peers.doubts.older_leader = leader;
-    }
-
     /// Sets the Unix time. From then on, each new history gets fencing tokens above all that any group has had before.
     pub fn set_wall_clock(&mut self, unix_time: Duration) {
         self.lead.wall_clock = Some(unix_time);

@@ -152,7 +152,6 @@ fn setup(kind: Kind) -> Setup {
     setup.serves_devices = true;
     setup.repairs_files = true;
     setup.audits = true;
-    setup.batches_entries = true;
     if kind == Kind::Keyspace {
         setup.service.voters = Some(MEMBERS.try_into().expect("a group may have five voters"));
         setup.snapshot = Some(Default::default());

@@ -217,7 +217,7 @@ impl Alerts {
             Caller::Driver(_) => group.me().id,
             Caller::Peer(requester) => requester.peer,
         };
-        chat.place_alert(&mut alert, receiver == group.me().id || !group.predates_accounts(receiver));
+        chat.place_alert(&mut alert, true);
         match posting::post(&alert, receiver, table, chat, group, now) {
             // For a copy this is the original's message, which may not be safe yet either.
             Ok(message) => {

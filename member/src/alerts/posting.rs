@@ -44,9 +44,9 @@ pub(crate) fn post(
 /// others know that it has a page, and it may not know the hook. Copies would then end up at different posters.
 pub(super) fn must_wait(since: Instant, chat: &Chat, group: &Group, now: Instant) -> bool {
     let is_introduced = |peer| {
-        // A peer's facts can overtake its hello, without which it counts as too old to post.
+        // A peer's facts can overtake its hello, without which it cannot be asked to post.
         let has_facts = chat.contacts().any(|contact| contact == (peer, true));
-        has_facts && !group.predates_identities(peer) && group.partners().contains(&peer)
+        has_facts && group.has_hello_of(peer) && group.partners().contains(&peer)
     };
     now < since + ARRIVAL_TIMEOUT && !group.peer_view().arrivals(ARRIVAL_TIMEOUT, now).all(is_introduced)
 }
@@ -64,6 +64,6 @@ pub(crate) fn posters(hook: HookId, chat: &Chat, group: &Group) -> Result<Vec<Pe
 
 /// Returns the reachable members that take alerts, in the order of their ids, each with the URL of its page.
 pub(crate) fn receivers(chat: &Chat, group: &Group) -> Vec<(PeerId, String)> {
-    let is_able = |peer: PeerId| peer == group.me().id || !group.predates_identities(peer);
+    let is_able = |peer: PeerId| peer == group.me().id || group.has_hello_of(peer);
     chat.pages().clone().into_iter().filter(|(peer, _)| is_able(*peer)).collect()
 }

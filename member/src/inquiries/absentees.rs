@@ -55,7 +55,7 @@ impl Absentees {
     /// Returns the hosts that are out of reach. Without a leader, no event may have said so yet.
     pub(super) fn names(&self, group: &Group) -> impl Iterator<Item = Name> {
         let is_listed = |peer| group.roster().any(|member| member.rank.peer == peer);
-        let absent = self.0.iter().filter(|(peer, _)| group.version_of(**peer).is_none());
+        let absent = self.0.iter().filter(|(peer, _)| !group.is_in_reach(**peer));
         absent
             .filter(move |(peer, host)| host.lost_at.is_some() || is_listed(**peer))
             .map(|(_, host)| host.name.clone())

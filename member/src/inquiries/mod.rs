@@ -97,9 +97,7 @@ impl Inquiries {
         answers.remove(group.name());
         let mut unanswered = BTreeMap::new();
         for (peer, name) in hosts(group).map(|host| (host.rank.peer, host.name.clone())) {
-            if group.peer_view().predates_inquiries(peer) {
-                answers.insert(name, HostAnswer::Older);
-            } else if peer != group.me().id {
+            if peer != group.me().id {
                 self.rpc.ask(peer, &Question::Findings, request, now + REPORT_TIMEOUT, outbox);
                 unanswered.insert(peer, name);
             }
@@ -107,7 +105,7 @@ impl Inquiries {
         self.open.insert(request, Inquiry { unanswered, subject: Subject::Hosts(answers) });
     }
 
-    /// Asks every member but the laptops for the time. Those that are too old for that, or do not answer, are left out.
+    /// Asks every member but the laptops for the time. Those that do not answer are left out.
     pub(crate) fn ask_clocks(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
         let mut offsets = ClockOffsets::new();
         let mut unanswered = BTreeMap::new();
@@ -119,7 +117,7 @@ impl Inquiries {
             }
             if peer == group.me().id {
                 offsets.insert(host.name.clone(), 0);
-            } else if !group.peer_view().predates_clock_inquiries(peer) {
+            } else {
                 self.rpc.ask(peer, &Question::Clock, request, now + CLOCK_TIMEOUT, outbox);
                 unanswered.insert(peer, host.name.clone());
             }
@@ -133,12 +131,10 @@ impl Inquiries {
         let Some((first, leader)) = both.filter(|(first, leader)| first.rank.peer != leader.id) else {
             return outbox.push_back(Output::LeadExplained(request, None));
         };
-        let mut otherwise = "it is still proving itself, or waits for the leader's work to start or stop";
+        let otherwise = "it is still proving itself, or waits for the leader's work to start or stop";
         let mut unanswered = BTreeMap::new();
         for peer in [first.rank.peer, leader.id] {
-            if group.peer_view().predates_inquiries(peer) {
-                otherwise = "it or the leader runs a version that does not say why";
-            } else if peer != group.me().id {
+            if peer != group.me().id {
                 self.rpc.ask(peer, &Question::Delay(first.rank.peer), request, now + DELAY_TIMEOUT, outbox);
                 unanswered.insert(peer, group.name_of(peer));
             }
@@ -269,7 +265,7 @@ fn hosts(group: &Group) -> impl Iterator<Item = group::Listed<'_>> {
 }
 
 fn in_reach(group: &Group) -> impl Iterator<Item = group::Listed<'_>> {
-    group.roster().filter(|member| group.version_of(member.rank.peer).is_some())
+    group.roster().filter(|member| group.is_in_reach(member.rank.peer))
 }
 
 #[cfg(test)]

@@ -123,11 +123,6 @@ impl Member {
         }
     }
 
-    /// Raises the group to the highest level that all its members understand. [`Output::Upgraded`] follows.
-    pub fn upgrade(&mut self, request: u64, now: Now) {
-        self.upgrade_to(request, self.group.default_upgrade_goal(), now);
-    }
-
     /// Raises the group to `goal`, unless it has reached that. [`Output::Upgraded`] follows.
     #[doc(hidden)]
     pub fn upgrade_to(&mut self, request: u64, goal: Level, now: Now) {

@@ -109,10 +109,6 @@ impl Member {
         authors::restore(setup.authors, &mut chat);
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
-        group.enable_extensions();
-        if setup.batches_entries {
-            group.enable_entry_batches();
-        }
         if setup.is_headless {
             group.announce_headless();
         }

@@ -153,6 +153,6 @@ impl Member {
             }
         });
         // The chat comes last, because it passes on to the driver whatever it does not take itself.
-        self.chat.handle_extension(extension, &self.group, &mut self.outbox, now);
+        self.chat.handle_extension(extension, &mut self.outbox, now);
     }
 }

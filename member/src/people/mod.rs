@@ -69,13 +69,12 @@ impl People {
     /// Takes the news that a peer is reachable or lost, or a message from one. Returns true if no other layer needs it.
     pub(crate) fn handle_extension(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
         match *extension {
-            Extension::Contact(peer) if !cx.group.predates_accounts(peer) => {
+            Extension::Contact(peer) => {
                 cx.peers.insert(peer);
                 self.devices.handle_contact(peer);
                 self.paging.handle_contact(peer, cx);
             }
-            // A peer that is too old for this layer is as good as lost.
-            Extension::Contact(peer) | Extension::Lost(peer) => {
+            Extension::Lost(peer) => {
                 cx.peers.remove(&peer);
                 self.devices.review_all();
             }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use group::{Group, Name, Now, RemoveError};
+use group::{Group, Now, RemoveError};
 use overlay::PeerId;
 
 use super::message::{Answer, Request, TICKET_LIFETIME};
@@ -54,8 +54,8 @@ impl Attempt {
     pub(super) fn with_removal(request: u64, lost: LostMember, group: &mut Group, now: Now) -> Self {
         let mut attempt = Self::new(vec![lost.id], now.instant);
         if !group.register().is_barred(lost.id) {
-            let is_asked = group.remove_absent(request, lost.id, lost.name.clone(), now);
-            attempt.phase = if is_asked { Phase::Removing } else { Phase::Failed(GiveUpError::Ambiguous(lost.name)) };
+            group.remove_absent(request, lost.id, lost.name, now);
+            attempt.phase = Phase::Removing;
         }
         attempt
     }
@@ -105,12 +105,9 @@ impl Attempt {
         self.barrier.get_or_insert(group.request_barrier(now));
         let is_in_time = now.instant + TICKET_LIFETIME <= self.deadline;
         match group.leader() {
-            Some(leader) if is_in_time && !group.peer_view().predates_takeover_requests(leader.id) => {
+            Some(leader) if is_in_time => {
                 self.phase = Phase::Asking;
                 Step::Ask(leader.id, Request { lost: self.lost.clone(), ticket })
-            }
-            Some(leader) if is_in_time && !group.voter_view().awaited().voters.is_empty() => {
-                Step::Finish(Err(self.under_old_leader(leader.name.clone(), group)))
             }
             _ => {
                 self.phase = Phase::Due { at: now.instant + RETRY_INTERVAL, ticket: None };
@@ -119,18 +116,9 @@ impl Attempt {
         }
     }
 
-    fn under_old_leader(&self, leader: Name, group: &Group) -> GiveUpError {
-        let mut others = group.voter_view().awaited().voters;
-        let missing = others.iter().map(|voter| voter.name.clone()).collect();
-        others.retain(|voter| !voter.is_removed && !self.lost.contains(&voter.id));
-        if others.is_empty() { GiveUpError::OldLeader { leader, missing } } else { GiveUpError::Awaited(others) }
-    }
-
     /// Returns true once messages are confirmed, and this member's log has them.
     fn is_confirming(&self, group: &Group) -> bool {
-        // The earliest releases take no part in barriers.
-        let is_unprovable = || group.partners().into_iter().any(|peer| group.predates_identities(peer));
         let is_proved = self.barrier.is_some_and(|barrier| has_passed(barrier, group));
-        group.has_quorum() && group.voters() > 0 && (is_proved || is_unprovable())
+        group.has_quorum() && group.voters() > 0 && is_proved
     }
 }

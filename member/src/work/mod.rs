@@ -72,8 +72,6 @@ pub(crate) struct Work {
     new_contacts: Vec<PeerId>,
     /// The successor that a person has named at another member. The next poll acts on it.
     requested_heir: Option<Name>,
-    /// The last leader that the steering has seen, by which it notices a change of leader.
-    last_leader: Option<PeerId>,
     /// The time before which a handover that has failed is not tried again.
     retry_at: Option<Instant>,
     /// True while this member's copy of the keys and locks is behind. As the leader it could renew no lock, so it
@@ -101,7 +99,6 @@ impl Work {
             announced: None,
             new_contacts: Vec::new(),
             requested_heir: None,
-            last_leader: None,
             retry_at: None,
             is_loading: false,
             watch: Watch::default(),

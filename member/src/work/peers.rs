@@ -44,9 +44,6 @@ pub(super) struct Peers {
     heard: BTreeMap<PeerId, Heard>,
     /// The absent members, by the *keys* of their names, the form in which names are compared.
     absent: BTreeMap<String, Absent>,
-    /// The contacts of version 0.1.1 that have given up the lead, probably because their job failed. That version sends
-    /// no candidacy, so there is no better sign.
-    stepped_down: BTreeSet<PeerId>,
 }
 
 impl Peers {
@@ -57,7 +54,6 @@ impl Peers {
     /// Notes that a peer is out of reach, and keeps its last candidacy if that can still be of use.
     pub(super) fn handle_lost(&mut self, peer: PeerId, now: Instant) {
         self.contacts.remove(&peer);
-        self.stepped_down.remove(&peer);
         let Some(last_heard) = self.heard.remove(&peer) else { return };
         // Its work may have to be reported as missing, and its record may have to be recalled.
         let candidacy = &last_heard.candidacy;
@@ -80,19 +76,6 @@ impl Peers {
         Some(Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
     }
 
-    /// Notes that a member of version 0.1.1 has given up the lead by itself. The caller has checked the version. Until
-    /// it leads again or goes out of reach, such a member counts as having no work.
-    pub(super) fn mark_stepped_down(&mut self, peer: PeerId) {
-        // One that is out of reach has lost the lead for that reason, and gets a fresh chance when it is back.
-        if self.contacts.contains(&peer) {
-            self.stepped_down.insert(peer);
-        }
-    }
-
-    pub(super) fn clear_stepped_down(&mut self, peer: PeerId) {
-        self.stepped_down.remove(&peer);
-    }
-
     /// Forgets those who have been gone for long, unless they are voters and so expected back. The *voters* are the
     /// members whose majority confirms the log's entries.
     pub(super) fn expire(&mut self, voters: &[PeerId], now: Instant) {
@@ -110,10 +93,6 @@ impl Peers {
     /// Returns the candidacies of the peers in reach.
     pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> + Clone {
         self.heard.values().map(|heard| &heard.candidacy)
-    }
-
-    pub(super) fn has_stepped_down(&self, peer: PeerId) -> bool {
-        self.stepped_down.contains(&peer)
     }
 
     /// Returns the names of the absent members that had work.

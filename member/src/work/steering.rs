@@ -48,7 +48,6 @@ impl Work {
 
         // A member has no rank until the group has admitted it.
         let Some(rank) = group.rank() else { return false };
-        self.follow_older_leader(group);
         let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
         let others = self.others(group, now.instant);
         // With a *standby*, another member that is ready, a job that has failed before gets less time to start. A
@@ -209,39 +208,12 @@ impl Work {
         Delay::longest([self.own.penalty(now), pinned])
     }
 
-    /// Judges a leader of version 0.1.1, called *older*, by the way in which it loses the lead.
-    ///
-    /// That version announces nothing, but it steps down if its job keeps failing. So it counts as ready until it gives
-    /// up the lead by itself, and again once it leads.
-    fn follow_older_leader(&mut self, group: &Group) {
-        let Some(leader) = group.leader().map(|leader| leader.id) else { return };
-        let former = self.last_leader.replace(leader);
-        if former == Some(leader) {
-            return;
-        }
-        self.peers.clear_stepped_down(leader);
-        let Some(former) = former.filter(|former| group.is_older(*former)) else { return };
-
-        // A successor that can work and ranks higher may have demanded the lead, which says nothing against the former.
-        // One that has announced nothing is taken to be able to work.
-        let rank_of = |peer| group.roster().map(|member| member.rank).find(|rank| rank.peer == peer);
-        let can_leader_work = self.candidacy_of(leader, group).is_none_or(|leader| leader.tier == Tier::Ready);
-        if !can_leader_work || rank_of(leader) < rank_of(former) {
-            self.peers.mark_stepped_down(former);
-        }
-    }
-
     /// Returns all that this member knows of another one's fitness to lead.
     fn as_candidate(&self, Listed { rank, .. }: Listed<'_>, group: &Group, now: Instant) -> Candidate {
         let idle = Candidate::idle(rank, group, now);
         let mut other = match self.peers.get(rank.peer) {
             Some(heard) => idle.with(&heard.candidacy, heard.setback_at, group),
-            None => {
-                // A member of version 0.1.1 never announces anything, so it gets the benefit of the doubt.
-                let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
-                let tier = if is_ready { Tier::Ready } else { Tier::Idle };
-                Candidate { tier, may_lead: idle.may_lead && may_lead(None, group), ..idle }
-            }
+            None => Candidate { may_lead: idle.may_lead && may_lead(None, group), ..idle },
         };
         // If it is the work that slows this member down, the other one is only faster until it gets that work.
         other.is_faster &= !self.watch.strain.excuses(group.me().id);

@@ -34,10 +34,9 @@ impl Work {
         now: Now,
     ) -> Result<(), StepDownError> {
         let leader = match group.leader() {
-            Some(leader) if group.charter().is_some() && !group.is_older(leader.id) => leader.id,
-            // A *charter* marks a group with a fixed number of voters. In other groups the lead ignores the work, and a
-            // leader of version 0.1.1 knows no message about work. That leaves the group's plain command, which
-            // succeeds only at the leader.
+            Some(leader) if group.charter().is_some() => leader.id,
+            // A *charter* marks a group with a fixed number of voters. In other groups the lead ignores the work. That
+            // leaves the group's plain command, which succeeds only at the leader.
             _ => return group.step_down(heir, now),
         };
         let Some(name) = heir else { return self.step_aside(group, now) };

@@ -13,17 +13,13 @@
 //!   *unproved*.
 //! - Doubted work is also *down* if nothing suggests that it runs. If that lasts, the work has *stalled*.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use group::{Group, Name};
-use overlay::PeerId;
 
 use super::candidacy::{Activity, Candidacy, Tier};
 use super::status::{MemberWork, STALL_AFTER, WorkStatus};
 use super::strain::Strain;
-
-/// The time after which a leader of version 0.1.1 would have stepped down if its job kept failing.
-const OLDER_PROBATION: Duration = Duration::from_secs(10);
 
 /// The most members whose reasons an explanation lists, so that it stays short in a large group.
 const MAX_REASONS: usize = 7;
@@ -34,25 +30,14 @@ pub(super) struct Watch {
     down_since: Option<Instant>,
     /// The time since which expected work has not been known to run well.
     doubted_since: Option<Instant>,
-    leader: Option<KnownLeader>,
     /// Whether the work itself slows down its hosts.
     pub(super) strain: Strain,
-}
-
-/// The leader, and the time since which this member has known it to lead.
-#[derive(Clone, Copy, Debug)]
-struct KnownLeader {
-    id: PeerId,
-    since: Instant,
 }
 
 impl Watch {
     /// Takes the leader's candidacy, and whether work is expected because some member has or had any.
     pub(super) fn review(&mut self, leader: Option<&Candidacy>, is_expected: bool, group: &Group, now: Instant) {
         let leader_id = group.leader().map(|leader| leader.id);
-        if self.leader.map(|known| known.id) != leader_id {
-            self.leader = leader_id.map(|id| KnownLeader { id, since: now });
-        }
         let has_begun_work = leader.is_some_and(|leader| leader.activity != Activity::None);
         if has_begun_work && let Some(host) = leader_id {
             self.strain.review(host, group, now);
@@ -63,7 +48,7 @@ impl Watch {
         // A first attempt counts as working at once. After a failure it must prove itself, or a crash loop would hide
         // the stall.
         let is_starting = leader.is_some_and(|leader| leader.working_since().is_some());
-        let is_down = is_doubted && !is_starting && !self.may_older_leader_work(group, now);
+        let is_down = is_doubted && !is_starting;
         self.doubted_since = if is_doubted { self.doubted_since.or(Some(now)) } else { None };
         self.down_since = if is_down { self.down_since.or(Some(now)) } else { None };
     }
@@ -94,15 +79,6 @@ impl Watch {
             members,
         }
     }
-
-    /// Returns true if the leader runs version 0.1.1, and shows the only signs of work that this version gives: it
-    /// stays in the lead, and its *lease*, or permission to work, includes time for a job to stop. Without a quorum
-    /// that lease is not renewed, so the work cannot go on.
-    fn may_older_leader_work(&self, group: &Group, now: Instant) -> bool {
-        let Some(leader) = self.leader else { return false };
-        let has_stayed = group.is_older(leader.id) && leader.since + OLDER_PROBATION <= now;
-        has_stayed && group.has_quorum() && group.lease_has_stopping_time()
-    }
 }
 
 /// Says why the work is not known to run: first what the leader does, and then what ails the members.
@@ -118,7 +94,6 @@ fn explain<'a>(
     }
     let Some(leader) = group.leader() else { return "there is no leader".into() };
     let leaders_state = match leaders_candidacy {
-        None if group.is_older(leader.id) => Some("leads, and its version 0.1.1 does not report its work"),
         None => Some("leads, and has not reported its work"),
         Some(Candidacy { is_releasing: true, .. }) => Some("is handing the lead over"),
         // A leader that gives a reason is listed among the troubled members below.

@@ -126,5 +126,5 @@ fn size(directory: &Path) -> u64 {
 
 /// Returns true if this member has a data directory, and its writes fail or hang.
 async fn has_disk_failed(node: &Node) -> bool {
-    node.details().await.is_ok_and(|details| details.disk.is_some_and(|disk| !disk.fit))
+    node.status().await.is_ok_and(|status| status.details.disk.is_some_and(|disk| !disk.fit))
 }

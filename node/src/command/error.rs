@@ -77,8 +77,6 @@ pub(crate) enum CommandError {
     NoFile(String),
     #[error("nobody was removed: a gateway's client has that name now; the absent member's id is {0}")]
     NameInUse(PeerId),
-    #[error("nobody was removed: the leader is too old to tell that member from another {0}: upgrade the leader")]
-    Ambiguous(Name),
     #[error("nobody was removed: {0}")]
     Several(chat::AmbiguousName),
     #[error("the name `{}` is refused: {refusal}: choose another", text::quote(name))]
@@ -164,9 +162,6 @@ pub(crate) enum CommandError {
     /// Voters were given up, but there is no quorum yet. The field is a sentence for people.
     #[error("{0}")]
     StillAwaited(String),
-    /// The same, because the leader takes over only if it is told so directly.
-    #[error("{0}")]
-    OldLeader(String),
     #[error(transparent)]
     Allow(#[from] AllowError),
     #[error(transparent)]

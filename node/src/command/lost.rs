@@ -1,6 +1,6 @@
 //! The commands that give up lost voters, and what they say if messages are still not confirmed.
 
-use folkmoot::{Name, Node};
+use folkmoot::Node;
 use group::AwaitedVoter;
 use member::takeovers::GiveUpError;
 
@@ -40,19 +40,11 @@ pub(super) fn explain(error: GiveUpError, complete: impl FnOnce(String) -> Strin
         GiveUpError::LeftBehind => CommandError::StillAwaited("this host cannot take over".into()),
         GiveUpError::TooFewDisks(lacking) => CommandError::TooFewDisks(lacking),
         GiveUpError::NotRemoved(error) => error.into(),
-        GiveUpError::Ambiguous(name) => CommandError::Ambiguous(name),
         GiveUpError::Awaited(voters) => CommandError::StillAwaited(complete(format!(
             "the group still waits for {}: repeat the command when they are back, or use `remove NAME --lost` for \
              each that is gone for good",
             list(&voters)
         ))),
-        GiveUpError::OldLeader { leader, missing } => {
-            let names: Vec<_> = missing.iter().map(Name::as_str).collect();
-            CommandError::OldLeader(complete(format!(
-                "the leader is too old to take over on request: at {leader}, type @takeover or run `folkmoot takeover {}`",
-                names.join(" ")
-            )))
-        }
         GiveUpError::Unfinished(voters) => {
             let who = if voters.is_empty() { String::new() } else { format!(" (no vote from {})", list(&voters)) };
             let why = format!("messages are not confirmed yet{who}: repeat the command, or ask `doctor` why");

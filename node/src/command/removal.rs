@@ -60,9 +60,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
         return Err(CommandError::BarsMajority(name));
     }
     let removed = match id {
-        Some(id) => {
-            node.removals().remove_member(id, name.clone()).await?.ok_or(CommandError::Ambiguous(name.clone()))?
-        }
+        Some(id) => node.removals().remove_member(id, name.clone()).await?,
         None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {
             (Err(RemoveError::Refused(RemoveRefusal::User(_))), Some(owner)) => {
                 return Err(CommandError::NameInUse(owner));
@@ -77,7 +75,10 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     // A leader without a data directory only leaves. Its successor records the ban.
     let was_leader = holder.is_some_and(|holder| holder.id == removed && holder.leader);
     if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
-        node.removals().remove_member(removed, name.clone()).await?;
+        match node.removals().remove_member(removed, name.clone()).await {
+            Ok(_) | Err(RemoveError::Refused(RemoveRefusal::Unknown)) => {}
+            Err(error) => return Err(error.into()),
+        }
     }
     if is_here && status.quorum {
         until_vote_ends(node, removed).await?;
@@ -92,7 +93,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    let has_fixed_voters = node.details().await?.fixed_voters.is_some();
+    let has_fixed_voters = status.details.fixed_voters.is_some();
     let caution = (has_fixed_voters && !status.quorum).then(|| may_be_cut_off(removed));
     Ok(Reply::Removed { id: removed, caution, notice, hooks, name: given, warnings })
 }

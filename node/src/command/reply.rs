@@ -238,17 +238,6 @@ pub(crate) enum Reply {
     Leaving,
 }
 
-fn upgraded(level: Level) -> String {
-    if level == Level::ONE {
-        return "the group is at level 1, and can still go back to version 0.1.1".into();
-    }
-    if level < Level::LATEST {
-        let rest = "if you want level 3, check with `status` that every member has version 0.1.3 or later";
-        return format!("the group is at level {level}, and there is no way back to version 0.1.1; {rest}");
-    }
-    format!("the group is at level {level}, and there is no way back to version 0.1.2")
-}
-
 fn invited(invitation: &Invitation, lifetime: Option<u64>) -> Shown {
     let notices: String =
         phrases::notices(invitation, lifetime).iter().map(|notice| format!("**{notice}**\n")).collect();
@@ -291,7 +280,7 @@ pub(crate) fn shown(
         Ok(Reply::Leader { leader, tags, .. }) => format!("{}\n{tags}", format::leader(leader.as_ref(), now)),
         Ok(Reply::SteppedDown { leader }) => format!("{} leads now", leader.name),
         Ok(Reply::Voters { voters, missing }) => resized(*voters, missing),
-        Ok(Reply::Upgraded { level }) => upgraded(*level),
+        Ok(Reply::Upgraded { level }) => format!("the group is at level {level}"),
         Ok(Reply::Locks { locks, .. }) => locks::list(locks, now),
         Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
         Ok(Reply::Runs { runs, current, missed }) => runs::list(runs, missed, *current),

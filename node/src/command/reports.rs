@@ -19,7 +19,8 @@ pub(super) async fn status(node: &Node, wholeness: Option<Wholeness>) -> Outcome
     let status = node.status().await?;
     // It may have taken the lead meanwhile.
     passed_over.take_if(|waiting| status.leader.as_ref().is_none_or(|leader| leader.name == waiting.name));
-    complete(node, status, Some(node.details().await?), Inquired { passed_over, wholeness, fixed_voters: None }).await
+    let details = Some(status.details.clone());
+    complete(node, status, details, Inquired { passed_over, wholeness, fixed_voters: None }).await
 }
 
 /// The status comes last, so that its `confirmed` covers what the quorum has vouched for.
@@ -32,7 +33,7 @@ pub(super) async fn current_status(node: &Node) -> Outcome {
 /// Guests get no details, and cause no questions to other members.
 pub(crate) async fn guest_status(node: &Node, status: Status) -> Outcome {
     // Their page needs this to tell an outage of the group's services from a laptop that is closed.
-    let fixed_voters = node.details().await?.fixed_voters;
+    let fixed_voters = status.details.fixed_voters;
     complete(node, status, None, Inquired { fixed_voters, ..Inquired::default() }).await
 }
 

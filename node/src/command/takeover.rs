@@ -48,7 +48,7 @@ async fn with_causes(node: &Node, takeover: impl Future<Output = Outcome>) -> Ou
         Ok(reply) => return Ok(reply),
         Err(refusal) => refusal,
     };
-    causes.extend(node.details().await?.halt);
+    causes.extend(node.status().await?.details.halt);
     for cause in causes {
         refusal = CommandError::BesideForeigners(Box::new(refusal), cause.to_string());
     }

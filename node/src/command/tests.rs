@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use folkmoot::{
     AcceptedSecret, BarredPeer, Index, Leader, Line, Link, Member, Members, Message, Name, PeerId, Post, Posts,
-    ProposalState, Row, SecretId, Timestamp, Traffic, Via,
+    ProposalState, Row, SecretId, Timestamp, Via,
 };
 use serde_json::{Value, json};
 
@@ -124,26 +124,19 @@ fn a_value_is_a_number_as_people_write_it() {
 fn a_status_has_every_link_and_null_for_what_is_not_measured() {
     let link = |through, round_trip| Link { id: id(), name: name("bob"), through, round_trip };
     let links = vec![link(None, Some(Duration::from_micros(212))), link(None, None), link(Some(name("eve")), None)];
-    let status = Status {
-        id: id(),
-        name: name("carol"),
-        address: "localhost:8000".parse().unwrap(),
-        links,
-        leader: None,
-        fence: None,
-        epoch: 4,
-        members: 3,
-        confirmed: 7,
-        unconfirmed: 2,
-        voters: 3,
-        quorum: false,
-        missing: vec![name("dave")],
-        secrets: vec![AcceptedSecret { id: SecretId([0; 5]), members: 2 }],
-        traffic: Traffic::default(),
-        syncs: None,
-        barred: vec![BarredPeer { id: id(), name: name("eve") }],
-        mesh: vec![Row { name: name("carol"), linked: vec![false, true] }],
-    };
+    let mut status = Status::alone(id(), name("carol"), "localhost:8000".parse().unwrap());
+    status.links = links;
+    status.epoch = 4;
+    status.members = 3;
+    status.confirmed = 7;
+    status.unconfirmed = 2;
+    status.voters = 3;
+    status.quorum = false;
+    status.missing = vec![name("dave")];
+    status.secrets = vec![AcceptedSecret { id: SecretId([0; 5]), members: 2 }];
+    status.barred = vec![BarredPeer { id: id(), name: name("eve") }];
+    status.mesh = vec![Row { name: name("carol"), linked: vec![false, true] }];
+
     let shown = |state, through: Value, rtt: Value| json!({ "id": ID, "name": "bob", "state": state, "through": through, "rtt_us": rtt });
     let links = [
         shown("direct", Value::Null, json!(212)),

@@ -152,9 +152,9 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    /// Returns false if the member may lack confirmed messages. One before 0.1.4 can only say whether it has a quorum.
+    /// Returns false if the member may lack confirmed messages.
     pub(crate) fn is_current(&self) -> bool {
-        self.current.or(self.quorum) != Some(false)
+        self.current != Some(false)
     }
 }
 

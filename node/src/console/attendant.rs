@@ -61,7 +61,7 @@ impl Attendant {
     pub(super) async fn new(member: &Member, terminal: Terminal) -> Self {
         let node = member.node.clone();
         let met = Met::new(member);
-        let data_dir = node.details().await.ok().and_then(|details| details.disk).map(|disk| disk.path);
+        let data_dir = node.status().await.ok().and_then(|status| status.details.disk).map(|disk| disk.path);
         let missed = MissedCalls::open(node.clone(), data_dir.as_deref(), Instant::now()).await;
         let reading = Reading::open(node.clone(), data_dir.as_deref()).await;
         let undelivered = Undelivered::new(data_dir.is_some());

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use folkmoot::{Index, MessageId};
 
-use super::vocabulary::Vocabulary;
+use crate::command::text::phrases::count;
 
 /// The time that lines may wait, or a quorum may be missing, before a notice. Recovery from a death takes less.
 pub(super) const DELAYED_AFTER: Duration = Duration::from_secs(2);
@@ -23,7 +23,6 @@ const MAX_WATCHED: usize = 65_536;
 /// The lines that wait for their places.
 #[derive(Debug, Default)]
 pub(super) struct WaitingLines {
-    pub(super) words: Vocabulary,
     /// The lines in the order of their arrival, each with its time.
     waiting: BTreeMap<u64, (MessageId, Instant)>,
     /// The position of each line in that order.
@@ -97,7 +96,7 @@ impl WaitingLines {
 
     /// Forgets all lines. The console lost some events, so it no longer knows which lines wait.
     pub(super) fn forget(&mut self) {
-        *self = Self { words: self.words, last: self.last, expects_delays: self.expects_delays, ..Self::default() };
+        *self = Self { last: self.last, expects_delays: self.expects_delays, ..Self::default() };
     }
 
     /// Returns the time at which the next notice may be due.
@@ -111,19 +110,16 @@ impl WaitingLines {
     pub(super) fn handle_timeout(&mut self, now: Instant) -> Vec<String> {
         let mut said = Vec::new();
         if let Some(Displaced { lines, from, .. }) = self.displaced.take_if(|displaced| displaced.tell_at <= now) {
-            let lines = self.words.count(lines);
+            let lines = count(lines);
             said.push(if self.expects_delays {
                 format!("**two histories have merged, so messages from #{from} on get new numbers: see @history**")
             } else {
-                format!(
-                    "**no longer confirmed: {lines} from #{from} on, which wait for another {}**",
-                    self.words.number()
-                )
+                format!("**no longer confirmed: {lines} from #{from} on, which wait for another number**")
             });
         }
         if !self.told && self.overdue(now) {
             self.told = true;
-            said.push(format!("**not confirmed yet: {}**", self.words.count(self.waiting.len() as u64)));
+            said.push(format!("**not confirmed yet: {}**", count(self.waiting.len() as u64)));
         }
         said
     }

@@ -7,7 +7,6 @@ use folkmoot::{Event, MessageId, Name, PeerId};
 
 use super::confirmations::WaitingLines;
 use super::quorum::Quorum;
-use super::vocabulary::Vocabulary;
 use crate::command::text::format;
 use crate::command::text::proposals::Read;
 use crate::command::text::shown::Shown;
@@ -25,7 +24,6 @@ pub(super) struct Conversation {
     /// False if the terminal has [calmer notices](super::awaited) about the quorum.
     reports_quorum: bool,
     proposals: Read,
-    words: Vocabulary,
     /// The end of the lines from before this member joined, while the console shows them.
     earlier: Option<Instant>,
 }
@@ -39,7 +37,6 @@ impl Conversation {
             quorum: Quorum::default(),
             reports_quorum: true,
             proposals: Read::default(),
-            words: Vocabulary::Pipe,
             earlier: None,
         }
     }
@@ -51,12 +48,6 @@ impl Conversation {
 
     pub(super) fn callee(&self) -> &Callee {
         &self.callee
-    }
-
-    pub(super) fn use_words(&mut self, words: Vocabulary) {
-        self.words = words;
-        self.ticks.words = words;
-        self.quorum.words = words;
     }
 
     /// Stops the notices about the quorum and about [waiting lines](WaitingLines::expect_delays).
@@ -79,9 +70,6 @@ impl Conversation {
             _ => {
                 let line = match event {
                     Event::Proposal(proposal) => Some(Shown::News(self.proposals.event(proposal))),
-                    Event::Disk { trouble: None } if self.words == Vocabulary::Terminal => {
-                        Some(Shown::News("**the disk works again: messages are kept**".into()))
-                    }
                     _ => self.heed(event),
                 };
                 if line.is_some() {

@@ -44,7 +44,6 @@ mod transcript;
 mod undelivered;
 mod unseen;
 mod viewport;
-mod vocabulary;
 
 use std::io::{self, IsTerminal as _};
 use std::time::Instant;
@@ -65,7 +64,6 @@ use terminal::Terminal;
 use thread::Thread;
 use transcript::Transcript;
 use unseen::Subject;
-use vocabulary::Vocabulary;
 
 use crate::command::text::notices;
 use crate::command::text::paint::Paint;
@@ -128,7 +126,6 @@ async fn on_terminal(
     let mut console = Console::new(&member, printer, Some(attendant));
     console.awaited = AwaitedNotices::new(member.node.clone()).await;
     opening::greet(&member, &console.printer, true);
-    console.conversation.use_words(Vocabulary::Terminal);
     if console.awaited.is_some() {
         console.conversation.expect_delays();
     }

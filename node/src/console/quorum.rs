@@ -5,13 +5,11 @@ use std::time::Instant;
 use folkmoot::Name;
 
 use super::confirmations::DELAYED_AFTER;
-use super::vocabulary::Vocabulary;
 use crate::command::text::phrases::list;
 
 /// The quorum, as far as a person knows of it.
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
-    pub(super) words: Vocabulary,
     /// The time when the group lost its quorum, and the missing voters.
     lost: Option<(Instant, Vec<Name>)>,
     /// The missing voters in the last notice.
@@ -23,7 +21,7 @@ impl Quorum {
     pub(super) fn changed(&mut self, held: bool, missing: &[Name], now: Instant) -> Option<String> {
         if held {
             self.lost = None;
-            return self.told.take().map(|_| format!("**quorum again: {}s are confirmed**", self.words.message()));
+            return self.told.take().map(|_| "**quorum again: messages are confirmed**".into());
         }
         let since = self.lost.as_ref().map_or(now, |(since, _)| *since);
         self.lost = Some((since, missing.to_vec()));
@@ -49,7 +47,7 @@ impl Quorum {
         let (_, missing) = self.lost.as_ref().filter(|(_, missing)| self.told.as_ref() != Some(missing))?;
         self.told = Some(missing.clone());
         let who = if missing.is_empty() { String::new() } else { format!(" (no vote from {})", list(missing)) };
-        Some(format!("**no quorum: {}s are shown but not confirmed{who}**", self.words.message()))
+        Some(format!("**no quorum: messages are shown but not confirmed{who}**"))
     }
 }
 
@@ -63,7 +61,7 @@ mod tests {
         names.iter().map(|name| name.parse().unwrap()).collect()
     }
 
-    const NO_QUORUM: &str = "**no quorum: lines are shown but not confirmed (no vote from alice, bob)**";
+    const NO_QUORUM: &str = "**no quorum: messages are shown but not confirmed (no vote from alice, bob)**";
 
     #[test]
     fn a_quorum_that_is_back_soon_is_not_mentioned() {
@@ -85,7 +83,7 @@ mod tests {
         assert_eq!(quorum.handle_timeout(now + DELAYED_AFTER * 2), None);
         assert_eq!(quorum.changed(false, &missing, now + DELAYED_AFTER), None, "that is known");
         let end = quorum.changed(true, &[], now + DELAYED_AFTER * 3);
-        assert_eq!(end.as_deref(), Some("**quorum again: lines are confirmed**"));
+        assert_eq!(end.as_deref(), Some("**quorum again: messages are confirmed**"));
         assert_eq!(quorum.changed(true, &[], now + DELAYED_AFTER * 3), None);
     }
 

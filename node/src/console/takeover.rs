@@ -119,7 +119,7 @@ fn folded<'a>(words: impl Iterator<Item = &'a str>) -> Vec<String> {
 mod tests {
     use std::time::Duration;
 
-    use folkmoot::{Leader, PeerId, Timestamp, Traffic};
+    use folkmoot::{Leader, PeerId, Timestamp};
 
     use super::*;
 
@@ -132,26 +132,16 @@ mod tests {
             let (id, since) = (PeerId::random(), Timestamp::from_millis(0));
             Leader { id, name: name(who), epoch: 3, me, reason: "x".into(), since }
         });
-        Status {
-            id: PeerId::random(),
-            name: name("Al"),
-            address: "127.0.0.1:8000".parse().unwrap(),
-            links: Vec::new(),
-            mesh: Vec::new(),
-            secrets: Vec::new(),
-            traffic: Traffic::default(),
-            syncs: None,
-            barred: Vec::new(),
-            leader,
-            fence: None,
-            epoch: 3,
-            members: 1,
-            confirmed: 9,
-            unconfirmed: 2,
-            voters: 3,
-            quorum,
-            missing: vec![name("Bob"), name("Carol")],
-        }
+        let mut status = Status::alone(PeerId::random(), name("Al"), "127.0.0.1:8000".parse().unwrap());
+        status.leader = leader;
+        status.epoch = 3;
+        status.members = 1;
+        status.confirmed = 9;
+        status.unconfirmed = 2;
+        status.voters = 3;
+        status.quorum = quorum;
+        status.missing = vec![name("Bob"), name("Carol")];
+        status
     }
 
     fn asked(now: Instant) -> Option<Asked> {
@@ -174,7 +164,8 @@ mod tests {
         );
         assert!(ask(&status(false, Some(("Dan", false))), Route::AtLeader, now).unwrap_err().contains("ask Dan"));
         assert!(ask(&status(false, None), Route::AtLeader, now).unwrap_err().contains("nobody leads"));
-        let nobody = Status { missing: Vec::new(), ..status(false, Some(("Al", true))) };
+        let mut nobody = status(false, Some(("Al", true)));
+        nobody.missing.clear();
         assert!(ask(&nobody, Route::AtLeader, now).unwrap_err().contains("nobody is missing"));
     }
 

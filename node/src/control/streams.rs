@@ -104,7 +104,7 @@ async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>)
 /// Makes a backup of the data directory, where the member keeps its history (the replicated log), in a temporary file,
 /// and sends that. The answer says how far it can be trusted.
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
-    let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
+    let directory = node.status().await?.details.disk.ok_or(CommandError::NoDisk)?.path;
     // A member that is cut off cannot know what it lacks. So the backup counts as current only if it reaches an index
     // that a quorum has vouched for after the request came in.
     let vouched = node.doctor().catch_up().await?;

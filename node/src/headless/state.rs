@@ -65,7 +65,7 @@ pub(super) fn notice(text: &str) {
 
 async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
     let status = node.status().await?;
-    let details = node.details().await?;
+    let details = &status.details;
     let leader = match &status.leader {
         Some(leader) if leader.me => format!("{} (this member)", leader.name),
         Some(leader) => leader.name.to_string(),

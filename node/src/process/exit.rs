@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use folkmoot::internal::outcomes;
 use folkmoot::{
-    Address, AllowFileError, BuildError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage,
-    StartError, text,
+    Address, AllowFileError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage, StartError,
+    text,
 };
 use secure::InviteError;
 use thiserror::Error;
@@ -135,9 +135,6 @@ pub(crate) enum Failure {
          member with --name \"$(hostname)\", which shortens the name in a way that keeps hosts apart"
     )]
     CutNameTaken(folkmoot::Name),
-    /// Settings for services that do not fit each other, the data directory or the group.
-    #[error(transparent)]
-    Service(BuildError),
     /// A command of `folkmoot run` that cannot be started.
     #[error("cannot run `{}`: {source}", program.display())]
     Command {
@@ -216,12 +213,6 @@ pub(crate) enum Failure {
     Fault,
 }
 
-impl From<BuildError> for Failure {
-    fn from(error: BuildError) -> Self {
-        if let BuildError::Start(error) = error { Self::Start(error) } else { Self::Service(error) }
-    }
-}
-
 impl Failure {
     /// Creates the failure of a system that started no thread.
     pub(crate) fn no_thread(source: io::Error) -> Self {
@@ -269,10 +260,10 @@ impl Failure {
             Self::Start(StartError::NotAllowed(_)) => 4,
             Self::Start(StartError::DataDir(_)) | Self::Directory(_) => 6,
             Self::Start(StartError::Removed) => 7,
-            Self::Service(BuildError::Obstacle(folkmoot::Obstacle::LostHistory)) => 6,
-            Self::Service(BuildError::Obstacle(_)) => 4,
-            Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
-            Self::Service(_) => 2,
+            Self::Start(StartError::Obstacle(folkmoot::Obstacle::LostHistory)) => 6,
+            Self::Start(StartError::Obstacle(_)) => 4,
+            Self::Start(StartError::OtherVoters(..) | StartError::Unfixed(_) | StartError::State(..)) => 6,
+            Self::Start(_) => 2,
             Self::WaitOver { .. } => 75,
             Self::LockLost(_) | Self::LockRevoked(_) => 76,
             Self::MaxTime => 124,
@@ -292,7 +283,7 @@ impl Failure {
     pub(crate) fn line(&self) -> String {
         let is_unit = std::env::var_os("STATE_DIRECTORY").is_some();
         let remedy = match self {
-            Self::Service(BuildError::Unfixed(_) | BuildError::OtherVoters(..)) if is_unit => START_OVER,
+            Self::Start(StartError::Unfixed(_) | StartError::OtherVoters(..)) if is_unit => START_OVER,
             _ => "",
         };
         text::escape(&format!("{self}{remedy}")).into_owned()

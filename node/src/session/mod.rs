@@ -153,7 +153,7 @@ pub(crate) async fn run(
     face: &mut impl FrontEnd,
 ) -> Result<(), Failure> {
     let events = Box::pin(events.updates()).fuse();
-    let disk = node.details().await.ok().and_then(|details| details.disk);
+    let disk = node.status().await.ok().and_then(|status| status.details.disk);
     let mut session = Session { node, events, input: input.fuse(), output, tasks: Tasks::default() };
     let why = session.talk(&mut signals, face).await;
     tracing::info!(target: LOG_TARGET, ?why, "leaving");

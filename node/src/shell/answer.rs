@@ -6,9 +6,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::command::BadCommand;
-use crate::command::json::{Wishes, failure};
-use crate::command::wire::{Cause, Failed, Kind};
+use crate::command::wire::{Failed, Kind};
 use crate::process::exit::{AskError, Failure};
 use crate::stdio::stdout;
 
@@ -41,12 +39,6 @@ impl Answer {
     /// Takes a line that this process has made in the member's place.
     pub(super) fn of(line: String) -> Self {
         Self::parse(line).expect("this program's own lines have an event")
-    }
-
-    /// Refuses a command in the place of a member that is too old for it.
-    pub(super) fn unknown_command(why: &str) -> Self {
-        let wishes = Wishes::default();
-        Self::of(failure(&wishes, &BadCommand::Unknown(why.into()).into()))
     }
 
     /// Fails if a preliminary question was refused. With `json`, the refusal is printed like any other.
@@ -90,15 +82,6 @@ impl Answer {
     pub(super) fn is_busy(&self) -> bool {
         self.failed().is_some_and(|failed| failed.code == "busy")
     }
-
-    /// Returns true if the member's version lacks the command.
-    pub(super) fn is_unknown_command(&self) -> bool {
-        self.failed().is_some_and(|failed| match failed.cause {
-            Some(cause) => cause == Cause::UnknownCommand,
-            // Fallback for members before 0.1.3, which give no cause.
-            None => failed.code == "bad_command" && failed.message.starts_with("there is no command"),
-        })
-    }
 }
 
 impl TryFrom<Box<RawValue>> for Answer {
@@ -111,23 +94,9 @@ impl TryFrom<Box<RawValue>> for Answer {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::command::json::{Request, failure};
-
-    #[test]
-    fn the_cause_marks_an_unknown_command_and_the_text_counts_only_without_one() {
-        for (cause, message, is_unknown) in [
-            (Some("unknown_command"), "reworded", true),
-            (Some("from_a_later_release"), "there is no command to run", false),
-            (None, "there is no command \"upload\": say and leave are known", true),
-            (None, "`there is no command` is not the id of a file", false),
-        ] {
-            let line = json!({ "event": "error", "code": "bad_command", "message": message, "cause": cause });
-            assert_eq!(Answer::of(line.to_string()).is_unknown_command(), is_unknown, "{line}");
-        }
-    }
+    use crate::command::wire::Cause;
 
     #[test]
     fn a_member_gives_the_cause_beside_the_released_code() {

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, file_ids, pages, people, piped, rooms, send, versions};
+use super::{fetch, file_ids, pages, people, piped, rooms, send};
 use crate::command::doctor::Verdicts;
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::alerts::STILL_UNTAKEN;
 use crate::command::text::history;
-use crate::command::wire::{Closed, Leadership, Sent, SentState, Text};
+use crate::command::wire::{Leadership, Sent, SentState, Text};
 use crate::command::{Handling, Report, Wait};
 use crate::options::{Asking, Own, Question};
 use crate::process::exit::{AskError, Failure};
@@ -60,33 +60,14 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 let whole = file_ids::complete(&mut member, given, json)?;
                 fields["file"] = json!(whole);
             }
-            if rooms::are_needed(name, &fields) {
-                rooms::require(&mut member, json)?;
+            // A paging command may take half a minute to fail.
+            if name == "person" && fields.get("test").is_some() {
+                handling.wait = Wait::AtLength;
             }
-            if name == "upgrade" && fields.get("to").is_some() {
-                versions::require_option("--to", &mut member, json)?;
-            }
-            if let Some(action) = people::newer_action(&fields)
-                && name == "person"
-            {
-                versions::require_option(&format!("person {action}"), &mut member, json)?;
-                // A paging command may take half a minute to fail.
-                if action == "test" {
-                    handling.wait = Wait::AtLength;
-                }
-            }
-            if name == "doctor" && fields.get("cluster").is_some() {
-                versions::require_option("--cluster", &mut member, json)?;
-            }
-            if name == "alerts" {
-                versions::require_option(name, &mut member, json)?;
-            }
-            // An older member ignores this field, and names the leader if it is not that itself.
             if name == "takeover" {
                 fields["forward"] = json!(true);
             }
             if name == "remove" && fields.get("lost").is_some() {
-                versions::require_option("--lost", &mut member, json)?;
                 handling.wait = Wait::AtLength;
             }
             let answer = whole_answer(&mut member, &fields, handling)?;
@@ -126,12 +107,6 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
     if report == Report::Delivery && may_be_lost(&answer.reply()?) {
         let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
         return Err(AskError::Undelivered(shown.unwrap_or_else(lost)).into());
-    }
-    // An older member ignores these fields, and answers as if it had been asked for the URL.
-    if (command["close"] == true || command["open"] == true) && answer.reply::<Closed>().is_err() {
-        let message =
-            "nothing has changed: this member is too old to close or open the guest URL, so upgrade it".into();
-        return Err(AskError::Refused { code: "bad_command".into(), message }.into());
     }
     if let Some(shown) = shown {
         let wanted = lines_wanted(command);
@@ -237,7 +212,7 @@ mod tests {
 
     #[test]
     fn doctor_fails_for_any_finding_but_advice() {
-        for (kind, code) in [("old_level", 0), ("outdated_voters", 0), ("slow_disk", 1), ("from_a_later_release", 1)] {
+        for (kind, code) in [("outdated_voters", 0), ("slow_disk", 1), ("from_a_later_release", 1)] {
             let answer = reply(json!({ "findings": [{ "kind": kind, "later": 1 }], "later": {} }));
             assert_eq!(report(&answer, &Value::Null, Report::Findings).unwrap(), code, "{kind}");
         }

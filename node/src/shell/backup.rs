@@ -126,7 +126,6 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     let wanted = status.confirmed;
     let lacks_quorum = status.quorum == Some(false);
     let mut is_unready = false;
-    let mut is_too_old = false;
     let mut has_begun = false;
     let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
         let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
@@ -135,7 +134,6 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         });
         let reply: BackedUp = answer?.reply()?;
         is_unready = reply.behind;
-        is_too_old = reply.current.is_none();
         Ok(Written {
             omitted: reply.omitted,
             confirmed: reply.confirmed,
@@ -151,10 +149,9 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         None => stream(&mut streams::to_stdout),
     };
     let written = match streamed {
-        // The member is too old to stream, or its disk has no room for a copy. Its directory may be in reach from here.
+        // The member's disk may have no room for a copy. Its directory may be in reach from here.
         Err(Failure::Ask(refused)) if allows_reading(&refused) && !has_begun && is_of(directory, &status.id) => {
             let later: Status = member.ask(&json!({ "do": "status", "current": true }))?.reply()?;
-            is_too_old = later.current.is_none();
             let is_vouched = later.current == Some(true) && later.disk.is_some_and(|disk| disk.fit);
             let vouched = is_vouched.then_some(later.confirmed);
             wait_for_mark(directory, vouched.unwrap_or(wanted))?;
@@ -171,8 +168,6 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         Some("members who are away may have changes that this backup lacks: `folkmoot doctor` names them")
     } else if lacks_quorum || is_unready {
         Some("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`")
-    } else if is_too_old {
-        Some("a member before version 0.1.4 cannot show that its backup is current: upgrade it")
     } else {
         Some("the member has not caught up with a quorum, so the backup may lack the latest changes: try again")
     };

@@ -14,7 +14,6 @@ use self::entry::Entry;
 use super::cursor::{Cursor, unreadable};
 use super::find::find;
 use super::member::Member;
-use super::rooms;
 use crate::command::wire::{Page, Status};
 use crate::options::{Export, Format};
 use crate::process::exit::Failure;
@@ -37,7 +36,7 @@ pub(super) fn run(
     let is_wanted =
         |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
     let mut member = find(target)?;
-    let status = begin(&mut member, room.as_deref())?;
+    let status = begin(&mut member)?;
     let title = match room {
         Some(room) => format!("{} #{}", status.group, room.trim_start_matches('#')),
         None => status.group.clone(),
@@ -105,10 +104,7 @@ pub(super) fn run(
 }
 
 /// Returns the member's status, after warning of the messages that it will never have.
-fn begin(member: &mut Member, room: Option<&str>) -> Result<Status, Failure> {
-    if room.is_some() {
-        rooms::require(member, false)?;
-    }
+fn begin(member: &mut Member) -> Result<Status, Failure> {
     let status = current_status(member)?;
     if !status.lacks_older.is_empty() {
         stderr::write(&format!(

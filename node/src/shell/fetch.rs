@@ -26,7 +26,7 @@ pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Res
     let mut member = find(target)?.for_transfer()?;
     let file = file_ids::complete(&mut member, file, json)?;
     let answer = match file.trim().parse() {
-        Ok(id) if is_stdout => streams::unless_too_old(download(&mut member, id, 0, streams::to_stdout)?)?,
+        Ok(id) if is_stdout => download(&mut member, id, 0, streams::to_stdout)?,
         Ok(id) => save(&mut member, id, output)?,
         // The member says what is wrong with the id.
         Err(_) => member.ask(&json!({ "do": "fetch", "file": file.trim(), "output": "", "ref": REFERENCE }))?,
@@ -43,12 +43,6 @@ pub(super) fn save(member: &mut Member, id: FileId, path: &Path) -> Result<Answe
         Err(Failure::File(failed)) => return Ok(streams::refusal(failed)),
         other => other?,
     };
-    // A member that is too old to stream takes a path instead.
-    if saved.is_unknown_command() {
-        let command =
-            json!({ "do": "fetch", "file": id.to_string(), "output": streams::whole(path)?, "ref": REFERENCE });
-        return Ok(member.ask_at_length(&command, |_| {})?);
-    }
     if saved.kind == Kind::Error {
         return Ok(saved);
     }

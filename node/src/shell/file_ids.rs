@@ -59,7 +59,7 @@ fn matching(member: &mut Member, start: &str) -> Result<Vec<String>, Failure> {
         file: Option<File>,
     }
     let answer = member.ask(&json!({ "do": "files" }))?;
-    let held = if answer.is_unknown_command() { Held::default() } else { answer.reply()? };
+    let held: Held = answer.reply()?;
     let id_if_meant = |file: File| file.id.starts_with(start).then_some(file.id);
     let mut found: BTreeSet<_> = held.files.into_iter().filter_map(id_if_meant).collect();
     let mut cursor = Cursor::new(json!({ "do": "history", "from": 1 }));

@@ -25,7 +25,6 @@ mod rooms;
 pub(crate) mod secret;
 mod send;
 mod streams;
-mod versions;
 mod writeback;
 
 pub(crate) use self::ask::ask;

@@ -26,8 +26,3 @@ pub(super) fn check_list(fields: &Value, json: bool) -> Result<(), Failure> {
     let refusal = CommandError::Invalid("`person list` takes no name".into());
     Answer::of(failure(&Wishes::default(), &refusal)).require(json)
 }
-
-/// Returns the action, if a member before 0.1.4 would take it for `list`.
-pub(super) fn newer_action(fields: &Value) -> Option<&'static str> {
-    ["renew", "confirm", "test"].into_iter().find(|action| fields.get(action).is_some())
-}

@@ -12,7 +12,6 @@ use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
 use super::progress::{self, Meter};
-use super::rooms;
 use super::streams::{self, REFERENCE};
 use crate::command::text::notices;
 use crate::command::wire::{Kind, Stored};
@@ -40,9 +39,6 @@ pub(super) fn run(
     json: bool,
 ) -> Result<(), Failure> {
     let mut member = find(target)?.for_transfer()?;
-    if room.is_some() {
-        rooms::require(&mut member, json)?;
-    }
     let answer = match open(path) {
         Ok(content) => upload(&mut member, path, name, room, content)?,
         Err(failed) => streams::refusal(failed),
@@ -104,11 +100,8 @@ fn upload(
         json!({ "do": "upload", "name": name.unwrap_or(&own_name), "size": size, "room": room, "ref": REFERENCE });
     let mut meter = Meter::new();
     let answer = member.ask_at_length(&command, |_| {})?;
-    if answer.is_unknown_command() && !is_stdin && name.is_none() {
-        let command = json!({ "do": "send", "path": streams::whole(path)?, "ref": REFERENCE });
-        return Ok(member.ask_at_length(&command, |event| show(event, &mut meter))?);
-    } else if answer.kind != Kind::Continue {
-        return streams::unless_too_old(answer);
+    if answer.kind != Kind::Continue {
+        return Ok(answer);
     }
     let mut chunk = vec![0; CHUNK_BYTES];
     let mut done = 0;

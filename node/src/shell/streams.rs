@@ -74,12 +74,6 @@ pub(super) fn receive(
     }
 }
 
-/// Fails if a member is too old for a command that has no form with a path.
-pub(super) fn unless_too_old(answer: Answer) -> Result<Answer, Failure> {
-    let why = "this member's version takes only a file's path, without --name: upgrade it, or name a file";
-    if answer.is_unknown_command() { Err(Failure::Arguments(why.into())) } else { Ok(answer) }
-}
-
 /// Returns the answer that a member gives for a failure which this process has met in its place.
 pub(super) fn refusal(failed: FileError) -> Answer {
     Answer::of(failure(&wishes(), &failed.into()))

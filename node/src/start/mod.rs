@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use folkmoot::internal::Listener;
 use folkmoot::text::escape;
-use folkmoot::{AllowFile, BuildError, Builder, Config, Events, NameRefusal, Node, SecretFile, StartError, runtime};
+use folkmoot::{AllowFile, Builder, Config, Events, NameRefusal, Node, SecretFile, StartError, runtime};
 use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
 use futures::stream::{BoxStream, Fuse};
@@ -219,7 +219,7 @@ async fn while_explaining<F>(
     mut builder: Builder,
     search: Option<&mut Search>,
     explain: impl FnOnce(Arc<Mutex<String>>) -> F,
-) -> Result<(Node, Events), BuildError>
+) -> Result<(Node, Events), StartError>
 where
     F: Future<Output = ()>,
 {
@@ -238,7 +238,7 @@ where
         let Some(search) = search else { return builder.start().await };
         // Only a start can tell whether the data directory knows a group.
         let refusal = match builder.clone().start().await {
-            Err(refusal @ (BuildError::NothingToJoin | BuildError::NothingToObserve)) => refusal,
+            Err(refusal @ (StartError::NothingToJoin | StartError::NothingToObserve)) => refusal,
             outcome => return outcome,
         };
         diagnostics::tell(SEARCHING);
@@ -262,7 +262,7 @@ where
 ///
 /// The member did not start. If a member of the same group holds a founder's port, the error names that member. Perhaps
 /// the person meant to join it.
-async fn report_start(started: Result<(Node, Events), BuildError>, config: &Config) -> Result<(Node, Events), Failure> {
+async fn report_start(started: Result<(Node, Events), StartError>, config: &Config) -> Result<(Node, Events), Failure> {
     match started {
         Ok((node, events)) => {
             let address = node.address();
@@ -273,14 +273,14 @@ async fn report_start(started: Result<(Node, Events), BuildError>, config: &Conf
             }
             Ok((node, events))
         }
-        Err(BuildError::Start(StartError::Listen(error))) => match error.taken() {
+        Err(StartError::Listen(error)) => match error.taken() {
             Some(address) if config.leaders.is_empty() => {
                 let holder = knock::who_is_at(&reachable(address).into(), config).await;
                 Err(Failure::PortTaken { address, by: holder.ok().map(|peer| peer.name) })
             }
             _ => Err(StartError::Listen(error).into()),
         },
-        Err(BuildError::Start(StartError::NameRefused { name, reason: NameRefusal::InUse })) if host::is_cut(&name) => {
+        Err(StartError::NameRefused { name, reason: NameRefusal::InUse }) if host::is_cut(&name) => {
             Err(Failure::CutNameTaken(name))
         }
         Err(error) => Err(error.into()),

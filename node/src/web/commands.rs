@@ -26,7 +26,6 @@ use super::callers::{Caller, Pass};
 use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::local_guests::{LocalGuest, LocalGuests};
-use super::older;
 use super::own::{Own, Personal};
 use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
@@ -159,20 +158,13 @@ impl Commands {
         {
             local_guest.pace().await;
         }
-        // The home may be too old to know the role, and none of this needs it.
+        // None of this needs the guest's home.
         if moderates {
             return Either::Left(command.moderate(guest.person, &self.node).await);
         }
         let mut forwarded = None;
         if is_personal && let Some(home) = self.home(guest.person, from).await {
-            let mut line = line.to_owned();
-            if self.node.devices().is_at_older_member(guest.person).await {
-                match older::translate(command.clone(), &line, &self.node).await {
-                    Ok(translated) => line = translated,
-                    Err(refused) => return Either::Left(Err(refused)),
-                }
-            }
-            forwarded = Some(self.forward(guest.person, home, &Forwarded::Command(line)).await);
+            forwarded = Some(self.forward(guest.person, home, &Forwarded::Command(line.to_owned())).await);
         }
         Either::Left(match forwarded {
             Some(Some(answer)) => return Either::Right(answer),
@@ -215,8 +207,6 @@ impl Commands {
         {
             let forwarded = if text == upload.file.text() {
                 Forwarded::Upload(upload.clone())
-            } else if self.node.devices().is_at_older_member(guest.person).await {
-                return failure(&Wishes::default(), &older::unable("send a file to a room"));
             } else {
                 Forwarded::LabelledUpload(upload.clone(), text.into())
             };

@@ -168,18 +168,14 @@ impl LocalGuests {
             .collect()
     }
 
-    /// Admits a guest whose home this member has become. Tells their devices if it can serve them neither way.
+    /// Admits a guest whose home this member has become. Tells their devices if somebody else has their name.
     pub(super) async fn settle(&self, local_guest: &LocalGuest) {
         let Some(guest) = self.node.lobby().guests().get(local_guest.person) else { return };
-        let is_cut_off = if guest.home != self.node.id() {
-            self.node.devices().is_at_older_member(local_guest.person).await
-        } else if self.ensure_user(local_guest, &guest.name).await.is_err() {
-            local_guest.settled.set(None);
-            self.is_taken(&guest.name, Some(local_guest.person)).await
-        } else {
-            false
-        };
-        if is_cut_off {
+        if guest.home != self.node.id() || self.ensure_user(local_guest, &guest.name).await.is_ok() {
+            return;
+        }
+        local_guest.settled.set(None);
+        if self.is_taken(&guest.name, Some(local_guest.person)).await {
             let mut journal = self.journal.borrow_mut();
             journal.push_to(local_guest.person, Some(Device::Sharing), line("moved", Object([])));
             journal.wake();

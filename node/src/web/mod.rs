@@ -27,7 +27,6 @@ mod local_guests;
 mod metrics;
 mod moves;
 mod news;
-mod older;
 mod opening;
 mod own;
 mod process;

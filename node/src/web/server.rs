@@ -6,7 +6,6 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use folkmoot::{Event, Node, Status, Token, Update};
-use futures::future::try_join5;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::IF_NONE_MATCH;
@@ -227,8 +226,8 @@ impl Server {
     async fn measure(&self, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
         let node = &self.node;
-        let asked = try_join5(node.present(), node.work(), node.unready(), node.usage(), node.details()).await;
-        let Ok((members, work, unready, usage, details)) = asked else { return answer::refusal(GONE) };
+        let asked = futures::try_join!(node.present(), node.work(), node.unready(), node.usage());
+        let Ok((members, work, unready, usage)) = asked else { return answer::refusal(GONE) };
         let troubles = futures::try_join!(node.bottlenecks(), node.defects(), node.audit_report());
         let Ok((bottlenecks, defects, audit)) = troubles else { return answer::refusal(GONE) };
         let streams = self.streams.sum();
@@ -242,9 +241,9 @@ impl Server {
             bottlenecks: &bottlenecks,
             defects: &defects,
             audit,
-            locks: details.locks,
-            runs: details.runs,
-            missed_runs: details.missed_runs,
+            locks: status.details.locks.clone(),
+            runs: status.details.runs.clone(),
+            missed_runs: status.details.missed_runs.clone(),
             is_ready: unready.is_none(),
             streams,
             names,

@@ -125,7 +125,7 @@ impl Invariants {
         if let Event::Message(message) = event {
             self.people.note_message(run, message.id);
             self.retractions.note_shown(run, message.id)?;
-            // A peer whose hello was lost passes for one of version 0.1.0, which has no facts, until it is repeated.
+            // A peer whose hello was lost exchanges no facts until that is repeated.
             let peers = if self.spread.was_lossy(now) { Vec::new() } else { self.spread.reached(run) };
             self.retractions.check_order(run, (message.id, message.earlier), &peers)?;
         }

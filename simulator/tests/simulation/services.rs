@@ -68,10 +68,6 @@ pub(crate) fn recover(world: &mut World, hosts: &[HostId]) {
         if world.run_until(SECOND, STEP, |world| is_whole(world, hosts)).is_some() {
             return;
         }
-        // Founders that all restart before they have met stay at level 1, and `--locks` then asks for an upgrade.
-        if world.workload(hosts[0]).has_keyspace {
-            world.upgrade(hosts[0]);
-        }
     }
     world.fail("the group does not recover");
 }

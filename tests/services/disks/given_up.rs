@@ -41,7 +41,7 @@ fn an_entry_that_waits_in_the_old_history_fails_and_the_next_is_confirmed() {
             assert_eq!(waiting.as_mut().now_or_never(), None);
             alice.status().await.unwrap();
             site.start(&[1, 2]);
-            assert!(matches!(soon(waiting).await, Err(AppendError::BacklogFull(_))));
+            assert!(matches!(soon(waiting).await, Err(AppendError::Dropped)));
             soon(alice.append(1, Bytes::from("new"))).await.unwrap();
         });
     });

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use overlay::{DialError, LEVEL_2_VERSION, PROTOCOL_VERSION};
+use overlay::{DialError, LEVEL_3_VERSION, PROTOCOL_VERSION};
 use secure::{PREAMBLE_BYTES, PlainRefusal, Preamble, Secret, Secrets};
 use transport::{Config, Event};
 
@@ -13,9 +13,9 @@ use crate::harness::{Member, config, exchange, id, link, pair};
 /// The length of a dialler's first flight.
 const FIRST_FLIGHT_BYTES: usize = 76;
 
-fn at_level_2(n: u128) -> Member {
+fn at_level_3(n: u128) -> Member {
     let member = Member::new(n);
-    member.mesh.refuse_older();
+    member.mesh.require_level_3();
     member
 }
 
@@ -29,24 +29,24 @@ fn an_earlier_release_that_dials_is_told_another_version() {
     let _before = Raw::link(&a.address(), &Hello::new(2));
     a.until_reachable(id(2));
 
-    a.mesh.refuse_older();
+    a.mesh.require_level_3();
     let mut after = Raw::connect(&a.address());
     let (_, first) = after.first_flight(&Hello::new(3));
     after.write(&first);
-    assert_eq!(after.read(PREAMBLE_BYTES), PlainRefusal::Version.to_bytes(902));
+    assert_eq!(after.read(PREAMBLE_BYTES), PlainRefusal::Version.to_bytes(903));
     after.until_closed();
     assert_eq!(a.changes(id(3)), (0, 0));
 }
 
 #[test]
 fn an_earlier_release_that_is_dialled_is_never_offered_its_own_version() {
-    let (listener, mut a) = (RawListener::new(), at_level_2(1));
+    let (listener, mut a) = (RawListener::new(), at_level_3(1));
     // The second dial follows the refusal of the first.
     for _ in 0..2 {
         a.mesh.add_seed(listener.address());
         let mut older = listener.accept_silently();
         let first = older.read(FIRST_FLIGHT_BYTES);
-        assert!(Preamble::read(first.first_chunk().unwrap(), LEVEL_2_VERSION).is_ok(), "{first:?}");
+        assert!(Preamble::read(first.first_chunk().unwrap(), LEVEL_3_VERSION).is_ok(), "{first:?}");
         older.write(&PlainRefusal::Version.to_bytes(PROTOCOL_VERSION));
         assert_eq!(failure(&mut a), DialError::Version(PROTOCOL_VERSION));
     }
@@ -55,7 +55,7 @@ fn an_earlier_release_that_is_dialled_is_never_offered_its_own_version() {
 #[test]
 fn current_peers_link_whichever_of_them_knows_the_level() {
     for (dialler_knows, acceptor_knows) in [(false, true), (true, false), (true, true)] {
-        let start = |n, knows| if knows { at_level_2(n) } else { Member::new(n) };
+        let start = |n, knows| if knows { at_level_3(n) } else { Member::new(n) };
         let (mut dialler, mut acceptor) = (start(1, dialler_knows), start(2, acceptor_knows));
         dialler.mesh.add_seed(acceptor.address());
         dialler.until(|event| match event {
@@ -70,9 +70,9 @@ fn current_peers_link_whichever_of_them_knows_the_level() {
 #[test]
 fn links_outlast_the_change_of_level() {
     let (mut a, mut b) = pair(1, 2);
-    a.mesh.refuse_older();
+    a.mesh.require_level_3();
     exchange(&mut a, &mut b, b"one knows");
-    b.mesh.refuse_older();
+    b.mesh.require_level_3();
     link(&mut Member::new(3), &mut a);
     exchange(&mut a, &mut b, b"both know");
     assert_eq!((a.changes(b.id()), b.changes(a.id())), ((1, 0), (1, 0)));
@@ -80,7 +80,7 @@ fn links_outlast_the_change_of_level() {
 
 #[test]
 fn the_second_dial_needs_the_secret_too() {
-    let acceptor = at_level_2(1);
+    let acceptor = at_level_3(1);
     let mut stranger = Member::start(Config { secrets: Secrets::new(Secret::random()), ..config(2) });
     stranger.mesh.add_seed(acceptor.address());
     assert_eq!(failure(&mut stranger), DialError::NotLetIn);

@@ -32,7 +32,7 @@ use crate::messaging::user::{Users, users};
 use crate::services::leading::Guards;
 use crate::services::machine;
 use crate::settings::config::Config;
-use crate::settings::error::{BuildError, StartError};
+use crate::settings::error::StartError;
 use crate::settings::extras::Extras;
 use crate::storage::{Job, Saved, Storage};
 use crate::time::clock::now;
@@ -48,7 +48,7 @@ const CALL_QUEUE: usize = 1280;
 
 /// Restores a state machine once the data directory is locked, and starts it.
 pub(super) type StartMachine = Box<
-    dyn FnOnce(Sender<machine::Input>, Arc<Exchange>) -> BoxFuture<'static, Result<machine::Started, BuildError>>
+    dyn FnOnce(Sender<machine::Input>, Arc<Exchange>) -> BoxFuture<'static, Result<machine::Started, StartError>>
         + Send,
 >;
 
@@ -67,7 +67,7 @@ pub(super) fn start(
     config: Config,
     extras: Extras,
     machine: Option<StartMachine>,
-) -> BoxFuture<'static, Result<(Node, Events), BuildError>> {
+) -> BoxFuture<'static, Result<(Node, Events), StartError>> {
     Box::pin(start_or_release(config, extras, machine))
 }
 
@@ -75,7 +75,7 @@ async fn start_or_release(
     config: Config,
     extras: Extras,
     machine: Option<StartMachine>,
-) -> Result<(Node, Events), BuildError> {
+) -> Result<(Node, Events), StartError> {
     let mut held = Held::default();
     let started = start_holding(&mut held, &config, &extras, machine).await;
     if let Some(mesh) = held.mesh {
@@ -91,7 +91,7 @@ async fn start_or_release(
         && node.call(|cx| cx.member.group().charter().is_none()).await == Ok(true)
     {
         node.leave().await;
-        return Err(BuildError::NeedsVoters(feature));
+        return Err(StartError::NeedsVoters(feature));
     }
     Ok((node, events))
 }
@@ -101,7 +101,7 @@ async fn start_holding(
     config: &Config,
     extras: &Extras,
     machine: Option<StartMachine>,
-) -> Result<(Node, Events), BuildError> {
+) -> Result<(Node, Events), StartError> {
     config.validate().map_err(StartError::from)?;
     let mut setup = extras.setup(config)?;
     predecessors::await_their_end(config).await;
@@ -279,7 +279,6 @@ fn new_member(
     };
     setup.repairs_files = true;
     setup.audits = true;
-    setup.batches_entries = true;
     let mut member = Member::new(settings, setup, now());
     follow_secrets(&mut member, mesh, now());
     seeds::dial(mesh, &config.leaders, remembered);

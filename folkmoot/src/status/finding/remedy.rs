@@ -62,7 +62,6 @@ impl FindingKind {
             Self::AlertsFull => people::ALERTS_FULL,
             Self::NotifyFailed | Self::PagingFailed => people::COMMAND_FAILED,
             Self::MixedVersions => upkeep::MIXED_VERSIONS,
-            Self::OldLevel => upkeep::OLD_LEVEL,
             Self::UnfinishedRotation => upkeep::UNFINISHED_ROTATION,
             Self::RestoredHooks => upkeep::RESTORED_HOOKS,
             Self::NearLimit => upkeep::NEAR_LIMIT,
@@ -217,8 +216,6 @@ mod people {
 /// The remedies for versions, secrets and limits.
 mod upkeep {
     pub(super) const MIXED_VERSIONS: &str = "upgrade the older members, one at a time";
-    pub(super) const OLD_LEVEL: &str =
-        "run `folkmoot upgrade`, once you no longer need a way back to an earlier version";
     pub(super) const UNFINISHED_ROTATION: &str = "\
         finish the change of the secret: run `folkmoot secret promote` on every host, take any step that `folkmoot \
         doctor` then names for accounts, and only then run `folkmoot secret drop` on every host";

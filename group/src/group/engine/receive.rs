@@ -19,9 +19,10 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::{Envelope, IDENTITIES, OBSERVER};
+use crate::envelope::{Envelope, OBSERVER};
 use crate::extension::Extension;
 use crate::group::gate::Reply;
+use crate::group::layers::is_outdated;
 use crate::group::{admission, membership};
 use crate::message::{self, Incoming, Message};
 use crate::news::News;
@@ -73,8 +74,7 @@ impl Engine {
                 let reply = if asks { Reply::Wanted } else { Reply::Unwanted };
                 self.gate.handle_bootstrap_state(&peer, stance, reply, &mut self.cx);
                 // After a long pause, the peer may have lost this member while this member never lost the peer. It has
-                // dropped any hello while it was blocking, and without another would take this member for version
-                // 0.1.0.
+                // dropped any hello while it was blocking.
                 if asks && self.members.peers().reaches(from) {
                     self.layers.greet(from, &self.members, &mut self.cx);
                 }
@@ -105,7 +105,6 @@ impl Engine {
             let is_voter = hello.features & OBSERVER == 0;
             self.gate.foreigners.handle_role(from, is_voter);
         }
-        self.gate.handle_other(from, &mut self.cx);
     }
 
     /// Gives the collected casts to the application, or drops them if their sender is not in the roster.
@@ -137,10 +136,15 @@ impl Engine {
                 // hello.
                 self.layers.versions.remind(from, &mut cx.outbox);
                 membership.handle_version(from, version, members, cx);
+                self.drop_if_hello_is_overdue(from);
             }
             Message::Pull => membership.send_roster(from),
             Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
             Message::Change(change) => membership.handle_change(from, &change, members, cx),
+            // Nobody is admitted whose version is unknown. A newcomer repeats its request.
+            Message::Join(_) if !self.layers.versions.has_hello(from) => {
+                self.layers.versions.remind(from, &mut cx.outbox)
+            }
             Message::Join(join) => membership.handle_join(from, join, members, cx),
             // A welcome is the leader's admission of this peer, with the state from which it begins.
             Message::Welcome(welcome) => {
@@ -150,10 +154,8 @@ impl Engine {
                     membership::begin(&mut self.members, &mut self.cx);
                 }
             }
-            // The refused name is this peer's own. A leader with `IDENTITIES` can take a name back from a gateway's
-            // user, who chats through a member without being one.
             Message::Refused { user, refusal, .. } if user == members.me().id => {
-                membership.handle_refused(refusal, self.layers.versions.supports(from, IDENTITIES), members, cx);
+                membership.handle_refused(refusal, members, cx)
             }
             // Only the leader may refuse the name of a gateway's user, or any member could turn that user away.
             Message::Refused { user, name, refusal } if members.election().leader() == Some(from) => {
@@ -174,6 +176,9 @@ impl Engine {
             Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
+            Message::Envelope(Envelope::Hello(hello)) if is_outdated(&hello.version) => {
+                self.refuse_outdated(from, &hello.version);
+            }
             Message::Envelope(envelope) => {
                 // Hellos are repeated, so this repairs a report of the levels that a relay has lost.
                 if matches!(envelope, Envelope::Hello(_)) && self.gate.charter().is_some() {
@@ -217,7 +222,7 @@ impl Engine {
         let Self { cx, members, .. } = self;
         let now = cx.now.instant;
         match message {
-            Message::Pool(message) => cx.timeline.handle_pool_message(from, message, now),
+            Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
             Message::Log(message) => {
                 self.layers.observe(from, &message, members, cx);
                 cx.timeline.history_mut().handle_log_message(from, *message, now);

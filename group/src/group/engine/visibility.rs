@@ -10,12 +10,20 @@
 //! The [`Gate`] makes those decisions, and this module carries them out in the other parts. Decisions 21 and 24 in
 //! `docs/decisions` explain charters and levels.
 
-use overlay::{PeerId, PeerInfo, Unreachable};
+use std::time::Duration;
+
+use overlay::{DialError, PeerId, PeerInfo, Unreachable};
+use tracing::warn;
 
 use super::Engine;
 use crate::extension;
-use crate::group::gate::Gate;
+use crate::group::layers::UPGRADE_ADVICE;
 use crate::group::peers::{Path, run_of};
+use crate::service::{Foreigner, Level};
+use crate::text;
+
+/// How long a peer may talk without a hello before its link is closed. It has been asked several times by then.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Engine {
     /// Tells all parts that a peer is reachable.
@@ -98,21 +106,45 @@ impl Engine {
         }
     }
 
+    /// Hides a peer of an older release from all parts, for as long as it stays in reach.
+    pub(super) fn refuse_outdated(&mut self, peer: PeerId, version: &str) {
+        let Some(info) = self.members.peers().info(peer) else { return };
+        let version = text::quote(version);
+        warn!("{} is refused, because it runs version {version}, and {UPGRADE_ADVICE}", Foreigner::from(info));
+        let why = DialError::Connect(format!("it runs version {version}, and {UPGRADE_ADVICE}"));
+        self.membership.handle_seed_failed(info.address.clone(), why);
+        self.remove_peer(peer, Unreachable::Silent);
+        self.gate.block_outdated(peer);
+    }
+
+    /// Closes the link to a peer that talks but sends no hello. It is dialled again, because it may only be slow.
+    pub(super) fn drop_if_hello_is_overdue(&mut self, peer: PeerId) {
+        let peers = self.members.peers();
+        let is_overdue = peers.since(peer).is_some_and(|since| since + HELLO_TIMEOUT <= self.cx.now.instant);
+        if is_overdue
+            && !self.layers.versions.has_hello(peer)
+            && let Some(info) = peers.info(peer)
+            && self.gate.drop_link(peer, self.cx.now.instant)
+        {
+            let who = Foreigner::from(info);
+            warn!("{who} does not say its version, so it is dialled again; if it runs 0.1.0, {UPGRADE_ADVICE}");
+        }
+    }
+
     /// Checks the number of voters that this member was started with against those that its log and its peers know.
     pub(super) fn review_counts(&mut self) {
         self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
     }
 
-    /// Binds this member to the level of its log, or in a new group to the highest that all founders understand.
-    /// Returns true if the level to which it is bound has risen since the last call. Being *bound* means that it
-    /// refuses peers that do not understand that level.
+    /// Binds this member to the level of its log, and at least to level 3, to which the leader then raises the group.
+    /// Returns true if the bound has risen since the last call. Being *bound* means that it refuses peers that do not
+    /// understand that level.
     fn review_bound(&mut self) -> bool {
-        let Gate { bootstrap, upgrade, .. } = &mut self.gate;
-        let peers = self.members.peers();
         // Only a group with fixed voters has levels.
-        let Some(charter) = bootstrap.stance().sealed() else { return false };
-        upgrade.bind(self.voting.fold().level());
-        upgrade.review_founding(self.members.me().id, charter.founders(), |peer| peers.reaches(peer));
-        self.gate.poll_bound(peers.reachable(), &mut self.cx.outbox)
+        if self.gate.charter().is_none() {
+            return false;
+        }
+        self.gate.upgrade.bind(self.voting.fold().level().max(Level::THREE));
+        self.gate.poll_bound(self.members.peers().reachable(), &mut self.cx.outbox)
     }
 }

@@ -34,7 +34,6 @@ use self::links::Backlog;
 use super::integrity::Integrity;
 use super::lag::Lag;
 use super::reports::Reports;
-use super::versions::Versions;
 use crate::delay::Delay;
 use crate::fitness::{Disk, Fitness, Links, MAX_DIVERGED, Probation, Vitals};
 use crate::group::context::Context;
@@ -109,7 +108,7 @@ impl Checkup {
     }
 
     /// Gathers the evidence, gives the verdict and publishes it, unless the last review is too recent.
-    pub(super) fn review(&mut self, lag: &Lag, versions: &Versions, members: &mut Members, cx: &mut Context) {
+    pub(super) fn review(&mut self, lag: &Lag, members: &mut Members, cx: &mut Context) {
         let now = cx.now.instant;
         if now < self.next_review {
             return;
@@ -132,9 +131,9 @@ impl Checkup {
             members.election_mut().handle_fit(self.can_lead(), now);
         }
 
-        self.ping_suspects(versions, members, cx);
+        self.ping_suspects(members, cx);
         let are_links_proven = self.review_congestion(members, cx);
-        self.review_trial(versions, members, cx);
+        self.review_trial(members, cx);
 
         let log = cx.timeline.history().log();
         // A leader has nobody to trail. And nobody is to blame for trailing a leader whose links are too congested to
@@ -152,7 +151,7 @@ impl Checkup {
                 info!(vitals = ?self.own, "this member's fitness has changed");
             }
         }
-        self.reports.publish(&self.own, versions, members, cx);
+        self.reports.publish(&self.own, members, cx);
     }
 
     /// Returns true if this member has been slow without a break for so many timeouts.

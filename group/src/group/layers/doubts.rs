@@ -21,10 +21,8 @@ use std::time::{Duration, Instant};
 
 use history::Log;
 use overlay::PeerId;
-use tracing::warn;
 
-use super::versions::Versions;
-use crate::envelope::{DOUBTS, DoubtReport, Envelope};
+use crate::envelope::{DoubtReport, Envelope};
 use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
@@ -37,8 +35,6 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Doubts {
     /// The last report to each peer, unless it was empty.
     sent: BTreeMap<PeerId, Sent>,
-    /// The leader, if this member is in doubt and that leader is too old to make inquiries. It is kept to warn once.
-    older_leader: Option<PeerId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -72,24 +68,12 @@ impl Doubts {
     }
 
     /// Sends each reachable peer its report, if that has changed or is due to be repeated.
-    pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
-        let log = cx.timeline.history_mut().log_mut();
+    pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
+        let log = cx.timeline.history().log();
         // An entry in `sent` outlasts the last doubt until its peer has been told that the doubt has ended.
         if self.sent.is_empty() && log.doubted().next().is_none() {
             return;
         }
-        // A leader of an older version never makes an inquiry, so a voter that waited for one could never recover. The
-        // log therefore lets it vote for such a leader. A leader whose version is still unknown does not count as
-        // older.
-        let is_in_doubt = log.doubt_of(log.me()).is_some();
-        let is_too_old = |leader: &PeerId| versions.is_known_to_lack(*leader, DOUBTS);
-        let older = if is_in_doubt { members.election().leader().filter(is_too_old) } else { None };
-        if older.is_some() && older != self.older_leader {
-            warn!("the leader's version cannot vouch for this data directory, so this member votes without that check");
-        }
-        self.older_leader = older;
-        log.set_older_leader(older);
-
         for peer in members.peers().reachable() {
             let report = report_to(peer, cx.timeline.history().log());
             let is_due = match self.sent.get(&peer) {

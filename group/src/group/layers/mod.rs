@@ -7,7 +7,7 @@
 //!
 //! | layer | what it does |
 //! | --- | --- |
-//! | [`versions`] | learns which envelopes each peer understands |
+//! | [`versions`] | learns the version and the roles of each peer |
 //! | [`survey`] | exchanges addresses, network symptoms and tags |
 //! | [`recovery`] | brings back chat messages and votes from the members' disks |
 //! | [`doubts`] | spreads the news that a voter's disk may have lost writes |
@@ -59,13 +59,13 @@ pub use self::recovery::Recovered;
 use self::recovery::Recovery;
 use self::survey::Survey;
 use self::suspension::Suspension;
-pub(super) use self::versions::VERSION;
 use self::versions::Versions;
+pub(super) use self::versions::{UPGRADE_ADVICE, VERSION, is_outdated};
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
 use crate::delay::Delay;
-use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
+use crate::envelope::Envelope;
 use crate::extension::Extension;
 use crate::fitness::Fitness;
 use crate::lease::{self, Action, Leasing, Record, Renewal, Wish};
@@ -148,8 +148,8 @@ impl Layers {
         self.versions.greet(peer, &mut cx.outbox);
         self.recovery.greet(peer, members, cx);
         self.survey.greet(peer, members, cx);
-        // The crates above this one have envelopes too, and greet a peer once it is known to understand them.
-        if self.versions.supports(peer, EXTENSIONS) {
+        // The crates above this one have envelopes too, and greet a peer once its version is known to fit.
+        if self.versions.has_hello(peer) {
             cx.outbox.extend(Extension::Contact(peer));
         }
     }
@@ -162,7 +162,6 @@ impl Layers {
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, cx: &mut Context) {
         self.versions.handle_unreachable(peer);
-        cx.timeline.forget_features(peer);
         cx.outbox.extend(Extension::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
@@ -189,7 +188,6 @@ impl Layers {
     ) {
         match envelope {
             Envelope::Hello(hello) => {
-                cx.timeline.note_features(from, hello.features);
                 let needs_answer = self.versions.handle_hello(from, &hello);
                 if needs_answer {
                     self.greet(from, members, cx);
@@ -253,16 +251,10 @@ impl Layers {
 
     /// Lets the layers see a message that is on its way to the log.
     pub(super) fn observe(&mut self, from: PeerId, message: &LogMessage<PeerId>, members: &Members, cx: &Context) {
-        match message {
-            // A voter of version 0.1.0 answers no renewal, so its acknowledgements of the log have to stand in. The
-            // feature `NETWORKS` says that a peer understands renewals.
-            LogMessage::Accepted { ballot, .. } if !self.versions.supports(from, NETWORKS) => {
-                self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
-            }
-            LogMessage::Beat(beat) if members.election().leader() == Some(from) => {
-                self.lag.handle_length(beat.ballot, beat.decided, cx.now.instant);
-            }
-            _ => {}
+        if let LogMessage::Beat(beat) = message
+            && members.election().leader() == Some(from)
+        {
+            self.lag.handle_length(beat.ballot, beat.decided, cx.now.instant);
         }
     }
 
@@ -346,7 +338,7 @@ impl Layers {
         if !self.has_seen_all_voters && log.fixed_voters().is_some() {
             self.has_seen_all_voters = self.lag.is_current(log, cx.now.instant) && log.missing_voters().is_empty();
         }
-        self.checkup.review(&self.lag, &self.versions, members, cx);
+        self.checkup.review(&self.lag, members, cx);
         self.recovery.review(&self.versions, members, cx);
     }
 
@@ -360,7 +352,7 @@ impl Layers {
         cx: &mut Context,
     ) -> Option<Cause> {
         self.review_ballot(members, cx);
-        self.doubts.review(&self.versions, members, cx);
+        self.doubts.review(members, cx);
         self.review_lease(record, intent, members, cx);
         if self.leasing.is_new() {
             // A new leader asks for its lease without waiting for a heartbeat. If it is the only voter, its own grant

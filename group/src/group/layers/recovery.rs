@@ -30,7 +30,7 @@ use overlay::{Address, PeerId};
 use tracing::info;
 
 use super::versions::Versions;
-use crate::envelope::{DiskReport, Envelope, RECOVERY};
+use crate::envelope::{DiskReport, Envelope};
 use crate::extension;
 use crate::group::context::Context;
 use crate::group::members::Members;
@@ -143,7 +143,7 @@ impl Recovery {
 
     /// Does what follows from the last input.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
-        self.offer(versions, members, cx);
+        self.offer(members, cx);
         let now = cx.now.instant;
         let interval = overlay::stretch(REFRESH, members.peers().reachable().len());
         let refreshed = *self.refreshed.get_or_insert(now);
@@ -181,7 +181,7 @@ impl Recovery {
     }
 
     /// Offers the leader the displaced messages that are due.
-    fn offer(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
+    fn offer(&mut self, members: &Members, cx: &mut Context) {
         let Some(salvage) = &mut self.salvage else { return };
         let now = cx.now.instant;
         let history = cx.timeline.history();
@@ -201,7 +201,7 @@ impl Recovery {
         let Some(leader) = members.election().leader() else { return };
         if leader == members.me().id {
             cx.timeline.history_mut().handle_offers(offers, now);
-        } else if versions.supports(leader, RECOVERY) && !history.log().is_elsewhere(leader) {
+        } else if !history.log().is_elsewhere(leader) {
             // The offers are what this member's history lacks, so they are not for a leader that has another history.
             cx.outbox.send(leader, Message::Envelope(Envelope::Offers(offers)));
         }

@@ -17,8 +17,7 @@ use std::time::{Duration, Instant};
 use history::Log;
 use overlay::PeerId;
 
-use super::versions::Versions;
-use crate::envelope::{Envelope, FITNESS};
+use crate::envelope::Envelope;
 use crate::fitness::{Fitness, MAX_DIVERGED, MAX_SLOW_LINKS, Vitals};
 use crate::group::context::Context;
 use crate::group::members::Members;
@@ -62,7 +61,7 @@ impl Reports {
     }
 
     /// Drops the reports that have lapsed, and sends this member's vitals to those who need them, if that is due.
-    pub(super) fn publish(&mut self, own: &Vitals, versions: &Versions, members: &Members, cx: &mut Context) {
+    pub(super) fn publish(&mut self, own: &Vitals, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let interval = INTERVAL * u32::try_from(1 + members.partners().len() / 10).unwrap_or(u32::MAX);
         self.heard.retain(|_, report| now < report.at + interval * LIFETIME);
@@ -77,7 +76,7 @@ impl Reports {
         }
         let is_due = self.sent.as_ref().is_none_or(|last| is_news(own, &last.vitals) || last.at + interval <= now);
         if is_due {
-            let wants = |peer: &PeerId| versions.supports(*peer, FITNESS) && (is_for_all || Some(*peer) == slow_leader);
+            let wants = |peer: &PeerId| is_for_all || Some(*peer) == slow_leader;
             let to = members.partners().iter().copied().filter(wants).collect();
             cx.outbox.multicast(to, Message::Envelope(Envelope::Vitals(own.clone())));
             self.sent = Some(Report { vitals: own.clone(), at: now });

@@ -1,21 +1,13 @@
-//! Learns the version and the features of each reachable peer.
+//! Learns the version and the roles of each reachable peer.
 //!
-//! During an upgrade, a group has members of several versions, and an older one silently drops messages that it does
-//! not know. If host a measured its link to such a host b with pings, it would wait for the answers in vain. So each
-//! contact opens with a *hello*, which has the sender's version and its *feature bits*. Each bit says that the sender
-//! understands some messages, or what kind of member it is. `envelope.rs` defines the bits.
-//!
-//! Version 0.1.0 sends no hello, so a peer counts as that version, without any features, until its hello arrives.
+//! Each contact opens with a *hello*, which has the sender's version and its *feature bits*. Some bits say what kind of
+//! member the sender is, and `envelope.rs` defines them. A hello can be lost, so it is repeated until it is answered.
 
 use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use crate::envelope::{
-    CHAINED_NAMES, CLOCK_INQUIRIES, COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FIXED_TAKEOVERS, FLOW,
-    HEADLESS, Hello, IDENTITIES, INQUIRIES, LASTING_RECORDS, NETWORKS, OBSERVER, PEOPLE, PLACEHOLDERS, RECOVERY,
-    TAKEOVER_REQUESTS, UNANSWERED,
-};
+use crate::envelope::{Envelope, FEATURES, HEADLESS, Hello, OBSERVER, UNANSWERED};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
@@ -23,8 +15,18 @@ use crate::text;
 /// The version of this member.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The only version that speaks this protocol and sends no hello.
-const BASE_VERSION: &str = "0.1.0";
+/// The oldest release that can be in one group with this one.
+const OLDEST_RELEASE: [u64; 3] = [0, 1, 6];
+
+/// What to do about a member of an older release. It completes each sentence that refuses one.
+pub(crate) const UPGRADE_ADVICE: &str =
+    "this version works only beside 0.1.6 or later: upgrade that member, which keeps its data";
+
+/// Returns true if a version is older than the [`OLDEST_RELEASE`]. Anything unreadable is taken for a later one.
+pub(crate) fn is_outdated(version: &str) -> bool {
+    let numbers: Result<Vec<u64>, _> = version.split('.').map(str::parse).collect();
+    numbers.is_ok_and(|numbers| numbers[..] < OLDEST_RELEASE[..])
+}
 
 /// The hellos of the reachable peers, and what this member says about itself in its own.
 #[derive(Clone, Debug, Default)]
@@ -40,25 +42,17 @@ pub(crate) struct Versions {
 impl Versions {
     /// Sends a peer this member's hello.
     pub(super) fn greet(&self, peer: PeerId, outbox: &mut Outbox) {
-        // The crates above this one provide these features. If the *driver*, the code that does this member's I/O, does
-        // not run them, nobody here would answer.
-        let provided = EXTENSIONS | TAKEOVER_REQUESTS | FIXED_TAKEOVERS | LASTING_RECORDS | INQUIRIES | CLOCK_INQUIRIES;
-        let extensions = if outbox.has_extensions() { provided } else { 0 };
         // The peer's hello may have been lost, and this bit asks for another.
-        let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
+        let unanswered = if self.has_hello(peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };
-        let of_history = RECOVERY | FLOW | DOUBTS | COMPACT_LEARN | PLACEHOLDERS | CHAINED_NAMES;
-        let of_members = NETWORKS | IDENTITIES | FITNESS | PEOPLE;
-        let features = of_history | of_members | extensions | unanswered | headless | observer;
-        let hello = Hello { version: VERSION.into(), features };
+        let hello = Hello { version: VERSION.into(), features: FEATURES | unanswered | headless | observer };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }
 
-    /// Greets a peer again if its hello has not arrived. A full queue may have lost it, or the peer is of version
-    /// 0.1.0.
+    /// Greets a peer again if its hello has not arrived. A full queue may have lost it.
     pub(crate) fn remind(&self, peer: PeerId, outbox: &mut Outbox) {
-        if !self.peers.contains_key(&peer) {
+        if !self.has_hello(peer) {
             self.greet(peer, outbox);
         }
     }
@@ -78,18 +72,28 @@ impl Versions {
         self.peers.remove(&peer);
     }
 
-    /// Returns the version of a reachable peer.
-    pub(crate) fn of(&self, peer: PeerId) -> &str {
-        self.peers.get(&peer).map_or(BASE_VERSION, |hello| &hello.version)
+    pub(crate) fn has_hello(&self, peer: PeerId) -> bool {
+        self.peers.contains_key(&peer)
     }
 
-    /// Returns true if a peer's hello has arrived, and lacks a feature bit.
-    pub(super) fn is_known_to_lack(&self, peer: PeerId, feature: u64) -> bool {
-        self.peers.get(&peer).is_some_and(|hello| hello.features & feature == 0)
+    /// Returns the version of a reachable peer, once its hello has arrived.
+    pub(crate) fn of(&self, peer: PeerId) -> Option<&str> {
+        self.peers.get(&peer).map(|hello| hello.version.as_str())
     }
 
-    /// Returns true if a peer's hello has arrived, and has a feature bit.
-    pub(crate) fn supports(&self, peer: PeerId, feature: u64) -> bool {
-        self.peers.get(&peer).is_some_and(|hello| hello.features & feature != 0)
+    /// Returns true if a peer's hello has arrived, and has the bit of a role.
+    pub(crate) fn has_role(&self, peer: PeerId, role: u64) -> bool {
+        self.peers.get(&peer).is_some_and(|hello| hello.features & role != 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_releases_before_the_oldest_one_are_outdated() {
+        assert!(["0.1.1", "0.1.5", "0.0.9"].into_iter().all(is_outdated));
+        assert!(!["0.1.6", "0.1.10", VERSION, "1.0.0", "0.3.0-beta.1"].into_iter().any(is_outdated));
     }
 }

@@ -113,15 +113,8 @@ pub(super) struct Joining {
     ask_at: Instant,
     /// The leader that was asked last.
     asked: Option<PeerId>,
-    last_refusal: Option<NameInUse>,
-}
-
-/// A leader's refusal of this peer because a gateway's user has its name.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct NameInUse {
-    leader: Option<PeerId>,
-    /// False if that leader is too old to rename the user.
-    can_rename: bool,
+    /// The leader that has last refused this peer's name because a user has it.
+    refused_by: Option<PeerId>,
 }
 
 impl Joining {
@@ -145,7 +138,7 @@ impl Joining {
             roster: None,
             ask_at: now,
             asked: None,
-            last_refusal: None,
+            refused_by: None,
         }
     }
 
@@ -236,22 +229,13 @@ impl Joining {
 
     /// Handles a refusal of a name on which this peer [insists](Self::insists_on).
     ///
-    /// If the leader `can_rename` the user who has the name, this peer asks as a former member from here on, which
-    /// makes the leader do so. Under an older leader it waits for the user to go, however long that takes.
-    pub(super) fn handle_name_in_use(&mut self, name: &Name, can_rename: bool, now: Instant) {
+    /// This peer asks as a former member from here on, which makes the leader rename the user who has the name.
+    pub(super) fn handle_name_in_use(&mut self, name: &Name, now: Instant) {
         // This peer's roster is behind the leader's, so the holder may yet be a member. The next refusal decides.
         if self.holder_of(name).is_none() {
             return;
         }
-        let refusal = NameInUse { leader: self.asked, can_rename };
-        // Each request is refused again, but one warning for each leader is enough.
-        if !can_rename && self.last_refusal != Some(refusal) {
-            warn!(
-                "a guest or gateway client has the name {name}, and the leader is too old to rename them: this member \
-                 waits until they leave or take another name"
-            );
-        }
-        self.last_refusal = Some(refusal);
+        self.refused_by = self.asked;
         self.restart_timeout(now);
     }
 
@@ -321,7 +305,7 @@ impl Joining {
         self.asked = self.leader();
         // A former member whose name another member has is renamed instead of refused. So this peer asks as one only
         // after this very leader has refused it because of a user.
-        let as_former_member = self.last_refusal == Some(NameInUse { leader: self.asked, can_rename: true });
+        let as_former_member = self.asked.is_some() && self.refused_by == self.asked;
         Some(Step::Ask { leader: self.asked, as_former_member })
     }
 

@@ -370,17 +370,10 @@ impl Membership {
     /// Handles the leader's refusal of this newcomer's name, which ends the attempt unless the name is rightly its own.
     /// That is so if this peer has been a member before, and no other member has the name. The name may be held by a
     /// user, who chats through a member's *gateway* without being a member, and must not be able to keep a host out.
-    /// `can_rename` is false for a leader of version 0.1.1 or before, which cannot take a name from a gateway's user.
-    pub(super) fn handle_refused(
-        &mut self,
-        refusal: NameRefusal,
-        can_rename: bool,
-        members: &Members,
-        cx: &mut Context,
-    ) {
+    pub(super) fn handle_refused(&mut self, refusal: NameRefusal, members: &Members, cx: &mut Context) {
         let Stage::Joining(joining) = &mut self.stage else { return };
         if refusal == NameRefusal::InUse && joining.insists_on(members.name()) {
-            return joining.handle_name_in_use(members.name(), can_rename, cx.now.instant);
+            return joining.handle_name_in_use(members.name(), cx.now.instant);
         }
         self.stage = Stage::Gone;
         cx.outbox.push(Output::Refused(refusal));

@@ -16,16 +16,12 @@
 //! | in the same history | is sent | is sent |
 //! | in another history | is not sent | is sent with placeholders |
 //! | in an unknown history, or its log contradicts ours | is not sent | is not sent, nor is one with placeholders |
-//!
-//! Releases up to 0.1.3 know no placeholders. They get *offers* instead, which ask their leader to skip those numbers.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
 
-use history::{Batch, History, Message as PoolMessage, Offer, Sharing, To, Transmit, WriteFilter, is_withheld};
+use history::{Batch, History, Message as PoolMessage, Sharing, To, Transmit, WriteFilter};
 use overlay::PeerId;
 
-use crate::envelope::Envelope;
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 
@@ -33,7 +29,6 @@ use crate::message::Message;
 pub(super) fn send(
     transmit: Transmit<PeerId>,
     partners: &BTreeSet<PeerId>,
-    knows_placeholders: impl Fn(PeerId) -> bool,
     history: &History<PeerId>,
     outbox: &mut Outbox,
 ) {
@@ -44,27 +39,10 @@ pub(super) fn send(
         (To::All, message) => outbox.multicast(listeners(), Message::Pool(message)),
         (To::One(peer), PoolMessage::Lines(requested)) => {
             for lines in shareable(requested, peer, history) {
-                if knows_placeholders(peer) {
-                    outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
-                } else {
-                    send_to_older(lines, peer, outbox);
-                }
+                outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
             }
         }
         (To::One(peer), message) => outbox.send(peer, Message::Pool(message)),
-    }
-}
-
-/// Takes lines from a peer whose release knows no placeholders, and therefore sends its writes to everybody.
-///
-/// The history would merely drop writes from another history. As placeholders they make the leader log a skip, and
-/// after that the peer cannot bring them along when it joins this history.
-pub(super) fn receive_from_older(lines: Batch, peer: PeerId, history: &mut History<PeerId>, now: Instant) {
-    if history.withholding().sharing(peer, history.log()) != Sharing::Placeholders {
-        return history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
-    }
-    for lines in history.withholding().filter().withhold(&lines) {
-        history.handle_pool_message(peer, PoolMessage::Lines(lines), now);
     }
 }
 
@@ -89,15 +67,4 @@ fn shareable(lines: Batch, peer: PeerId, history: &History<PeerId>) -> Vec<Batch
         // The peer may turn out to be in this history, where a placeholder could get a valid write skipped.
         Sharing::Nothing => Vec::new(),
     }
-}
-
-/// Sends lines to a peer whose release knows no placeholders. Only a leader acts on the offers. That is enough, because
-/// the other members learn of the skip from its log.
-fn send_to_older(lines: Batch, peer: PeerId, outbox: &mut Outbox) {
-    if !lines.bodies().any(is_withheld) {
-        return outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
-    }
-    let lines: Vec<_> = lines.lines().collect();
-    let offers = Offer::gather(&lines, |say| !is_withheld(&say.body));
-    outbox.send(peer, Message::Envelope(Envelope::Offers(offers)));
 }

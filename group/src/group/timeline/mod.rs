@@ -67,7 +67,7 @@ use super::output::Output;
 use super::peers::{Peers, run_of};
 use super::settings::Settings;
 use crate::body::Body;
-use crate::envelope::{CHAINED_NAMES, COMPACT_LEARN, Envelope, FLOW, PLACEHOLDERS};
+use crate::envelope::Envelope;
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
@@ -102,8 +102,6 @@ pub(super) struct Timeline {
     /// The log's report on the quorum from just before the admission, until a later one replaces it.
     early_quorum: Option<LogEvent<PeerId>>,
     coalescing: Coalescing,
-    /// The feature bits of each reachable peer, which say what its release understands.
-    features: BTreeMap<PeerId, u64>,
     activity: Activity,
     /// The second part of a decision that was split at the end of the welcome. It is the next event.
     rest_of_decision: Option<Decided>,
@@ -128,6 +126,7 @@ impl Timeline {
         let (history, recent) = restore::load(settings, run.session(), &mut fold, now);
         let mut delivery = Delivery::new(recent, has_disk);
         delivery.resume(stored_lines, &history, outbox);
+        delivery.replay_annotations(&history, outbox);
         let timeline = Self {
             run,
             history,
@@ -135,7 +134,6 @@ impl Timeline {
             quorum: Quorum::default(),
             early_quorum: None,
             coalescing,
-            features: BTreeMap::new(),
             activity: Activity::new(now),
             rest_of_decision: None,
             excused: Vec::new(),
@@ -316,11 +314,6 @@ impl Timeline {
         self.delivery.deliver_earlier(&self.history, outbox);
     }
 
-    /// Passes the annotations of the earlier lines to the layers above the group.
-    pub(super) fn replay_annotations(&self, outbox: &mut Outbox) {
-        self.delivery.replay_annotations(&self.history, outbox);
-    }
-
     /// Notes lines that an earlier run has shown, and that have lost their indexes. They are not shown a second time.
     pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
         self.delivery.recent_mut().note_shown(lines);
@@ -338,35 +331,14 @@ impl Timeline {
 
     // The network, the disk and the clock.
 
-    /// Notes the feature bits of a peer that has become reachable.
-    pub(super) fn note_features(&mut self, peer: PeerId, features: u64) {
-        self.features.insert(peer, features);
-    }
-
-    pub(super) fn forget_features(&mut self, peer: PeerId) {
-        self.features.remove(&peer);
-    }
-
-    pub(super) fn handle_pool_message(&mut self, from: PeerId, message: history::Message, now: Instant) {
-        match message {
-            // An older release does not hold back the lines that must stay in its history, so that is done for it.
-            history::Message::Lines(lines) if !supports(&self.features, from, PLACEHOLDERS) => {
-                crossing::receive_from_older(lines, from, &mut self.history, now);
-            }
-            message => self.history.handle_pool_message(from, message, now),
-        }
-    }
-
     /// Sends the messages of the pool and of flow control. `partners` are the members in reach.
     pub(super) fn send_lines(&mut self, partners: &BTreeSet<PeerId>, outbox: &mut Outbox) {
         while let Some(transmit) = self.history.poll_pool_transmit() {
-            let knows_placeholders = |peer| supports(&self.features, peer, PLACEHOLDERS);
-            crossing::send(transmit, partners, knows_placeholders, &self.history, outbox);
+            crossing::send(transmit, partners, &self.history, outbox);
         }
-        // By flow control, a member that is behind asks to be sent less. It is optional, so older releases get none.
+        // By flow control, a member that is behind asks to be sent less.
         while let Some((to, message)) = self.history.poll_flow_transmit() {
-            let capable = partners.iter().copied().filter(|peer| supports(&self.features, *peer, FLOW));
-            let receivers = capable.filter(|peer| to == To::All || to == To::One(*peer));
+            let receivers = partners.iter().copied().filter(|peer| to == To::All || to == To::One(*peer));
             outbox.multicast(receivers.collect(), Message::Envelope(Envelope::Flow(message)));
         }
     }
@@ -396,16 +368,11 @@ impl Timeline {
         while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
             // Authors send their lines to everybody, so the log can usually send a compact message that only names
             // them. Each `split_*` removes the receivers that it serves, and those that remain get the full message.
-            // Naming lines by the log's running hash saves hashing them again, but all receivers must understand it.
-            let is_chained = transmit.to.iter().all(|peer| supports(&self.features, *peer, CHAINED_NAMES));
-            // An `Accept` to a voter may overtake a third member's line. Only a release with flow control waits for it.
-            let can_wait = |peer| supports(&self.features, peer, FLOW);
-            if let Some((to, accept)) = self.history.split_accept(&mut transmit, can_wait, is_chained, now) {
+            if let Some((to, accept)) = self.history.split_accept(&mut transmit, now) {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
             }
             // Members without a vote get the lines once they are decided, in a `Learn`.
-            let understands = |peer| supports(&self.features, peer, COMPACT_LEARN);
-            if let Some((to, learn)) = self.history.split_lesson(&mut transmit, understands, is_chained, now) {
+            if let Some((to, learn)) = self.history.split_lesson(&mut transmit, now) {
                 outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(learn))));
             }
             outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));
@@ -535,8 +502,4 @@ fn describe(alarm: Alarm<PeerId>, peers: &Peers) -> String {
         }
         Alarm::Altered { index } => format!("the message #{index} is not what its author said"),
     }
-}
-
-fn supports(features: &BTreeMap<PeerId, u64>, peer: PeerId, feature: u64) -> bool {
-    features.get(&peer).is_some_and(|bits| bits & feature != 0)
 }

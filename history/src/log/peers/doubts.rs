@@ -27,8 +27,10 @@ use crate::{Ballot, Peer};
 /// A leader's word that it knew of a voter's doubt when it took its ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Inquiry<P> {
-    pub(crate) doubt: u64,
-    pub(crate) ballot: Ballot<P>,
+    /// The number of the doubt.
+    pub doubt: u64,
+    /// The ballot under which the leader knows of it.
+    pub ballot: Ballot<P>,
 }
 
 /// The peers in doubt, each with the number of its doubt.
@@ -41,13 +43,11 @@ pub(crate) struct Doubts<P> {
     doubted: Doubted<P>,
     /// The latest inquiry of each leader into this peer's doubt.
     inquiries: BTreeMap<P, Inquiry<P>>,
-    /// The elected leader, if its version knows nothing of doubts.
-    pub(crate) older_leader: Option<P>,
 }
 
 impl<P: Peer> Doubts<P> {
     pub(super) fn new(me: P) -> Self {
-        Self { me, doubted: Doubted::new(), inquiries: BTreeMap::new(), older_leader: None }
+        Self { me, doubted: Doubted::new(), inquiries: BTreeMap::new() }
     }
 
     pub(crate) fn set(&mut self, peer: P, doubt: Option<u64>) {
@@ -83,8 +83,6 @@ impl<P: Peer> Doubts<P> {
 
     /// Returns true if this peer may promise a ballot, and vote under it.
     pub(crate) fn allow(&self, ballot: Ballot<P>) -> bool {
-        self.of(self.me).is_none()
-            || self.older_leader == Some(ballot.peer)
-            || self.inquiries.get(&ballot.peer).is_some_and(|inquiry| inquiry.ballot == ballot)
+        self.of(self.me).is_none() || self.inquiries.get(&ballot.peer).is_some_and(|inquiry| inquiry.ballot == ballot)
     }
 }

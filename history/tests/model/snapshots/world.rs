@@ -238,10 +238,13 @@ impl World {
         let now = self.now;
         let leader = self.linked[0];
         for (id, other) in pairs(&self.linked.clone()) {
-            if self.forgetting.rule == Rule::NoInquiry {
-                self.input(id, |host| host.log.set_older_leader(Some(leader)));
-            }
             let doubt = self.host(id).log.doubt_of(id);
+            // The host acts as if the leader had asked.
+            if self.forgetting.rule == Rule::NoInquiry
+                && let Some((doubt, ballot)) = doubt.zip(self.host(leader).log.seen())
+            {
+                self.input(id, |host| host.log.handle_inquiry(leader, history::Inquiry { doubt, ballot }));
+            }
             if lost != Lost::Doubts && doubt != self.host(other).log.doubt_of(id) {
                 self.checks.seen.extend(doubt.is_none().then_some(Seen::Recovery));
                 self.input(other, |host| host.log.handle_doubt(id, doubt, now));

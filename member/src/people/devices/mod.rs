@@ -150,8 +150,7 @@ impl Devices {
     pub(super) fn deposit(&mut self, entry: Entry, from: PeerId, cx: &Context<'_>) {
         let person = cx.chat.guests().current(Person::of(entry.to_id));
         let wire_id = entry.id;
-        // A home before 0.1.3 would never report that the message is read.
-        let is_served = record_owner(person, cx).is_some_and(|guest| !cx.group.predates_accounts(guest.home));
+        let is_served = record_owner(person, cx).is_some();
         let id = if is_served { self.table.accept(person, entry, cx.now.wall) } else { None };
         if from != cx.me() {
             self.unsynced.push(PendingAnswer { person, to: from, answer: Answer::Deposit { wire_id, id } });

@@ -213,10 +213,8 @@ impl Replica {
     fn is_safe_at_home(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
         let Some(home) = self.links.get(&guest.home) else { return false };
         let is_reachable = cx.peers.contains(&guest.home);
-        // Version 0.1.3 deletes every message after a week.
-        let would_forget = self.record.has_messages() && cx.group.peer_view().predates_lasting_records(guest.home);
         let is_less_durable = has_disk && home.is_volatile();
-        is_reachable && home.has_all_of(&self.record) && !would_forget && !is_less_durable
+        is_reachable && home.has_all_of(&self.record) && !is_less_durable
     }
 
     fn merge(&mut self, delta: Delta, log: &mut ChangeLog, cx: &Context<'_>) {
@@ -327,13 +325,7 @@ impl Replica {
     fn settle_home(&mut self, guest: &Guest, cx: &mut Context<'_>) -> bool {
         let now = cx.now.instant;
         let home = self.home_state(guest, cx);
-        // A member before 0.1.3 cannot share a guest. Only a device that has just connected takes the guest from it, by
-        // a placement, or the two members would take turns for ever.
-        let is_home_older = cx.group.predates_accounts(guest.home);
-        let wants_guest = guest.home != cx.me()
-            && !is_home_older
-            && home == HomeState::Vacant
-            && self.devices.contains(&Device::Sharing);
+        let wants_guest = guest.home != cx.me() && home == HomeState::Vacant && self.devices.contains(&Device::Sharing);
         let may_claim = self.claimed_at.is_none_or(|at| at + CLAIM_INTERVAL <= now);
         if wants_guest && may_claim && cx.group.is_member() {
             self.claimed_at = Some(now);
@@ -346,8 +338,7 @@ impl Replica {
             cx.outbox.push_back(Output::Placed(placement.request, home == HomeState::Vacant));
         }
 
-        let watches_older_home = is_home_older && !self.devices.is_empty();
-        wants_guest || !self.placements.is_empty() || watches_older_home
+        wants_guest || !self.placements.is_empty()
     }
 
     fn home_state(&self, guest: &Guest, cx: &Context<'_>) -> HomeState {

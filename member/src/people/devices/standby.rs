@@ -17,8 +17,6 @@ use crate::people::context::Context;
 /// How good a standby a peer would be. The fields are compared in order, and true is better.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Preference {
-    /// False for version 0.1.3, which would delete a message after a week.
-    keeps_messages: bool,
     is_home: bool,
     /// True if the peer is one of the fixed voters, and this member is not.
     adds_voter: bool,
@@ -37,7 +35,6 @@ pub(super) fn choose(
     let fixed_voters = FixedVoters::of(cx.group);
     let reachable = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
     reachable.max_by_key(|&peer| Preference {
-        keeps_messages: !cx.group.peer_view().predates_lasting_records(peer),
         is_home: peer == home,
         adds_voter: !fixed_voters.include_me() && fixed_voters.include(peer),
         is_current: Some(peer) == current,
@@ -50,11 +47,9 @@ pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
     cx.peers.contains(&peer) && candidates(cx.chat, cx.group).any(|candidate| candidate == peer)
 }
 
-/// Returns the *keepers*: the members that can hold records, and keep messages for their whole lifetime. This
-/// member may be among them.
+/// Returns the *keepers*: the members that can hold records. This member may be among them.
 pub(crate) fn keepers(chat: &Chat, group: &Group) -> Vec<PeerId> {
-    let keeps_messages = |peer: &PeerId| *peer == group.me().id || !group.peer_view().predates_lasting_records(*peer);
-    candidates(chat, group).filter(keeps_messages).collect()
+    candidates(chat, group).collect()
 }
 
 /// Returns the members to which guests can move, and whose disks work.

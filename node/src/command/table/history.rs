@@ -5,13 +5,12 @@
 //! is why the functions that read the arguments know more fields than the help shows.
 
 use folkmoot::{Query, Timestamp};
-use serde_json::{Value, json};
 
 use super::parameters::ROOM_FILTER;
 use crate::command::Command;
 use crate::command::arguments::{Arguments, parse};
 use crate::command::definition::{
-    Definition, Given, Parameter, Parser, Report, Section, Subcommand, Syntax, Topic, ValueKind, define,
+    Definition, Parameter, Parser, Report, Section, Subcommand, Syntax, Topic, ValueKind, define,
 };
 use crate::command::paging::{MAX_LINES, USUAL_LINES};
 
@@ -42,7 +41,6 @@ pub(super) static COMMANDS: &[Definition] = &[
                     ROOM_FILTER,
                 ])
                 .after_help(SEARCH_EXAMPLES)
-                .adds_fields(add_plain_words)
                 .reports(Report::Matches),
         ),
     define("export")
@@ -67,11 +65,6 @@ EXAMPLES:
     folkmoot search disk from:bob        find what bob wrote about a disk
     folkmoot search '\"disk full\"'        find these words side by side
     folkmoot search 'backup*' --room db  find words that begin with backup";
-
-/// Repeats the query in the field `words`, because a member of version 0.1.1 searches only for that.
-fn add_plain_words(given: &dyn Given, fields: &mut Value) {
-    fields["words"] = json!(given.words("query").join(" "));
-}
 
 /// Reads the command `search`. Programs may give plain `words` instead of a `query`.
 fn search(given: &mut dyn Arguments) -> Result<Command, String> {

@@ -47,8 +47,8 @@ pub(super) static COMMANDS: &[Definition] = &[
                 .waits(Wait::AtLength),
         ),
     define("upgrade").read_by(upgrade).in_shell(
-        Subcommand::new(Section::Group, 8, "Raise the group's level, for good")
-            .about("Raise the group's level; there is no way back to earlier versions")
+        Subcommand::new(Section::Group, 8, "Wait until the group is at a level")
+            .about("Wait until the group is at level 3, which it reaches by itself")
             .takes(&[GOAL])
             .after_help(UPGRADE_EXAMPLES)
             .waits(Wait::AtLength),
@@ -78,11 +78,10 @@ pub(super) static COMMANDS: &[Definition] = &[
 ];
 
 /// The option `--to` of `upgrade`.
-const GOAL: Parameter =
-    Parameter::option("level", "LEVEL", "Stop at this level [default: 3, or 2 beside a 0.1.2 member]")
-        .written(Syntax::Long("to"))
-        .of(ValueKind::Level)
-        .sent_as("to");
+const GOAL: Parameter = Parameter::option("level", "LEVEL", "The least level to wait for [default: 3]")
+    .written(Syntax::Long("to"))
+    .of(ValueKind::Level)
+    .sent_as("to");
 
 const LEADER_EXAMPLES: &str = "\
 EXAMPLES:
@@ -96,8 +95,7 @@ EXAMPLES:
 
 const UPGRADE_EXAMPLES: &str = "\
 EXAMPLES:
-    folkmoot upgrade         raise the level once all members are updated
-    folkmoot upgrade --to 2  go no further than level 2";
+    folkmoot upgrade  succeed once the group is at level 3";
 
 fn upgrade(given: &mut dyn Arguments) -> Result<Command, String> {
     let goal = match given.number("to")? {

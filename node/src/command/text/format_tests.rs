@@ -1,8 +1,6 @@
 //! Tests of the text that a person reads. It matches the interface, and no other member can forge it.
 
-use folkmoot::{
-    AcceptedSecret, BarredPeer, LeftReason, Link, Message, MessageId, Name, Private, SecretId, Traffic, Via,
-};
+use folkmoot::{AcceptedSecret, BarredPeer, LeftReason, Link, Message, MessageId, Name, Private, SecretId, Via};
 
 use super::*;
 
@@ -167,27 +165,20 @@ fn a_status_is_a_table_with_a_row_a_link() {
     let row = |who: &str, linked: [u8; 4]| Row { name: name(who), linked: linked.map(|linked| linked == 1).to_vec() };
     let mesh =
         vec![row("Carol", [0, 1, 1, 1]), row("Dan", [1, 0, 1, 1]), row("Bob", [1, 1, 0, 0]), row("Eve", [1, 1, 0, 0])];
-    let status = Status {
-        id: id('0'),
-        name: name("Bob"),
-        address: "127.0.0.1:8000".parse().unwrap(),
-        links,
-        mesh,
-        leader: Some(leads("Carol", false)),
-        fence: None,
-        epoch: 3,
-        // One of them is a guest.
-        members: 5,
-        confirmed: 812,
-        unconfirmed: 0,
-        voters: 3,
-        quorum: true,
-        missing: Vec::new(),
-        secrets: [(0, 4), (1, 3)].map(|(id, members)| AcceptedSecret { id: SecretId([id; 5]), members }).into(),
-        traffic: Traffic::default(),
-        syncs: None,
-        barred: vec![BarredPeer { id: id('9'), name: name("Eve") }],
-    };
+    let mut status = Status::alone(id('0'), name("Bob"), "127.0.0.1:8000".parse().unwrap());
+    status.links = links;
+    status.mesh = mesh;
+    status.leader = Some(leads("Carol", false));
+    status.epoch = 3;
+    status.// One of them is a guest.
+        members = 5;
+    status.confirmed = 812;
+    status.unconfirmed = 0;
+    status.voters = 3;
+    status.quorum = true;
+    status.secrets = [(0, 4), (1, 3)].map(|(id, members)| AcceptedSecret { id: SecretId([id; 5]), members }).into();
+    status.barred = vec![BarredPeer { id: id('9'), name: name("Eve") }];
+
     let shown = super::status(&status, &WorkStatus::default(), None, "ops", Some(([127, 0, 0, 1], 9000).into()), None);
     assert_eq!(
         shown.replace(&status.id.to_string(), "ID"),
@@ -225,26 +216,20 @@ fn a_status_says_whether_lines_are_confirmed() {
         let (links, mesh, secrets, leader, fence) = (Vec::new(), Vec::new(), Vec::new(), None, None);
         let (id, name, address) = (id('0'), name("Alice"), "127.0.0.1:8000".parse().unwrap());
         let (epoch, members, voters) = (3, 1, 3);
-        let status = Status {
-            id,
-            name,
-            address,
-            links,
-            mesh,
-            secrets,
-            barred: Vec::new(),
-            leader,
-            fence,
-            epoch,
-            members,
-            confirmed,
-            unconfirmed,
-            voters,
-            quorum,
-            missing,
-            traffic: Traffic::default(),
-            syncs: None,
-        };
+        let mut status = Status::alone(id, name, address);
+        status.links = links;
+        status.mesh = mesh;
+        status.secrets = secrets;
+        status.leader = leader;
+        status.fence = fence;
+        status.epoch = epoch;
+        status.members = members;
+        status.confirmed = confirmed;
+        status.unconfirmed = unconfirmed;
+        status.voters = voters;
+        status.quorum = quorum;
+        status.missing = missing;
+
         super::status(&status, &WorkStatus::default(), None, "ops", None, None)
     };
     let shown = stands(0, 1, false, &["Bob", "Carol"]);

@@ -79,7 +79,7 @@ impl PeopleReply {
                 "{}\n{url}{}\n**this link is {name}'s password, for every device, and is not shown again{}**{}",
                 qr::draw(url).unwrap_or_default(),
                 warning(url),
-                gaps(spread, "the name is not reserved"),
+                notices::unreached(&spread.unreached),
                 if *is_renewal { RENEWED } else { "" },
             )),
             Self::Confirmed { outcome, secret, is_rotating } => {
@@ -95,7 +95,7 @@ impl PeopleReply {
                 notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default()
             )),
             Self::Switched { state: Closed { closed: true }, spread } => {
-                Shown::Answer(format!("{CLOSED}, and nobody is signed out{}", gaps(spread, "it still admits guests")))
+                Shown::Answer(format!("{CLOSED}, and nobody is signed out{}", notices::unreached(&spread.unreached)))
             }
             Self::Switched { spread, .. } => {
                 Shown::Answer(format!("the guest URL admits newcomers{}", notices::unreached(&spread.unreached)))
@@ -132,9 +132,6 @@ fn confirmed(outcome: &ConfirmedAccounts, secret: Option<&str>) -> String {
     {
         lines.push(format!("nothing has changed: if {secret} is the old secret, repeat this after `secret promote`"));
     }
-    if secret.is_some() && !spread.older.is_empty() {
-        lines.push(format!("the guest URL still admits newcomers at {}, until upgraded", list(&spread.older)));
-    }
     if !restored.is_empty() {
         lines.push(format!("these accounts come from a backup, and need `person renew`: {}", list(restored)));
     }
@@ -159,9 +156,4 @@ fn rows(people: &[Listed]) -> String {
     } else {
         table(&rows)
     }
-}
-
-fn gaps(spread: &Spread, at_older: &str) -> String {
-    let older = (!spread.older.is_empty()).then(|| format!("; {at_older} at {}, until upgraded", list(&spread.older)));
-    older.unwrap_or_default() + &notices::unreached(&spread.unreached)
 }

@@ -173,7 +173,7 @@ impl<'a, 'b> Client<'a, 'b> {
     /// Removes a peer that may be absent.
     pub(super) fn remove_peer(&mut self, peer: PeerId, name: &str) {
         self.driver.log(format_args!("{} removes {name}", self.driver.host()));
-        self.submit(|group, id, now| _ = group.remove_peer(id, peer, name.parse().expect("a valid name"), now));
+        self.submit(|group, id, now| group.remove_peer(id, peer, name.parse().expect("a valid name"), now));
     }
 
     /// Lets the last removed peer back in.

@@ -13,7 +13,6 @@ use super::Driver;
 use crate::invariants::durable;
 use crate::sim::event::Event;
 use crate::sim::ids::{LinkEnd, Side};
-use crate::sim::mutations::Mutation;
 use crate::sim::observer::Entry;
 use crate::sim::payload::{Frame, Payload, gossip_kind, gossip_size};
 use crate::sim::processes::Process;
@@ -42,12 +41,8 @@ impl Driver<'_> {
             self.invariants().names.note_refusal(newcomer, is_for_a_user);
         }
         self.observer.trace().echo_message(outgoing);
-        let mut bytes =
-            outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
+        let bytes = outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
         let kind = if bytes.starts_with(&group::extension::header(TAG_LEVELS)) { "Levels" } else { kind };
-        if kind == "Levels" && self.mutations.has(&Mutation::OnlyLevel2) {
-            bytes[3..5].copy_from_slice(&2_u16.to_be_bytes());
-        }
         self.send_frame(to, Frame { kind, class, bytes: bytes.into() });
     }
 

@@ -73,8 +73,6 @@ pub enum Mutation {
     LocalRenewals,
     /// A member that has restarted resumes a lock without asking the leader.
     LocalResumption,
-    /// Members say that they understand only level 2, like version 0.1.2.
-    OnlyLevel2,
     /// A write whose outcome is unknown is submitted again.
     RepeatedWrites,
     /// A member is told that its unconfirmed messages are on the disk as soon as it asks.

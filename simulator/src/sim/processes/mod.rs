@@ -277,7 +277,6 @@ impl Processes {
         setup.paging = self.paging.clone().filter(|_| setup.is_pager).unwrap_or_default();
         setup.service.joins_only = workload.joins_only;
         setup.repairs_files = self.repairs_files;
-        setup.batches_entries = true;
         setup.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use group::service::{Level, VotersError};
+use group::service::VotersError;
 
 use super::World;
 use crate::invariants::work::{self, Host, Truth};
@@ -45,21 +45,6 @@ impl World {
     pub fn set_clock(&mut self, host: HostId, error_ms: i64) {
         self.log(format_args!("the clock of {host} is off by {error_ms} ms"));
         self.drive(host, |driver| driver.process.skew_ms = error_ms);
-    }
-
-    /// Begins to raise the group's level. Returns false if the process refuses.
-    pub fn upgrade(&mut self, host: HostId) -> bool {
-        let upgrade = |driver: &mut super::Driver<'_>| {
-            let has_begun = driver.call(|group, now| group.check_upgrade(now.instant).is_ok());
-            driver.step_member(|member, now| member.upgrade(0, now));
-            has_begun
-        };
-        self.drive(host, upgrade) == Some(true)
-    }
-
-    /// Runs `upgrade --to`.
-    pub fn upgrade_to(&mut self, host: HostId, goal: Level) {
-        self.drive(host, |driver| driver.step_member(|member, now| member.upgrade_to(0, goal, now)));
     }
 
     /// Runs `voters N`, and returns the number of the request. Returns `None` unless an unpaused member runs on that host.

@@ -92,19 +92,6 @@ fn a_restarted_member_takes_its_former_waiters_out_of_the_queue() {
 }
 
 #[test]
-fn sessions_that_fill_a_group_at_level_2_trip_fair_share() {
-    must_catch("fair share", Mutation::OnlyLevel2, |mutation| {
-        let (mut world, hosts) = with_locks(world(1, 3));
-        mutation.into_iter().for_each(|mutation| world.mutate(mutation));
-        recover(&mut world, &hosts);
-        hold(&mut world, hosts[0], "first");
-        in_batches(&mut world, hosts[1], MAX_SESSIONS as u64 + 200, |number| vec![create(number, FOREVER)]);
-        assert_eq!(world.keyspace(hosts[1]).unwrap().usage().sessions, MAX_SESSIONS);
-        hold(&mut world, hosts[2], "a");
-    });
-}
-
-#[test]
 fn a_leader_hands_over_more_timers_than_fit_an_entry() {
     let (mut world, hosts) = trio(1);
     world.must_keep_locks();

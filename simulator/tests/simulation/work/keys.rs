@@ -34,10 +34,9 @@ fn must_win(world: &mut World, host: HostId, key: &str) {
     }
 }
 
-fn play(seed: u64, mutation: Option<Mutation>) {
+fn play(seed: u64) {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, hosts) = world(seed, [3, 3, 5][dice.random_range(0..3)]);
-    mutation.into_iter().for_each(|mutation| world.mutate(mutation));
     recover(&mut world, &hosts);
     for batch in 0..dice.random_range(3..7) {
         let [wrong, victim] = [(); 2].map(|()| hosts[dice.random_range(0..hosts.len())]);
@@ -62,12 +61,7 @@ fn play(seed: u64, mutation: Option<Mutation>) {
 
 #[test]
 fn no_pause_and_no_single_wrong_clock_repeats_a_key_or_locks_a_right_clock_out() {
-    play_all(&seeds(40), |seed| play(seed, None));
-}
-
-#[test]
-fn the_clock_of_level_1_trips_single_runner() {
-    some_seed_trips("single runner", &Mutation::Swallow("Levels"), play);
+    play_all(&seeds(40), play);
 }
 
 #[test]
@@ -110,55 +104,14 @@ fn a_claimant_that_vanishes_before_its_verdict_is_not_reported_as_the_runner() {
 }
 
 #[test]
-fn an_upgrade_to_level_2_stays_there_through_restarts() {
-    let (mut world, hosts) = loud_world(1, 3);
-    let all_have = |world: &World, level| hosts.iter().all(|host| world.group(*host).unwrap().level() == level);
-    let restart_all = |world: &mut World| {
+fn a_group_reaches_level_3_by_itself_even_if_its_founders_restart_meanwhile() {
+    for restart_after in 0..40 {
+        let (mut world, hosts) = loud_world(restart_after.into(), 3);
+        hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+        world.run(STEP / 10 * restart_after);
         hosts.iter().for_each(|host| world.crash(*host));
-        recover(world, &hosts);
-        world.run(SECOND * 5);
-    };
-    world.mutate(Mutation::Swallow("Levels"));
-    recover(&mut world, &hosts);
-    world.upgrade_to(hosts[0], Level::THREE);
-    world.mend();
-    restart_all(&mut world);
-    assert!(all_have(&world, Level::ONE), "a refusal changes nothing");
-    for goal in [Level::TWO, Level::THREE] {
-        world.upgrade_to(hosts[1], goal);
+        recover(&mut world, &hosts);
         world.run(SECOND);
-        restart_all(&mut world);
-        assert!(all_have(&world, goal), "{goal}");
+        assert!(hosts.iter().all(|host| world.group(*host).unwrap().level() == Level::THREE), "{restart_after}");
     }
-}
-
-#[test]
-fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
-    let (mut world, hosts) = loud_world(1, 3);
-    let level = |world: &World, host| world.group(host).unwrap().level();
-    world.mutate(Mutation::Swallow("Levels"));
-    recover(&mut world, &hosts);
-    claim_everywhere(&mut world, &hosts, 0, 20);
-    assert!(!world.upgrade(hosts[0]), "the others seem older");
-    world.mend();
-    world.crash(hosts[2]);
-    world.run(SECOND * 15);
-    assert!(!world.upgrade(hosts[0]), "a voter is absent");
-    recover(&mut world, &hosts);
-    world.run(SECOND * 15);
-    assert!(hosts.iter().all(|host| level(&world, *host) == Level::ONE), "nothing upgrades by itself");
-    assert_eq!(world.set_voters(hosts[0], 1), Some(Err(group::service::VotersError::NeedsUpgrade)));
-
-    let (jobs, follower) = (world.invariants().services.jobs, hosts.iter().find(|host| Some(**host) != world.leader()));
-    let follower = *follower.unwrap();
-    assert!(world.upgrade(follower));
-    world.run(SECOND);
-    assert!(hosts.iter().all(|host| level(&world, *host) == Level::THREE));
-    assert_eq!(world.invariants().services.jobs, jobs);
-    claim_everywhere(&mut world, &hosts, 1, 20);
-    world.crash(follower);
-    world.serve(follower, Identity::Lost, 0);
-    recover(&mut world, &hosts);
-    assert_eq!(level(&world, follower), Level::THREE);
-    claim_everywhere(&mut world, &[follower], 0, 20);
 }

@@ -13,16 +13,15 @@
 //! [`Links`](crate::fitness::Links) does the measuring. The results go into this member's *vitals*, its report to the
 //! others, which is `self.own` below. `self.reports` has the vitals of the other members. A *voter* is a member that
 //! counts towards a quorum, and the *partners* are the other members in reach. A member *complains* of another by
-//! listing the link to it as slow. `FITNESS` marks the versions that understand pings and trials.
+//! listing the link to it as slow.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::Checkup;
-use crate::envelope::{Envelope, FITNESS};
+use crate::envelope::Envelope;
 use crate::fitness::{Fitness, MAX_SLOW_LINKS};
 use crate::group::context::Context;
-use crate::group::layers::versions::Versions;
 use crate::group::members::Members;
 use crate::message::Message;
 
@@ -43,7 +42,7 @@ pub(super) struct Backlog {
 impl Checkup {
     /// Pings the links that could explain slow confirmations here, or another member's lag or complaint. A healthy
     /// group sends no pings.
-    pub(super) fn ping_suspects(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
+    pub(super) fn ping_suspects(&mut self, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let history = cx.timeline.history();
         if self.backlog.next_look.is_none_or(|at| at <= now) {
@@ -73,9 +72,8 @@ impl Checkup {
                 suspects.insert(peer);
             }
         }
-        // An older version drops pings, and its link would look slow for ever. So would the link to a member that is
-        // out of reach.
-        suspects.retain(|peer| versions.supports(*peer, FITNESS) && members.partners().contains(peer));
+        // The link to a member that is out of reach would look slow for ever.
+        suspects.retain(|peer| members.partners().contains(peer));
         let (due, ping) = self.links.review(&suspects, now);
         cx.outbox.multicast(due, Message::Envelope(Envelope::Probe(ping)));
     }
@@ -117,7 +115,7 @@ impl Checkup {
     /// Takes the result of the last trial into this member's vitals, and begins another if one is needed. That is so
     /// for a voter that may succeed a congested leader, and for a former leader whose congestion has put it on
     /// *probation*, the wait before it may displace a leader again.
-    pub(super) fn review_trial(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
+    pub(super) fn review_trial(&mut self, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let log = cx.timeline.history().log();
         if self.own.is_congested && self.own.has_bandwidth {
@@ -145,9 +143,8 @@ impl Checkup {
         let Some(burst) = self.links.begin_trial(now) else { return };
         let mut receivers = log.voters();
         receivers.extend(leader.filter(|leader| !receivers.contains(leader) && is_quorum_absent()));
-        // A burst to a congested member would add to its queues, and say nothing about this member's bandwidth. An
-        // older version would not echo it.
-        receivers.retain(|peer| versions.supports(*peer, FITNESS) && !is_congested(*peer));
+        // A burst to a congested member would add to its queues, and say nothing about this member's bandwidth.
+        receivers.retain(|peer| members.peers().reaches(*peer) && !is_congested(*peer));
         cx.outbox.multicast(receivers, Message::Envelope(Envelope::Probe(burst)));
     }
 }
