@@ -36,7 +36,6 @@ from urllib.request import ProxyHandler, build_opener
 
 from harness.launcher import Member, Process, Site, Visitor, until
 from recording import keyspace, on_call, people, rooms, runs
-from recording.store import TEXTS
 
 Json = Any
 
@@ -47,6 +46,8 @@ SAVED_WEB_PORT = 9405
 # A new group gets the latest level. For a lower one, the release continues a recording of this earlier release.
 LATEST_LEVEL = 3
 PREDECESSORS = {1: "0.1.2", 2: "0.1.2"}
+
+TEXTS = ["hello", "two\nlines\tand a tab", "Grüße, 世界, שלום 👋", "/exit", "long " * 1000]
 
 STORES = Path(__file__).resolve().parents[1] / "tests/stores"
 

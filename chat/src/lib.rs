@@ -3,8 +3,8 @@
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `folkmoot`
 //! drives it, and is the right choice for most programs.
 //!
-//! Members of version 0.1.0 know none of these features, and may lead or relay at any time. So every message stays an
-//! ordinary one whose text stands alone, and the rest travels in two kinds of envelope that those members ignore:
+//! The group knows none of these features. To it every message is an ordinary one whose text stands alone, and the rest
+//! travels in two kinds of envelope that it only passes on:
 //!
 //! - An [`Annotation`] is the entry just before its message in the history. It names the message replied to, an
 //!   attached file, or the key by which readers recognise a repeat.

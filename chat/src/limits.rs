@@ -16,9 +16,6 @@ pub(crate) const MAX_GUESTS: usize = 10_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum Full {
-    /// There is no room for another retraction or file. Only version 0.1.1 has that limit.
-    #[error("the group has recorded as many retractions and files as it can")]
-    Messages,
     /// There is no room for another guest.
     #[error("{MAX_GUESTS} guests have used this URL: a member can replace it with @web new")]
     Guests,

@@ -1,7 +1,7 @@
 //! The messages added since protocol 9 was frozen.
 //!
-//! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. Members of version 0.1.0 drop all
-//! such frames, and later ones drop the tags they do not know. The content of a tag never changes.
+//! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. A member drops the tags that it
+//! does not know. The content of a tag never changes.
 
 use history::{Ballot, CompactLesson, DiskState, FlowMessage, Holes, Inquiry, Offer, Regime};
 use overlay::{DecodeError, PeerId, decode, encode};

@@ -2,8 +2,7 @@
 //!
 //! A layer has two kinds of envelope. Between members it uses the tags from [`FIRST_TAG`] on: its driver sends frames
 //! that begin with a [`header`], and the group hands over those that arrive. In the history it
-//! [annotates](crate::Group::say_annotated) a message with the entry just before it. Members of version 0.1.0 drop the
-//! first kind, and store and pass on the second without showing it.
+//! [annotates](crate::Group::say_annotated) a message with the entry just before it.
 
 use std::ops::Range;
 

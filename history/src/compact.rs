@@ -50,7 +50,7 @@ enum CompactPiece<P> {
     Whole(Piece<P>),
     /// Its digest covers the bodies, each behind its length.
     Known(KnownLines),
-    /// Its digest is the log's running hash after it, which both ends need anyway. Releases up to 0.1.3 lack this.
+    /// Its digest is the log's running hash after it, which both ends need anyway.
     Chained(KnownLines),
 }
 

@@ -96,7 +96,7 @@ pub enum Report {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Device {
-    /// It takes its guest to the member at which it connects, as all did before version 0.1.3.
+    /// It takes its guest to the member at which it connects.
     Sole,
     /// It leaves its guest at a home that serves another device.
     Sharing,
@@ -139,7 +139,6 @@ impl Entry {
     }
 
     /// Returns true once the text is deleted. The rest stays for a while, so that no older copy brings the message back.
-    /// Version 0.1.3 drops such entries.
     pub(crate) fn is_tombstone(&self) -> bool {
         self.text.is_empty()
     }

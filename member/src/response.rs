@@ -91,6 +91,6 @@ pub enum LockError {
     #[error("the lock has just changed hands, so nothing was revoked: `folkmoot locks` shows its new holder")]
     ChangedHands,
     /// The group's level has no revocations.
-    #[error("`unlock` needs level 3: run {UPGRADE} once every member has version 0.1.3")]
+    #[error("`unlock` needs level 3, to which the group is still rising: try again in a moment")]
     NeedsLevel3,
 }

@@ -1,6 +1,5 @@
 """Reads the list of releases in tests/releases.txt."""
 
-import os
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -18,9 +17,3 @@ def commits() -> dict[str, str]:
 
 def latest_commit() -> str:
     return next(iter(commits().values()))
-
-
-def program_of(version: str) -> str:
-    """Returns the path at which `scripts/compatibility --all --build` leaves the program of a release."""
-    target = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
-    return str(target / "releases" / commits()[version] / "bin/node")

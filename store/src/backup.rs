@@ -241,7 +241,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         last += entries.len();
         progress(last - base, decided - base);
     }
-    // Version 0.1.2 stamps no ballots with the time. Its locks begin only if it knows which ballot to outbid.
+    // A restored member whose clock is behind outbids the backup's fencing tokens only if it knows their stamp.
     let promised = accepted.filter(|ballot| ballot.regime != ballot.regime.unstamped());
     columns::write_log(
         target,

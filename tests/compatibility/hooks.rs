@@ -1,4 +1,4 @@
-//! Hooks and the topic beside released members, including those of 0.1.1, which know neither.
+//! Hooks and the topic beside members of the latest release.
 
 use std::cell::Cell;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! A `RUST_LOG` filter that was written for 0.1.2 or a later release selects the same events.
+//! A `RUST_LOG` filter that was written for the latest release selects the same events.
 
 use std::collections::BTreeSet;
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! A laptop that opens the group of a release, even of 0.1.2, which knows nothing of observers.
+//! A laptop that opens the group of the latest release.
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Process, program};

@@ -65,7 +65,7 @@ use transport::runtime;
 
 pub(crate) use self::audit::StateAudit;
 use self::backpressure::Pressure;
-pub(crate) use self::callers::{Caller, Kind, answer};
+pub(crate) use self::callers::{Caller, Kind};
 pub(crate) use self::calls::{Call, Context, Handle};
 pub(crate) use self::examination::Examination;
 pub(crate) use self::inputs::Inputs;

@@ -91,7 +91,7 @@ impl Archive<'_> {
         self.await_facts().await?;
         let mut page = self.read(room.clone(), &query).await?;
         // Somebody who looks at the latest messages wants them at once. But a program that goes through the history would
-        // skip the missing ones for good, and one that was written for 0.1.5 does not look at `incomplete`.
+        // skip the missing ones for good unless it looked at `incomplete`.
         if page.incomplete && !query.is_for_latest() {
             let is_over = self.await_filling().await?;
             // Even a part of the hole may be enough for this page.

@@ -102,7 +102,7 @@ impl Node {
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history
-    /// hold it at once, provided that none runs version 0.1.0 and their clocks drift by less than 2 %.
+    /// hold it at once, provided that their clocks drift by less than 2 %.
     ///
     /// After a clean handover, a guard can begin up to 50 ms before the lease counts here. A call in that time waits.
     ///

@@ -194,8 +194,8 @@ impl<'a> Speaker<'a> {
         }
     }
 
-    /// Retracts one of the author's messages, so that current members no longer show it. Its text stays on their disks, in
-    /// log files and at members of version 0.1.0. Returns the members that have not been reached yet.
+    /// Retracts one of the author's messages, so that no member shows it any more. Its text stays on their disks and
+    /// in log files. Returns the members that have not been reached yet.
     ///
     /// A member can also take down any message of a guest, a gateway's client, a hook or a removed member.
     ///

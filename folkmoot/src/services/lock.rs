@@ -38,7 +38,7 @@ pub struct HeldLock {
     pub expired: bool,
     /// The members through which others wait for it, the next first.
     pub waiting: Vec<String>,
-    /// When the holder got it, by its member's clock. It is unknown for the first 0.1 s, and if that runs version 0.1.2.
+    /// When the holder got it, by its member's clock. It is unknown for the first 0.1 s.
     #[serde(skip)]
     pub since: Option<Timestamp>,
     /// True if the holder has been [revoked](crate::Node::revoke_lock).

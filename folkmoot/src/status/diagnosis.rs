@@ -17,7 +17,7 @@ pub(crate) struct Host {
     pub(crate) neighbours: BTreeSet<PeerId>,
     /// The secrets that it accepts, of which it dials with the first. Empty if they are unknown.
     pub(crate) secrets: Vec<SecretId>,
-    /// `None` for version 0.1.0.
+    /// `None` until it has reported one.
     pub(crate) condition: Option<Condition>,
     /// True if the quorum would not survive its death.
     pub(crate) is_indispensable: bool,

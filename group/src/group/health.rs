@@ -130,7 +130,7 @@ impl Group {
         !ranks().any(|rank| Some(rank) > heir_rank && may_yet_prove_itself(rank.peer))
     }
 
-    /// Returns what keeps slowing down this member and the reachable ones. Members before version 0.1.3 report none.
+    /// Returns what keeps slowing down this member and the reachable ones.
     pub fn bottlenecks(&self) -> Vec<Bottleneck> {
         let checkup = &self.engine.layers.checkup;
         let voters = self.history().log().voters();

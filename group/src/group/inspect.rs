@@ -299,7 +299,7 @@ impl Group {
     }
 
     /// Returns the conditions of this peer and of the reachable ones. A *condition* is a member's own report of its
-    /// addresses and its network problems. Version 0.1.0 sends none.
+    /// addresses and its network problems.
     pub fn conditions(&self) -> &BTreeMap<PeerId, Condition> {
         &self.engine.layers.survey.conditions
     }

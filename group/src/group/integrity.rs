@@ -72,7 +72,7 @@ impl Group {
         self.engine.layers.checkup.reports.has_diverged_from(leader, self.history().log())
     }
 
-    /// Returns what is wrong with the members' copies of the log. Members before version 0.1.3 report nothing.
+    /// Returns what is wrong with the members' copies of the log.
     pub fn defects(&self) -> Defects {
         let log = self.history().log();
         let me = log.me();

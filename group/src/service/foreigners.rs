@@ -40,7 +40,7 @@ pub struct ForeignGroup {
     pub relation: Relation,
     /// Its members, sorted by name.
     pub members: Vec<Foreigner>,
-    /// True if they suffice for a quorum. Members before 0.1.4 do not say whether they vote, and count as voters.
+    /// True if they suffice for a quorum. A member that has not said whether it votes counts as a voter.
     pub may_have_quorum: bool,
 }
 

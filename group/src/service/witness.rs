@@ -55,7 +55,6 @@ pub(crate) struct Testimony {
     /// The sender's present run and count.
     pub(crate) own: CommitCount,
     /// In an answer to a witness, the count with which the witnessed run ended on the sender's disk, and otherwise 0.
-    /// Version 0.1.3 always sends the count with which its present run began.
     pub(crate) kept: u64,
     /// The run in which the sender's last doubt ended.
     pub(crate) recovered_in: Option<Incarnation>,

@@ -1,6 +1,4 @@
 //! Fixed workloads for five members, whose instructions `scripts/bench --instructions` counts.
-//!
-//! The script also builds these files in the tree of a release, so they use only the API and the crates of 0.1.3.
 
 mod clock;
 mod cluster;

@@ -236,7 +236,7 @@ fn describe(recorded: &RecordedRun, reversals: u32) -> Report {
     };
     let news = format!("at {} {fate}", run.runner);
     if reversals == 0 {
-        // Version 0.1.3 derives the key from the run alone, so a group with mixed versions posts one message.
+        // The latest release derives this key from the run alone, and both versions must post one message.
         Report::new(run, &recorded.title(), &news)
     } else {
         Report::new(&(run, reversals), &recorded.title(), &news)

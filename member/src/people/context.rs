@@ -21,7 +21,7 @@ pub(crate) struct Context<'a> {
     pub(crate) board: &'a Board,
     /// The outputs that wait for the driver.
     pub(crate) outbox: &'a mut Outbox,
-    /// The reachable peers that have this layer, which versions before 0.1.3 lack.
+    /// The reachable peers whose hellos have arrived.
     pub(crate) peers: &'a mut BTreeSet<PeerId>,
     pub(crate) now: Now,
 }

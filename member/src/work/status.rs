@@ -37,7 +37,7 @@ pub struct WorkStatus {
     /// The whole seconds for which this member has seen no expected work run.
     pub down_s: u64,
     /// Why expected work does not run, or why this member cannot vouch for it: it has not passed its job check yet, or
-    /// the leader runs version 0.1.1, which does not report its work.
+    /// the leader has not reported its work yet.
     pub why: Option<String>,
     /// True if the work may be running, but this member has been unable to vouch for it for [`STALL_AFTER`].
     pub unproved: bool,

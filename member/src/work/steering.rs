@@ -119,8 +119,7 @@ impl Work {
 
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
     ///
-    /// An observer announces no candidacy, or version 0.1.2 would report it as a *spare*, a member that could replace a
-    /// voter, and complain that it lacks `--locks`.
+    /// An observer announces no candidacy, because it is no *spare*, a member that could replace a voter.
     pub(super) fn steer_as_observer(&mut self, group: &mut Group, now: Now) -> bool {
         // Other members do this whenever they announce their candidacy.
         self.peers.expire(&group.history().log().voters(), now.instant);

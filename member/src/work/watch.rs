@@ -9,7 +9,7 @@
 //! A member reports only what it knows, so there are two degrees of trouble:
 //!
 //! - Work is *doubted* while it is expected but not known to run well. A job that is still starting is only doubted,
-//!   and so is one under a leader of version 0.1.1, which announces nothing. If that lasts, the work is called
+//!   and so is one under a leader that has announced nothing yet. If that lasts, the work is called
 //!   *unproved*.
 //! - Doubted work is also *down* if nothing suggests that it runs. If that lasts, the work has *stalled*.
 

@@ -13,8 +13,8 @@ use super::text::alerts::AlertReply;
 use super::text::rooms::RoomReply;
 
 /// What a retraction cannot do.
-const TEXT_STAYS: &str = "phones, terminals, log files, members of version 0.1.0 and the disks of present and later \
-                          members can still have the text, so change any password in it";
+const TEXT_STAYS: &str = "phones, terminals, log files and the disks of present and later members can still have the \
+                          text, so change any password in it";
 
 #[derive(Clone, Copy)]
 pub(crate) struct Author<'a> {

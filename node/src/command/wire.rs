@@ -36,7 +36,7 @@ pub(crate) struct Failed {
     pub(crate) cause: Option<Cause>,
 }
 
-/// Tells apart errors that were released with the same code. Members before 0.1.3 give none.
+/// Tells apart errors that were released with the same code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Cause {
@@ -97,16 +97,8 @@ pub(crate) struct Leadership {
     pub(crate) since: Option<String>,
     pub(crate) reason: Option<String>,
     pub(crate) fence: Option<String>,
-    /// Whether the member holds the lease. Version 0.1.0 does not say.
-    pub(crate) lease: Option<bool>,
-}
-
-/// The part of the reply to `status` that tells the member's own version.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Versions {
-    pub(crate) name: String,
-    #[serde(default)]
-    pub(crate) versions: BTreeMap<String, String>,
+    /// Whether the member holds the lease.
+    pub(crate) lease: bool,
 }
 
 /// The reply to `history` and `search`: messages, the oldest first.
@@ -145,7 +137,7 @@ pub(crate) struct Status {
     pub(crate) confirmed: u64,
     pub(crate) quorum: Option<bool>,
     pub(crate) disk: Option<Disk>,
-    /// Whether the member has caught up with a quorum since the request. It says so only if asked, from 0.1.4 on.
+    /// Whether the member has caught up with a quorum since the request. It says so only if asked.
     pub(crate) current: Option<bool>,
     /// The members that have older messages which this one lacks. It comes with `current`.
     pub(crate) lacks_older: Vec<String>,
@@ -225,13 +217,13 @@ pub(crate) struct BackedUp {
     /// True if the backup may lack the latest changes.
     #[serde(default)]
     pub(crate) behind: bool,
-    /// Whether a quorum vouched that it has everything confirmed before the request. Members before 0.1.4 do not say.
+    /// Whether a quorum vouched that it has everything confirmed before the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) current: Option<bool>,
     /// True if damage has cost it retractions, hooks or the topic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_facts: bool,
-    /// The number of entries before its first. Members before 0.1.3 do not say.
+    /// The number of entries before its first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) omitted: Option<u64>,
     /// Its last index.
@@ -247,7 +239,7 @@ pub(crate) struct Guard {
     pub(crate) fence: String,
     /// The deadline, as the machine's uptime in seconds.
     pub(crate) until: f64,
-    /// What resumes a named lock on another connection. Only a reply has it, from version 0.1.3 on.
+    /// What resumes a named lock on another connection. Only a reply has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) handle: Option<String>,
 }

@@ -71,7 +71,7 @@ impl Cursor {
                 page.entries.push(raw);
             }
         }
-        // A member before 0.1.4 ignores `after_id`, and repeats its page.
+        // A member that repeats its page would keep this loop going for ever.
         if page.more && self.question == asked { Err(unreadable(TOO_OLD)) } else { Ok(page) }
     }
 

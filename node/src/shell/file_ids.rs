@@ -1,5 +1,4 @@
-//! Short ids of files. The shell completes them itself, because it verifies a download by the whole id, and because
-//! members before 0.1.4 take no other.
+//! Short ids of files. The shell completes them itself, because it verifies a download by the whole id.
 
 use std::collections::BTreeSet;
 

@@ -34,7 +34,7 @@ pub(super) struct Hold {
     path: PathBuf,
     /// `None` during an interruption.
     member: Option<Line<Answer>>,
-    /// Version 0.1.2 gives none.
+    /// What resumes the lock on another connection.
     handle: Option<String>,
     token: String,
     until: Duration,

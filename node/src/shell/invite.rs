@@ -64,7 +64,6 @@ fn ask_member(target: &Target, lifetime: Option<u64>, advertise: Vec<Address>, q
         let rebuild = if invitation.is_once() { Invitation::once } else { Invitation::new };
         invitation = rebuild(invitation.group(), invitation.secret().clone(), invitation.inviter(), advertise)?;
     }
-    // A member before 0.1.3 always answers with a one-time invitation.
     notices(&invitation, invited.seconds).iter().for_each(|notice| diagnostics::tell(notice));
     Ok(print(&text(&invitation, qr))?)
 }

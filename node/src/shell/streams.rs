@@ -83,9 +83,3 @@ pub(super) fn wishes() -> Wishes {
     Wishes { reference: serde_json::value::to_raw_value(REFERENCE).ok(), ..Wishes::default() }
 }
 
-/// Returns a path in the form that means the same to another process.
-pub(super) fn whole(path: &Path) -> Result<String, Failure> {
-    let whole = std::path::absolute(path).map_err(|source| Failure::System { what: "find the directory", source })?;
-    let not_text = |_| Failure::Arguments(format!("{} is not UTF-8: move there, or rename it", path.display()));
-    whole.into_os_string().into_string().map_err(not_text)
-}

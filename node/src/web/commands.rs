@@ -48,7 +48,7 @@ enum Forwarded {
     /// A command, as the guest sent it.
     Command(String),
     Upload(Upload),
-    /// The same with the text of its message, which has a label. Members before 0.1.3 cannot read this.
+    /// The same with the text of its message, which has a label.
     LabelledUpload(Upload, String),
 }
 

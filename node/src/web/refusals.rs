@@ -6,8 +6,6 @@ use hyper::StatusCode;
 
 use super::guard::Refusal;
 
-/// A page that was loaded from a member before 0.1.3 knows no codes. It recognises this refusal by its first four words,
-/// and those about names by their last.
 const NO_TOKEN: Refusal =
     Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link")
         .with_code("no_token");

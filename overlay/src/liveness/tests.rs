@@ -122,7 +122,7 @@ fn a_suspected_link_resumes_on_a_fresh_echo_and_carries_messages_after_the_greet
     let fresh = life.next_ping(0, now);
     life.handle_ping(echo(fresh), now);
     assert!(!life.is_suspected() && life.is_stale());
-    assert!(!life.clone().suspect(now + TIMEOUT), "version 0.1.0 never answers the greeting");
+    assert!(!life.clone().suspect(now + TIMEOUT), "the answer to the greeting may never come");
     assert!(!life.handle_greeting(now) && !life.is_stale());
     assert!(life.handle_greeting(now), "this time the other end has resumed");
 }

@@ -21,7 +21,7 @@ const COVERED: [&str; 8] = [
 
 /// Labels a backup that is otherwise complete.
 pub(super) fn write(backup: &Connection, lacks_facts: bool, is_current: bool) -> Result<()> {
-    // Version 0.1.3 must arrive at the same checksum. It covers the schema, and with it a generated column's value.
+    // The checksum of stored backups leaves this column out. It covers the schema, and so a generated column's value.
     backup.execute_batch(&format!(
         "CREATE TABLE backup (taken_at TEXT, lacks_facts INTEGER, checksum INTEGER, is_current INTEGER AS ({})) STRICT",
         u8::from(is_current)

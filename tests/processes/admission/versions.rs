@@ -30,7 +30,7 @@ fn a_dialler_that_does_not_come_back_may_be_an_old_release() {
     eventually("the group is at level 3", || alice.ask(json!({"do": "status"}))["level"] == 3);
 
     be_turned_away(alice);
-    let has_warned = || alice.process().stderr().concat().contains("if it runs version 0.1.2 or older");
+    let has_warned = || alice.process().stderr().concat().contains("it may run version 0.1.2 or older");
     eventually_within(2 * PATIENCE, "alice warns", has_warned);
 }
 

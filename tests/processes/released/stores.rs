@@ -1,4 +1,4 @@
-//! The data directories in `tests/stores`, which the releases wrote under `scripts/recording/store.py`, open whole.
+//! The data directories in `tests/stores`, which the releases wrote, open whole.
 
 use std::fs::{self, DirBuilder, Permissions};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};

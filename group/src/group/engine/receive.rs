@@ -11,7 +11,7 @@
 //!    chat, take part in the log or send requests.
 //!
 //! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a
-//! program's broadcast that bypasses the history. Messages that were added after version 0.1.0 travel in an
+//! program's broadcast that bypasses the history. Messages that have a tag of their own travel in an
 //! [`Envelope`]. One of them is the *hello*, in which a peer tells its version and its features.
 
 use bytes::Bytes;

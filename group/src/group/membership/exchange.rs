@@ -361,8 +361,8 @@ impl Exchange {
         }
     }
 
-    /// Asks the members that are still not cleared for their rosters, if it is time. Versions before 0.1.4 do not
-    /// announce that they have learnt of a ban, and a later version's announcement may be lost.
+    /// Asks the members that are still not cleared for their rosters, if it is time. Their announcement that they
+    /// have learnt of a ban may be lost.
     pub(super) fn inquire(&mut self, members: &Members, cx: &mut Context) {
         if self.inquire_at.is_some_and(|due| due <= cx.now.instant) {
             self.inquire_at = Some(cx.now.instant + stretch(COMPARE_INTERVAL, members.partners().len()));

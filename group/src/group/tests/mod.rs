@@ -14,6 +14,7 @@ mod removing;
 mod strangers;
 mod together;
 mod users;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use overlay::Incarnation;
 use uuid::Uuid;
 
 use super::*;
+use crate::envelope::Envelope;
 use crate::error::NameRefusal;
 use crate::event::{Event, LeftReason};
 use crate::message::Message;
@@ -40,6 +42,8 @@ struct Net {
     links: BTreeSet<(PeerId, PeerId)>,
     /// The peers that each member bars. It refuses them when they dial.
     barred: BTreeMap<PeerId, Vec<PeerId>>,
+    /// The peers whose hellos claim another version, or are lost.
+    hellos: BTreeMap<PeerId, Option<&'static str>>,
     in_flight: VecDeque<(PeerId, PeerId, Bytes)>,
     next_id: u128,
 }
@@ -70,7 +74,8 @@ impl Net {
     fn new() -> Self {
         let now = Now { instant: crate::clock::start(), wall: Timestamp::from_millis(1_000_000) };
         let (minds, cut, links) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-        Self { now, minds, cut, links, barred: BTreeMap::new(), in_flight: VecDeque::new(), next_id: 1 }
+        let (barred, hellos) = (BTreeMap::new(), BTreeMap::new());
+        Self { now, minds, cut, links, barred, hellos, in_flight: VecDeque::new(), next_id: 1 }
     }
 
     /// Starts a peer that joins through others, or founds a group.
@@ -227,7 +232,13 @@ impl Net {
         let mut barred = None;
         while let Some(output) = mind.group.poll_output() {
             match output {
-                Output::Send(to, message) => {
+                Output::Send(to, mut message) => {
+                    if let Message::Envelope(Envelope::Hello(hello)) = &mut message
+                        && let Some(version) = self.hellos.get(&id)
+                    {
+                        let Some(version) = version else { continue };
+                        hello.version = (*version).into();
+                    }
                     let frame = Bytes::from(message.to_frame().unwrap());
                     let linked = to.into_iter().filter(|to| self.links.contains(&pair(id, *to)));
                     self.in_flight.extend(linked.map(|to| (id, to, frame.clone())));

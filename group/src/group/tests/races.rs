@@ -158,7 +158,7 @@ fn a_newcomer_between_two_groups_and_a_member_of_the_lesser_do_not_answer_each_o
     let (info, now) = (net.minds[&ours].group.me().clone(), net.now);
     let mind = &mut net.minds.get_mut(&bob).unwrap().group;
     mind.handle_reachable(info, true, now);
-    let hello = Envelope::Hello(Hello { version: "0.1.2".into(), features: 0 });
+    let hello = Envelope::Hello(Hello { version: "0.1.6".into(), features: 0 });
     mind.handle_frames(ours, vec![frame(&Message::Envelope(hello)), frame(&Message::Roster(newer))], now);
     while mind.poll_output().is_some() {}
     mind.handle_frames(ours, vec![frame(&mine)], now);

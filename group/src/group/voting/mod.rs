@@ -125,8 +125,7 @@ impl Voting {
         &self.fold
     }
 
-    /// Lets snapshots hold what only a group with fixed voters can read. Such a group was founded with `--voters`, and
-    /// has no members of version 0.1.0, which could not read the lease or the jobs that have run.
+    /// Lets snapshots hold the lease and the jobs that have run, which only a group with `--voters` keeps.
     pub(super) fn fix_voters(&mut self) {
         self.fold.has_fixed_voters = true;
     }

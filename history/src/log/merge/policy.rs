@@ -82,7 +82,7 @@ pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: 
 pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
     let has_sure_leader = peers.view().is_some_and(|view| view.sure && view.regime == Some(history));
     let is_adoption = to_adopt(peers, replica).is_some_and(|stored| stored.history == history);
-    // A leader that has not met the successor yet, or runs 0.1.3, can be sure of a history that was given up.
+    // A leader that has not met the successor yet can be sure of a history that was given up.
     let is_current = || peers.successor(Some(history), replica).is_none();
     is_adoption
         || (has_sure_leader && is_current() && may_leave(peers, replica, now))

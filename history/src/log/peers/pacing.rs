@@ -16,7 +16,7 @@ use crate::log::replica::prefix::{Prefix, within};
 /// The weight of the first batch: half a second at 256 kbit/s.
 const MIN_BATCH_BYTES: usize = 16 * 1024;
 
-/// The time that a batch should take. A learner of version 0.1.0 asks again after a second.
+/// The time that a batch should take.
 const BATCH_TIME: Duration = Duration::from_millis(800);
 
 /// The number of batches in a row after which a source reads ahead. Until then the learner may only be trying it.

@@ -7,7 +7,7 @@ use crate::command::wire::File;
 /// The reaction by which somebody takes an alert.
 const ACK: &str = "ack";
 
-/// A message, as the reply to `history` has it. Members before 0.1.3 give no field after `file`.
+/// A message, as the reply to `history` has it.
 #[derive(Deserialize)]
 pub(super) struct Entry {
     pub(super) index: Option<u64>,

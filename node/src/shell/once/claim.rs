@@ -14,7 +14,7 @@ use crate::command::wire::Claimed;
 use crate::process::exit::AskError;
 use crate::settings::place::Target;
 
-/// The refusals that may pass during `--wait`. Members before 0.1.4 give them after 5 s, whatever the wait.
+/// The refusals that may pass during `--wait`.
 const PASSING: [&str; 3] = ["no_quorum", "barred", "backlog_full"];
 
 /// Returns the verdict, and the connection to which a winning claim belongs.

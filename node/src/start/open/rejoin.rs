@@ -70,7 +70,7 @@ pub(super) async fn examine(
     }
     // Without a history there is nothing to recognise the group by, and nothing to disclose.
     let is_blank = visitor.is_blank() && !visitor.has_fixed_voters();
-    let kinship = if is_blank { Kinship::Same } else { visit(&visitor, &config).await? };
+    let kinship = if is_blank { Kinship::Same } else { visitor.visit(&config).await? };
     if kinship == Kinship::Same {
         check_is_new(&secret, secret_file, &config.group)?;
         check_order(&secret, secret_file, &visitor, &config.group)?;
@@ -78,19 +78,6 @@ pub(super) async fn examine(
     Ok(Inviter { kinship, secret })
 }
 
-/// Asks once more after a refusal that may pass. After an ordinary start of this member, a restored group that runs
-/// 0.1.3 answers for 30 s as if it had a list of allowed ids.
-async fn visit(visitor: &Visitor, config: &Config) -> Result<Kinship, StartError> {
-    const PAUSE: Duration = Duration::from_secs(32);
-    match visitor.visit(config).await {
-        Err(StartError::NotAllowed(_)) if visitor.has_fixed_voters() => {
-            diagnostics::tell("the group refuses this member, perhaps only briefly: asking again in half a minute ...");
-            transport::runtime::sleep(PAUSE).await;
-            visitor.visit(config).await
-        }
-        outcome => outcome,
-    }
-}
 
 /// Refuses the present secret and the former ones. A removed person still has those, and may well be online.
 fn check_is_new(secret: &Secret, secret_file: &Path, group: &str) -> Result<(), Failure> {

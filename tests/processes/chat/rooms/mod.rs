@@ -6,6 +6,7 @@ mod alerts;
 mod calls;
 mod edits;
 mod ended_alerts;
+mod gateway;
 mod lasting;
 mod open_alerts;
 mod orphaned_alerts;

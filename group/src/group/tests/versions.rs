@@ -1,0 +1,74 @@
+//! Members that are too old, and members whose hellos do not arrive.
+
+use super::*;
+use crate::service::Duty;
+
+/// Returns a group of alice and bob, and a third peer that dials alice.
+fn with_third(hello: Option<&'static str>) -> (Net, [PeerId; 3]) {
+    let mut net = Net::new();
+    let ids = net.founder_and(&["bob"]);
+    net.hellos.insert(PeerId::new(Uuid::from_u128(net.next_id)), hello);
+    let carol = net.start("carol", 0, &[ids[0]]);
+    (net, [ids[0], ids[1], carol])
+}
+
+/// Returns each set of peers that a member has told its driver to refuse.
+fn refusals(net: &mut Net, id: PeerId) -> Vec<Vec<PeerId>> {
+    let group = &mut net.minds.get_mut(&id).unwrap().group;
+    let mut refusals = Vec::new();
+    while let Some(duty) = group.poll_duty() {
+        if let Duty::Refuse(peers) = duty {
+            refusals.push(peers.into_iter().collect());
+        }
+    }
+    refusals
+}
+
+#[test]
+fn only_a_peer_of_the_latest_release_or_a_later_one_is_admitted() {
+    for (version, members) in [("0.1.5", 2), ("0.1.6", 3), ("0.3.0", 3)] {
+        let (mut net, [alice, ..]) = with_third(Some(version));
+        net.run(5_000);
+        assert_eq!(net.names(alice).len(), members, "{version}");
+    }
+}
+
+#[test]
+fn a_member_that_comes_back_too_old_hears_nothing_and_is_heard_again_once_it_is_upgraded() {
+    let (mut net, [alice, bob, carol]) = with_third(Some("0.1.6"));
+    net.run(2_000);
+    let mut return_as = |version, text| {
+        net.split(&[alice, bob], &[carol]);
+        net.hellos.insert(carol, Some(version));
+        net.heal();
+        net.run(5_000);
+        net.say(alice, text);
+        net.say(carol, version);
+        net.run(5_000);
+        (net.heard(carol).contains(&text), net.heard(alice).contains(&version))
+    };
+    assert_eq!(return_as("0.1.5", "first"), (false, false));
+    assert_eq!(return_as("0.2.0", "second"), (true, true));
+}
+
+#[test]
+fn a_peer_without_a_hello_loses_its_link_for_a_moment_and_is_not_barred() {
+    let (mut net, [alice, bob, carol]) = with_third(Some("0.1.6"));
+    net.run(2_000);
+    net.split(&[alice, bob], &[carol]);
+    net.hellos.insert(carol, None);
+    net.heal();
+    net.run(9_000);
+    assert!(refusals(&mut net, alice).is_empty(), "it may only be slow");
+
+    net.run(6_000);
+    assert_eq!(refusals(&mut net, alice)[..2], [vec![carol], vec![]]);
+    assert!(net.barred.values().all(Vec::is_empty));
+
+    net.hellos.remove(&carol);
+    net.run(5_000);
+    refusals(&mut net, alice);
+    net.run(20_000);
+    assert!(refusals(&mut net, alice).is_empty());
+    assert_eq!(net.names(alice).len(), 3);
+}
