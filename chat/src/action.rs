@@ -16,7 +16,6 @@ use crate::topic::Topic;
 
 /// Something for the driver to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Action {
     /// Send these bytes to peers, in an envelope with [`TAG_CHAT`](crate::TAG_CHAT).
     Send(Vec<PeerId>, Vec<u8>),
@@ -30,7 +29,6 @@ pub enum Action {
 
 /// News for the application.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Notice {
     /// A message is retracted.
     Retracted(MessageId),
@@ -51,7 +49,6 @@ pub enum Notice {
     /// A message, which may not have arrived yet, replaces these earlier versions.
     Edited(MessageId, Vec<MessageId>),
     /// The history has brought the names of people who are away.
-    #[doc(hidden)]
     Authors,
 }
 

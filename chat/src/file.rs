@@ -174,7 +174,6 @@ impl Manifest {
 
 /// A request about files from one member to another.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Request {
     /// Asks which of these files the receiver holds. The answer is a [`Holdings`].
     Holdings(Vec<FileId>),
@@ -215,7 +214,6 @@ pub fn rank(file: FileId, member: PeerId, has_disk: bool) -> impl Ord + use<> {
 
 /// A count of the copies of one file.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Copies {
     total: usize,
     on_disk: usize,

@@ -64,7 +64,6 @@ mod message;
 mod people;
 mod record;
 mod repeats;
-#[doc(hidden)]
 pub mod retention;
 mod revocations;
 mod rooms;
@@ -76,30 +75,23 @@ mod uploads;
 pub use crate::accounts::{Account, AccountError};
 pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
-#[doc(hidden)]
 pub use crate::ambiguity::AmbiguousName;
 pub use crate::annotation::Annotation;
-#[doc(hidden)]
 pub use crate::authors::StoredAuthor;
 pub use crate::chat::Chat;
-#[doc(hidden)]
 pub use crate::chat::links::Confirmation;
 pub use crate::disk::DiskError;
 pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;
-#[doc(hidden)]
 pub use crate::guests::EndedLink;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
-#[doc(hidden)]
 pub use crate::handle::MessageHandle;
 pub use crate::hooks::{Hook, HookError};
-#[doc(hidden)]
 pub use crate::id::CLIENT_SERIAL;
 pub use crate::id::{FileId, HookId, MessageKey, ParseIdError, Person, Token};
 pub use crate::limits::{Capacity, Full};
 pub use crate::mailbox::{KeepError, Kept, KeptState};
-#[doc(hidden)]
 pub use crate::mentioned::Mentioned;
 pub use crate::message::{
     AlertRequest, TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS,
@@ -107,17 +99,14 @@ pub use crate::message::{
 };
 pub use crate::people::Role;
 pub use crate::record::Record;
-#[doc(hidden)]
 pub use crate::repeats::{Fingerprint, FirstSending, Progress};
 pub use crate::rooms::{Room, RoomChange, RoomError, RoomList};
-#[doc(hidden)]
 pub use crate::syntax::Callees;
 pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};
 pub use crate::uploads::FileLimits;
 
 /// The alerts in hooks' messages, for the other crates of this workspace.
-#[doc(hidden)]
 pub mod alerting {
     pub use crate::id::AlertId;
     pub use crate::label::strip as strip_label;

@@ -5,7 +5,6 @@ const FENCE: &str = "```";
 
 /// A part of a message. Code comes without its backticks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Span<'a> {
     /// Ordinary text.
     Prose(&'a str),

@@ -11,7 +11,6 @@ use crate::alerts::Alert;
 
 /// What one member asks of another about an alert. The answer is a `Result<(), AlertError>`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum AlertRequest {
     /// Post it unless it is a copy, and answer once its message would survive the death of a member.
     Post(Alert),

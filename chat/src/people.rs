@@ -14,7 +14,6 @@ const MAX_AWAY: usize = 1024;
 
 /// How somebody takes part, which decides how they are recognised on their return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Role {
     /// A member with a data directory, which returns under the same id.
     Member,

@@ -23,22 +23,16 @@ impl Record {
     /// How far each guest has read, and what they have muted.
     pub const MARKS: &str = "marks";
     /// The claims of once-keys that are under way. They count as missed if the member does not outlive them.
-    #[doc(hidden)]
     pub const CLAIM: &str = "claim";
     /// The runs that could not start.
-    #[doc(hidden)]
     pub const MISSED: &str = "missed";
     /// The withdrawals of claims that the log has yet to confirm.
-    #[doc(hidden)]
     pub const WITHDRAWAL: &str = "withdrawal";
     /// The table of alerts, and the position in the log that it covers.
-    #[doc(hidden)]
     pub const ALERT: &str = "alert";
     /// What is known about an alert beyond that. Version 0.1.4 ignores it.
-    #[doc(hidden)]
     pub const ALERT_EXTRA: &str = "alert extra";
     /// The calls for the person who runs the member. Version 0.1.3 ignores them, and so shows no pager their private text.
-    #[doc(hidden)]
     pub const OWN_CALL: &str = "own call";
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
@@ -58,7 +52,6 @@ impl Record {
 
     /// Returns true for a row that a leaving member waits for, even on a slow disk. Without it, a once-key could be used
     /// up or missed unnoticed.
-    #[doc(hidden)]
     pub fn delays_exit(&self) -> bool {
         self.value.is_some() && [Self::MISSED, Self::WITHDRAWAL].contains(&&*self.kind)
     }

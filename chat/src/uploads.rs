@@ -19,7 +19,6 @@ const GUEST_FACT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The limits on files that this member's operator has set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct FileLimits {
     /// The most bytes of files that one guest may have in the group.
     pub guest_quota: Option<u64>,

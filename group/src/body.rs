@@ -69,7 +69,7 @@ impl Body {
     }
 
     /// Returns true if the encoded body is a proposal or a vote.
-    pub fn is_of_proposals(body: &[u8]) -> bool {
+    pub(crate) fn is_of_proposals(body: &[u8]) -> bool {
         matches!(body, [0, 0, 0, 2 | 3, ..])
     }
 }

@@ -14,7 +14,6 @@ const MAX_LISTED: usize = 256;
 
 /// A member's view of its machine and its links.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Condition {
     /// The addresses that it has learnt, the best first. Empty if it was given one.
     pub addresses: Vec<Address>,

@@ -23,12 +23,10 @@ const IN_HISTORY: [u8; 4] = [0, 0, 0, 4];
 pub(crate) const TAG_LABEL: u16 = 1;
 
 /// The tag of the envelope in the history that reports a missed run. It annotates no message either.
-#[doc(hidden)]
 pub const TAG_MISS: u16 = 2;
 
 /// An input for the layers. It is there no later than any output that follows from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Extension {
     /// A peer with layers is reachable, or is reached another way, so that messages to it may have been lost. It may not
     /// be a member yet.
@@ -40,7 +38,6 @@ pub enum Extension {
     /// A message, and the tag and content of its annotation. The same annotation may come several times.
     Annotation(MessageId, u16, Bytes),
     /// No event will show these messages of a session, even if the log confirms them later.
-    #[doc(hidden)]
     Skipped(Session, Range<u64>),
 }
 

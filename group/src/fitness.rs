@@ -25,7 +25,6 @@ pub(crate) const MAX_DIVERGED: usize = 32;
 
 /// A member's fitness to lead, the worst first. The order is part of the protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Fitness {
     /// Its disk or its state machine hangs or fails, or most voters have another log. It gives up the lead.
     Broken,

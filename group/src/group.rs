@@ -492,7 +492,6 @@ impl Group {
     }
 
     /// Like [`remove_peer`](Self::remove_peer), but names a voter by its id, because a namesake may join at any moment.
-    #[doc(hidden)]
     pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) {
         // For an id that is not a voter's, the leader may know no name to put on record.
         if !self.history().log().voters().contains(&peer) {
@@ -564,7 +563,6 @@ impl Group {
 
     /// Lets a spare, a member that could vote but does not, take this member's seat among fixed voters, because the
     /// member is about to [leave](Self::leave).
-    #[doc(hidden)]
     pub fn give_up_seat(&mut self, now: Now) {
         self.step(now, Engine::give_up_seat);
     }

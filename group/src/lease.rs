@@ -48,7 +48,6 @@ pub(crate) const FOUNDERS_LEASE: Duration = Duration::from_secs(1);
 
 /// The assurance that no other member of this history holds a lease at the moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Lease {
     /// The Paxos ballot under which the holder leads. It serves as the fencing token, because each later holder has a
     /// greater one.

@@ -117,7 +117,6 @@ mod calc;
 #[cfg(test)]
 mod clock;
 mod condition;
-#[doc(hidden)]
 pub mod delay;
 mod envelope;
 mod error;
@@ -130,7 +129,6 @@ mod fold;
 pub mod fuzz;
 mod group;
 mod key;
-#[doc(hidden)]
 pub mod kinship;
 mod leaders;
 mod lease;
@@ -151,7 +149,6 @@ pub mod text;
 mod timestamp;
 mod words;
 
-#[doc(hidden)]
 pub use crate::awaited::{Awaited, AwaitedVoter};
 pub use crate::body::{own_entry, user_id};
 pub use crate::calc::ExpressionError;
@@ -167,7 +164,6 @@ pub use crate::group::{
     Defects, Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
     Selection, Settings, Sizes, Task,
 };
-#[doc(hidden)]
 pub use crate::group::{Direction, Hole};
 pub use crate::lease::Lease;
 pub use crate::limits::{

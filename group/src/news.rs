@@ -43,7 +43,6 @@ impl News {
     }
 
     /// Returns the messages in a batch. Returns `None` if its lines do not name their author, as in earlier versions.
-    #[doc(hidden)]
     pub fn messages(lines: &Batch) -> Option<Self> {
         let from_id = PeerId::new(lines.author()?.id());
         let id = lines.ids().next()?;
@@ -62,7 +61,6 @@ impl News {
     }
 
     /// Returns the program's own entries among the events that are left.
-    #[doc(hidden)]
     pub fn entries(&self) -> &[Entry] {
         match &self.0 {
             Kind::Event(Some(Event::Entry(entry))) => slice::from_ref(entry),
@@ -94,7 +92,6 @@ impl News {
     }
 
     /// Returns the author, if these are messages.
-    #[doc(hidden)]
     pub fn author(&self) -> Option<PeerId> {
         match &self.0 {
             Kind::Event(Some(Event::Message(Message { from_id, .. }))) | Kind::Messages(Messages { from_id, .. }) => {

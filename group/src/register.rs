@@ -83,7 +83,6 @@ impl Register {
     }
 
     /// Returns the count of decisions and the number of the latest: a cheap way to notice that there is a new one.
-    #[doc(hidden)]
     pub fn revision(&self) -> (usize, u64) {
         (self.decisions.len(), self.last_number())
     }
@@ -162,7 +161,6 @@ impl Register {
     }
 
     /// Returns true if there are no decisions, as in most groups.
-    #[doc(hidden)]
     pub fn is_blank(&self) -> bool {
         self.decisions.is_empty()
     }

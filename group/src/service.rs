@@ -36,19 +36,15 @@ pub use election::Willingness;
 use overlay::{Address, PeerId};
 use thiserror::Error;
 
-#[doc(hidden)]
 pub use self::charter::Relation;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
-#[doc(hidden)]
 pub use self::foreigners::{ForeignGroup, Foreigner};
 pub use self::level::{Level, UpgradeError};
-#[doc(hidden)]
 pub use self::lineage::Lineage;
 pub use self::machine::Machine;
 pub(crate) use self::obstacle::Diagnosis;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
-#[doc(hidden)]
 pub use self::once::{MAX_AGE as MAX_KEY_AGE, MAX_CLAIM_WAIT};
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
@@ -66,7 +62,6 @@ pub const MAX_STOPPING: Duration = Duration::from_secs(60);
 
 /// The settings beside [`Settings`](crate::Settings): see [`Group::with_service`](crate::Group::with_service).
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Service {
     /// A number of voters that the group must have, or have had. Without it, a member that has no *history* yet, which
     /// is the log of a group, joins a group with or without fixed voters.
@@ -88,19 +83,15 @@ pub struct Service {
     /// True if a member without a history never founds a group, and waits for an existing one however long that takes.
     pub joins_only: bool,
     /// The addresses of the group's other members during this member's last run, before its restart.
-    #[doc(hidden)]
     pub member_addresses: Vec<Address>,
     /// All the addresses at which the driver dials a certain member after the start, whether or not that was present.
-    #[doc(hidden)]
     pub remembered: Vec<(PeerId, Address)>,
     /// True for an observer that is a host of an application, and not somebody's laptop.
-    #[doc(hidden)]
     pub is_application_host: bool,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Duty {
     /// Put this on the disk, if there is one, and then call [`Group::handle_stored`](crate::Group::handle_stored).
     Store(Charter),

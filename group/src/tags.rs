@@ -40,19 +40,15 @@ pub const TAG_DEVICES: u16 = 266;
 pub const TAG_PAGING: u16 = 267;
 
 /// A request for a takeover.
-#[doc(hidden)]
 pub const TAG_TAKEOVER: u16 = 268;
 
 /// The private messages that a sender leaves with other members, and the questions about them.
-#[doc(hidden)]
 pub const TAG_DEPOSITS: u16 = 269;
 
 /// A request for what only the receiver knows: the findings about its host, or why a member does not lead.
-#[doc(hidden)]
 pub const TAG_INQUIRY: u16 = 270;
 
 /// A request to answer once the receiver's disk has the facts so far.
-#[doc(hidden)]
 pub const TAG_FLUSH: u16 = 271;
 
 /// A leader's roll call, before it takes over by itself.

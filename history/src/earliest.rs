@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 /// Combines timers. A member does that after every input, and an iterator's `min` takes several times as long.
-#[doc(hidden)]
 pub trait Earliest {
     /// Returns the earlier deadline. `None` means never.
     #[must_use]

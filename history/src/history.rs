@@ -157,7 +157,6 @@ impl<P: Peer> History<P> {
     }
 
     /// Does the same for an author with a wall clock. Lines that do not know of each other are then ordered by their times.
-    #[doc(hidden)]
     pub fn say_at(
         &mut self,
         author: Option<Author>,
@@ -186,13 +185,11 @@ impl<P: Peer> History<P> {
     }
 
     /// Returns the same without the [extra room](Self::handle_quorum). This paces a sender while there is a quorum.
-    #[doc(hidden)]
     pub fn window(&self) -> (u64, usize) {
         self.after_open_batch(self.pool.window())
     }
 
     /// Lets the pool hold far more of each session while there is no quorum. Repeat the call after each decision.
-    #[doc(hidden)]
     pub fn handle_quorum(&mut self, is_held: bool) {
         self.pool.handle_quorum(is_held);
     }
@@ -257,7 +254,7 @@ impl<P: Peer> History<P> {
     /// Proposes what a member's [`Salvage`](crate::Salvage) offers, if this peer leads.
     pub fn handle_offers(&mut self, offers: Vec<Offer>, now: Instant) {
         self.pump(now);
-        // Releases up to 0.1.3 also offer the writes in their pools.
+        // A member that salvages its history also offers the writes in its pool.
         for offer in offers.into_iter().flat_map(|offer| offer.without_writes(self.withholding.filter)) {
             self.queue.take(offer, &mut self.pool, &mut self.log, now);
         }
@@ -361,7 +358,6 @@ impl<P: Peer> History<P> {
     }
 
     /// Does the same for decided entries.
-    #[doc(hidden)]
     pub fn handle_lesson(&mut self, from: P, lesson: CompactLesson<P>, now: Instant) {
         self.inbox.push_lesson(from, lesson, now);
         self.pump(now);
@@ -410,14 +406,12 @@ impl<P: Peer> History<P> {
     }
 
     /// Suspends this peer, or ends that: see [`Log::suspend`].
-    #[doc(hidden)]
     pub fn suspend(&mut self, is_suspended: bool, now: Instant) {
         self.log.suspend(is_suspended, now);
         self.pump(now);
     }
 
     /// Tells the others that this peer is about to leave: see [`Log::announce_departure`].
-    #[doc(hidden)]
     pub fn announce_departure(&mut self, now: Instant) {
         self.log.announce_departure(now);
         self.pump(now);
@@ -499,7 +493,6 @@ impl<P: Peer> History<P> {
     }
 
     /// Returns what keeps a service's writes in their history.
-    #[doc(hidden)]
     pub fn withholding(&self) -> &Withholding<P> {
         &self.withholding
     }

@@ -94,15 +94,12 @@ pub use author::Author;
 pub use batch::Batch;
 pub use bodies::Bodies;
 pub use compact::CompactAccept;
-#[doc(hidden)]
 pub use compact::CompactLesson;
-#[doc(hidden)]
 pub use earliest::Earliest;
 pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
-#[doc(hidden)]
 pub use log::Split;
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
@@ -111,14 +108,11 @@ pub use log::{
     MAX_VOTERS, Op, Peer, Piece, Prepare, Promise, Read, RunningHash, SEAT_TIMEOUT, Snapshot, SnapshotPiece, Standing,
     SyncPiece, Write, hand_over,
 };
-#[doc(hidden)]
 pub use placeholder::{WriteFilter, is_withheld};
 pub use pool::{
     Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, SayError, To, Transmit, Want,
 };
 pub use salvage::{DisplacedRead, Holes, Offer, Salvage};
 pub use say::Say;
-#[doc(hidden)]
 pub use sha256::sha256;
-#[doc(hidden)]
 pub use withholding::{Fate, Sharing, Withholding};

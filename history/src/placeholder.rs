@@ -11,19 +11,17 @@ use crate::{Batch, Say};
 const PLACEHOLDER: &[u8] = b"\x7fwithheld";
 
 /// Returns true for the body of a placeholder.
-#[doc(hidden)]
 pub fn is_withheld(body: &[u8]) -> bool {
     body == PLACEHOLDER
 }
 
 /// Tells by its body whether a line may enter another history. Any other line is a *write*.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct WriteFilter(pub fn(&[u8]) -> bool);
 
 impl WriteFilter {
     /// Returns true for the body of a write.
-    pub fn is_write(self, body: &[u8]) -> bool {
+    pub(crate) fn is_write(self, body: &[u8]) -> bool {
         !(self.0)(body) && !is_withheld(body)
     }
 

@@ -308,7 +308,6 @@ impl<P: Copy + Ord + Debug> Pool<P> {
     }
 
     /// Returns one of those lines.
-    #[doc(hidden)]
     pub fn line(&self, id: MessageId) -> Option<Say> {
         let stream = self.streams.get(id.session).filter(|stream| id.number < stream.delivered())?;
         stream.numbered(id.number..id.number + 1).next()?.lines().find(|say| say.id == id)

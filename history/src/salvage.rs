@@ -32,7 +32,6 @@ pub struct DisplacedRead {
 
 /// A part of a page, for [`History::handle_offers`](crate::History::handle_offers) at the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Offer {
     /// Lines to confirm again.
     Lines(Batch),
@@ -49,7 +48,6 @@ impl Offer {
     }
 
     /// Offers the lines that it `replays`, and only the numbers of the others.
-    #[doc(hidden)]
     pub fn gather(lines: &[Say], replays: impl Fn(&Say) -> bool) -> Vec<Self> {
         let continues =
             |a: &Say, b: &Say| (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b));

@@ -9,7 +9,6 @@ thread_local! {
 }
 
 /// Returns the SHA-256 of the concatenated parts.
-#[doc(hidden)]
 pub fn sha256(parts: &[&[u8]]) -> [u8; 32] {
     let mut context = Context::new(&SHA256);
     for part in parts {

@@ -25,7 +25,6 @@ const COUNT_AFTER: Duration = Duration::from_secs(2);
 const MAX_FATES: usize = 16_384;
 
 /// What a peer may get of this member's writes.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sharing {
     /// It is in the same history.
@@ -37,7 +36,6 @@ pub enum Sharing {
 }
 
 /// What has become of an own write that the log has passed without confirming it here.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// This history will never confirm it.
@@ -47,7 +45,6 @@ pub enum Fate {
 }
 
 /// The history to which a member's writes belong, and its record of those that it has given up.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Withholding<P> {
     pub(crate) filter: WriteFilter,

@@ -20,7 +20,6 @@ pub struct SessionId(pub Uuid);
 
 /// An entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Command {
     /// A client's write.
     Write {
@@ -58,7 +57,6 @@ pub enum Command {
 
 /// A change that a client asks for.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Operation {
     /// Sets a key.
     Put {
@@ -83,7 +81,6 @@ pub enum Operation {
 
 /// The condition of a put.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Condition {
     /// None. A holder keeps the key.
     Always,
@@ -128,7 +125,6 @@ pub enum Timer {
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Outcome {
     /// It has taken effect (true), or its condition did not hold.
     Done(bool),

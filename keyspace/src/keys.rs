@@ -15,7 +15,6 @@ use crate::tombstones::Tombstones;
 
 /// A key with its value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Item {
     /// The key.
     pub key: String,

@@ -28,7 +28,6 @@ mod command;
 mod keys;
 mod limits;
 mod query;
-#[doc(hidden)]
 pub mod reserve;
 mod sessions;
 mod snapshot;
@@ -45,6 +44,5 @@ pub use crate::limits::{
 };
 pub use crate::query::{Found, Query};
 pub use crate::sessions::{Lock, Session};
-#[doc(hidden)]
 pub use crate::state::fuzz;
 pub use crate::state::{Keyspace, Usage};

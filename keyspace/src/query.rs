@@ -8,7 +8,6 @@ use crate::sessions::{Lock, Session};
 
 /// A read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Query {
     /// One key.
     Key(String),
@@ -24,7 +23,6 @@ pub enum Query {
 
 /// The result of a read. Only the list that it asked for is filled.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct Found {
     /// See [`Keyspace::index_of`](crate::Keyspace::index_of).
     pub index: u64,

@@ -16,7 +16,6 @@ use crate::snapshot::{put, put_all, take, take_all};
 
 /// A session that can hold keys, or that holds or waits for a named lock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Session {
     /// Its id.
     pub id: SessionId,
@@ -38,7 +37,6 @@ enum Role {
 
 /// A named lock that is not free.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Lock {
     /// The terms of its holder, with the names of both.
     pub terms: Terms,

@@ -145,13 +145,11 @@ impl Keyspace {
     }
 
     /// Returns a session that takes room, even if it is revoked or its delay is running.
-    #[doc(hidden)]
     pub fn any_session(&self, id: SessionId) -> Option<Arc<Session>> {
         self.sessions.get(id).cloned()
     }
 
     /// Returns the session that holds a key.
-    #[doc(hidden)]
     pub fn holder_of(&self, key: &str) -> Option<SessionId> {
         self.keys.get(key)?.holder
     }

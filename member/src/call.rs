@@ -79,7 +79,6 @@ pub struct PageDetails {
 
 /// Names a call, in the same way at every member.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CallId {
     /// The message that calls.
     pub message: MessageId,
@@ -99,7 +98,6 @@ pub struct Call {
     /// Of a private message, pagers learn only the two names.
     content: Option<Content>,
     /// What the pager adds.
-    #[doc(hidden)]
     #[serde(skip)]
     pub details: PageDetails,
 }

@@ -22,7 +22,6 @@ const MAX_UNACKNOWLEDGED: usize = 4096;
 
 /// How private messages to the member itself reach its reader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum Reading {
     /// The reader sees each event at once, and also gets what an earlier run has kept.
     #[default]
@@ -34,7 +33,6 @@ pub enum Reading {
     Later,
     /// A terminal shows each message at once, but its owner may be away. A message is on the disk before it counts as
     /// delivered, and stays until it is [read](crate::Member::handle_read).
-    #[doc(hidden)]
     AtTerminal,
 }
 
@@ -175,7 +173,6 @@ impl ChatLayer {
                 Action::Notify(Notice::Guests) => has_new_guests = true,
                 Action::Notify(Notice::Withdrawn(file)) => outbox.push_back(Output::DeleteFile(file)),
                 Action::Notify(notice) => self.notify(notice, outbox),
-                _ => {}
             }
         }
         // The guests come first: a peer that hears that this member knows a token may send its bearer here at once.

@@ -13,7 +13,6 @@ const MIN_START_PERIOD: Duration = Duration::from_secs(5);
 
 /// The kinds of check.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum CheckKind {
     /// Whether this member may lead. It runs always.
     Host,
@@ -23,7 +22,6 @@ pub enum CheckKind {
 
 /// One run of a check. The driver must end it, and report a failure, once its time is up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct CheckRun {
     /// The check to run.
     pub kind: CheckKind,

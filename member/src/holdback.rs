@@ -16,7 +16,6 @@ pub const FACTS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest time that a read waits for the messages in a [hole](group::Hole) of the history. Together with the wait for
 /// the facts, it must stay below the time after which the shell gives up.
-#[doc(hidden)]
 pub const FILL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long before a contact a message must have been written to count as older. It allows for small errors of clocks.

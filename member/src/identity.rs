@@ -19,7 +19,6 @@ use overlay::PeerId;
 
 /// Somebody whom a member wants to remove: see [`Member::whom_to_remove`](crate::Member::whom_to_remove).
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Removable {
     /// A guest, by their last id.
     Guest(PeerId),
@@ -28,7 +27,6 @@ pub enum Removable {
     /// Whoever has this name according to the leader.
     Named(Name),
     /// Nobody, because the name could mean several people.
-    #[doc(hidden)]
     Several(AmbiguousName),
 }
 

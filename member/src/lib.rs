@@ -31,7 +31,6 @@
 mod alerts;
 mod audits;
 mod authors;
-#[doc(hidden)]
 pub mod board;
 mod call;
 mod catch_up;
@@ -62,7 +61,6 @@ mod people;
 pub mod personal;
 mod presence;
 mod removals;
-#[doc(hidden)]
 pub mod reports;
 mod response;
 mod retention;
@@ -70,21 +68,17 @@ mod rpc;
 mod safety;
 mod setup;
 pub mod state;
-#[doc(hidden)]
 pub mod takeovers;
 mod task;
 mod verdict;
 pub mod work;
 
 pub use crate::call::{Call, CallId};
-#[doc(hidden)]
 pub use crate::call::{OwnCall, OwnerRecord, PageDetails, PagingSetup};
 pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
-#[doc(hidden)]
 pub use crate::claims::fuzz_miss;
 pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK, envelope_class};
-#[doc(hidden)]
 pub use crate::files::{ExtraCopy, FileDescription};
 pub use crate::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 pub use crate::identity::Removable;

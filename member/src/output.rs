@@ -25,7 +25,6 @@ pub(crate) type Outbox = VecDeque<Output>;
 
 /// An action for the driver. A `u64` in first position is the number that the driver gave to a request.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Output {
     /// An output of the group that no layer changes.
     Group(group::Output),
@@ -134,16 +133,12 @@ pub enum Output {
     /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
     Edited(u64, Result<(MessageId, Option<Receipt>), EditError>),
     /// The answer to `Reports::compare_clocks`.
-    #[doc(hidden)]
     ClocksCompared(u64, ClockOffsets),
     /// The verdict on giving up voters, which is `Ok` once messages are confirmed again.
-    #[doc(hidden)]
     GivenUp(u64, Result<(), GiveUpError>),
     /// The verdict on a request for a takeover (`LostVoters::request_takeover`), which is `Ok` if one has begun.
-    #[doc(hidden)]
     TakenOver(u64, Result<TakenOver, GiveUpError>),
     /// This leader has begun a takeover for either command. The driver need not do anything.
-    #[doc(hidden)]
     TakeoverBegun,
     /// The new content of this member's presence file.
     WritePresence(Box<PresenceFile>),
@@ -154,50 +149,35 @@ pub enum Output {
     /// The group goes on without these voters, which have ended.
     Healed(Vec<Name>),
     /// A message with a file to look up: see `FileCopies::handle_description`.
-    #[doc(hidden)]
     DescribeFile(MessageId),
     /// A request to take an extra copy of a file, and then to call
     /// `FileCopies::handle_extra_copy`.
-    #[doc(hidden)]
     CopyFile(FileId, FileDescription),
     /// The driver's copies of these files count among their three, so none of them may give way as an extra one.
-    #[doc(hidden)]
     PinFiles(Vec<FileId>),
     /// A read of the entries after this index, to serve after all writes so far: see
     /// [`Member::handle_stored_log`](crate::Member::handle_stored_log).
-    #[doc(hidden)]
     ReadLog(u64),
     /// A message to look up on the disk: see [`Member::handle_found`](crate::Member::handle_found).
-    #[doc(hidden)]
     FindMessage(MessageId),
     /// News of a call for the person who runs the member.
-    #[doc(hidden)]
     OwnCall(OwnCall),
     /// Once the records so far are written, call `Changes::handle_flushed` with this ticket.
-    #[doc(hidden)]
     FlushRecords(u64),
     /// The verdict on a change (`Changes::settle`).
-    #[doc(hidden)]
     Settled(u64, Settlement),
     /// The verdict of `Reports::catch_up`.
-    #[doc(hidden)]
     CaughtUp(u64, Option<u64>),
     /// The question which of these files the driver lacks: see `FileCopies::handle_lacking`.
-    #[doc(hidden)]
     FindLacking(u64, Vec<FileId>),
     /// The number of missing files (`FileCopies::count_missing`), unless the member has not learnt of them yet.
-    #[doc(hidden)]
     FilesCounted(u64, Option<FileCount>),
     /// The verdict on its readiness (`FileCopies::check_readiness`).
-    #[doc(hidden)]
     Readiness(u64, Result<(), Unready>),
     /// Another member asks about this host: see `Reports::handle_host_report`.
-    #[doc(hidden)]
     ExamineHost,
     /// The answers of the other hosts (`Reports::ask_hosts`).
-    #[doc(hidden)]
     HostsAnswered(u64, BTreeMap<Name, HostAnswer>),
     /// The answer to `Reports::explain_lead`.
-    #[doc(hidden)]
     LeadExplained(u64, Option<PassedOver>),
 }

@@ -45,7 +45,6 @@ pub struct Entry {
 /// How far a private message has come. The greater state wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum EntryState {
     /// No device of its recipient is known to have it.
     Waiting,
@@ -78,7 +77,6 @@ pub struct Marks {
 
 /// What a device reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Report {
     /// It has this private message, and those that this member gave it before.
     Received(MessageId),
@@ -94,7 +92,6 @@ pub enum Report {
 
 /// The two kinds of device.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Device {
     /// It takes its guest to the member at which it connects.
     Sole,
@@ -104,7 +101,6 @@ pub enum Device {
 
 /// What has changed in a guest's record after some version.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Changes {
     /// The version to ask from next. It holds only for this run of this member.
     pub version: u64,

@@ -9,7 +9,6 @@ use thiserror::Error;
 
 /// The answer to a [`Request`](crate::locks::Request).
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Response {
     /// The write has taken effect (true), or its condition did not hold.
     Written(bool),
@@ -30,7 +29,6 @@ pub enum Response {
 
 /// News of a named lock. The last is `Failed` or `Released`, unless the lock is abandoned.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum LockEvent {
     /// The caller holds it with this token, until this time.
     Granted(Fence, Instant),

@@ -18,7 +18,6 @@ const MAX_AMPLIFICATION: u64 = 2;
 
 /// How much of the log a member keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Limit {
     /// The latest entries, up to this many bytes.
     Bytes(u64),

@@ -13,7 +13,6 @@ use crate::work::WorkSetup;
 
 /// What a member starts from, beside the group's [`Settings`](group::Settings).
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Setup {
     /// The settings for fixed voters.
     pub service: Service,
@@ -22,7 +21,6 @@ pub struct Setup {
     /// The chat's stored records, in the order in which they were stored.
     pub records: Vec<Record>,
     /// The latest stored message of each author.
-    #[doc(hidden)]
     pub authors: Vec<StoredAuthor>,
     /// The index after which the disk has all entries.
     pub log_base: u64,
@@ -39,10 +37,8 @@ pub struct Setup {
     /// True if the driver holds files, and the member should replace their lost copies.
     pub repairs_files: bool,
     /// True if the member should also copy every recent small file, unless its group has fixed voters.
-    #[doc(hidden)]
     pub takes_extra_copies: bool,
     /// True if the driver is meant to hold no files, so that it lacks none.
-    #[doc(hidden)]
     pub refuses_files: bool,
     /// True if the driver checks its files and saved state for rot when the member asks.
     pub audits: bool,
@@ -57,7 +53,6 @@ pub struct Setup {
     /// True if the driver can [page](crate::Output::Page) accounts.
     pub is_pager: bool,
     /// Whom else it pages, and how often.
-    #[doc(hidden)]
     pub paging: PagingSetup,
     /// The presence file that the driver has written and locked, if it keeps one.
     pub presence: Option<PresenceFile>,

@@ -27,7 +27,6 @@ pub struct Image {
 
 /// Work for the driver. Each but the last two has one [`Outcome`], and the member waits for that.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Task {
     /// Read the stored entries after this index, without waiting for writes: [`Outcome::Read`].
     Read(u64),
@@ -51,7 +50,6 @@ pub enum Task {
 
 /// The result of a [`Task`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Outcome {
     /// The entries, which are none if the disk has deleted the first.
     Read(Entries<PeerId>),

@@ -83,7 +83,6 @@ mod peer;
 mod peering;
 mod refusal;
 mod scale;
-#[doc(hidden)]
 pub mod wording;
 
 pub use crate::class::Class;

@@ -147,7 +147,6 @@ impl Overlay {
     }
 
     /// Handles a new link to a run that a `later` one has replaced. The link does not count, and its other end is told why.
-    #[doc(hidden)]
     pub fn handle_outdated_link(&mut self, peer: &PeerInfo, later: Incarnation) {
         debug!(peer = %peer.id, ?later, "a later run of it is known");
         let later = PeerInfo { incarnation: later, ..peer.clone() };

@@ -49,13 +49,11 @@ impl TokenBucket {
     }
 
     /// Creates one that gains a token in each interval.
-    #[doc(hidden)]
     pub fn with_interval(interval: Duration, burst: u32, now: Instant) -> Self {
         Self { rate: 1, period: interval, burst: interval * burst, paid_at: now }
     }
 
     /// Takes a token if there is one.
-    #[doc(hidden)]
     pub fn try_take(&mut self, now: Instant) -> bool {
         let mut after = *self;
         after.spend(1, now);
@@ -67,7 +65,6 @@ impl TokenBucket {
     }
 
     /// Returns true if it is as good as new.
-    #[doc(hidden)]
     pub fn is_full(&self, now: Instant) -> bool {
         self.paid_at <= now
     }

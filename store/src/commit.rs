@@ -46,7 +46,6 @@ pub(super) enum Replaced {
     Displaced,
     /// The messages stay until they expire.
     Stranded,
-    Discarded,
 }
 
 /// The database, as its only writer uses it.
@@ -210,7 +209,6 @@ fn apply(
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
         if before.cuts < log.bounds.cuts {
             match (op, policy.replaced) {
-                (Op::Restart(snapshot), Replaced::Discarded) if continues(transaction, snapshot, log) => {}
                 (Op::Restart(snapshot), Replaced::Stranded) if continues(transaction, snapshot, log) => {
                     replaced::strand(transaction, before.decided)?;
                     displaced.recount(transaction, before.decided)?;

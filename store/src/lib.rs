@@ -68,7 +68,6 @@ mod messages;
 mod names;
 mod open;
 mod patterns;
-#[doc(hidden)]
 pub mod platform;
 mod quarantine;
 mod queue;

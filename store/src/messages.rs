@@ -46,7 +46,6 @@ impl Messages<'_> {
     }
 
     /// Returns the latest message of each author.
-    #[doc(hidden)]
     pub fn authors(self) -> impl Future<Output = Result<Vec<StoredAuthor>, HistoryError>> + Send + use<> {
         // The audit finds any damage. A start must not fail for the sake of a name.
         let unreadable = |_| HistoryError::Disk("the authors in the history cannot be read".into());

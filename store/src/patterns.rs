@@ -48,7 +48,6 @@ impl Patterns<'_> {
     }
 
     /// Returns the stored messages that have a handle, including those that a merge has displaced.
-    #[doc(hidden)]
     pub fn with_handle(
         self,
         handle: MessageHandle,

@@ -28,7 +28,6 @@ pub enum Keep {
 
 /// The oldest part of the log, which need not be kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Expired {
     /// The index of its last entry.
     pub index: u64,

@@ -211,7 +211,6 @@ pub(super) fn check(file: &mut (impl Read + io::Seek), size: u64) -> io::Result<
 /// # Panics
 ///
 /// The application's bytes would begin beyond the end.
-#[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     let file = [bytes, blake3::hash(bytes).as_bytes()].concat();
     assert!(

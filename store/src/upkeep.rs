@@ -44,7 +44,6 @@ impl Upkeep<'_> {
     }
 
     /// Records a run on another copy of this directory, so that the next one here gets a higher number.
-    #[doc(hidden)]
     pub fn save_run_elsewhere(self, run: Incarnation) {
         drop(self.write(Chore::RunElsewhere(run)));
     }
@@ -54,12 +53,8 @@ impl Upkeep<'_> {
         self.write(Chore::Sync)
     }
 
-    /// Stops saving the entries that another member's snapshot of the same history replaces.
-    pub fn discard_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
-        self.write(Chore::Replaced(Replaced::Discarded))
-    }
-
-    /// Saves only the messages among those entries, until a [`review`](Self::review) finds that they have expired.
+    /// Of the entries that another member's snapshot of the same history replaces, saves only the messages, until a
+    /// [`review`](Self::review) finds that they have expired.
     pub fn strand_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Replaced(Replaced::Stranded))
     }

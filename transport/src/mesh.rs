@@ -363,14 +363,12 @@ impl Mesh {
     }
 
     /// Returns the latest run of this peer that a neighbour has proved, if it is later than the present one.
-    #[doc(hidden)]
     pub fn later_run(&self) -> Option<Incarnation> {
         lock(&self.shared.certificates).later_run()
     }
 
     /// Names the peers that the layers above have admitted. From the first call on, only their links are recorded as
     /// accepted in [`CONNECTIONS`](crate::CONNECTIONS), because any other peer may still be rejected.
-    #[doc(hidden)]
     pub fn record_members(&self, members: &[PeerId]) {
         *lock(&self.shared.members) = Some(members.iter().copied().collect());
         for link in members.iter().filter_map(|peer| self.shared.link(*peer)) {

@@ -163,7 +163,6 @@ impl Chat {
 
     /// Records a secret as the group's latest, unless it has been in use before. The one that it has `replaced` is
     /// recorded ahead of it, in case only an earlier version has used that.
-    #[doc(hidden)]
     pub fn record_secret(&mut self, secret: SecretTag, replaced: Option<SecretTag>, now: Instant) {
         if self.facts.secret_order().generation_for(secret).is_none() {
             return;
@@ -176,7 +175,6 @@ impl Chat {
     }
 
     /// Returns true if the group is known to have used one secret before another.
-    #[doc(hidden)]
     pub fn is_older_secret(&self, secret: SecretTag, than: SecretTag) -> bool {
         self.facts.secret_order().is_older(secret, than)
     }

@@ -136,14 +136,12 @@ impl Chat {
     }
 
     /// Returns what the message of an alert will say.
-    #[doc(hidden)]
     pub fn report_of(&self, alert: &Alert) -> Option<Report> {
         let body = if self.rooms().room_of(&alert.text).is_some() { label::strip(&alert.text) } else { &alert.text };
         Some(Report::parse(body, &self.hook_author(alert.hook).ok()?, series_of(&alert.key)))
     }
 
     /// Returns true if the group was restored from a backup that was taken between two times.
-    #[doc(hidden)]
     pub fn was_restored_between(&self, earlier: Timestamp, later: Timestamp) -> bool {
         self.facts.hooks().was_restored_between(earlier, later)
     }
@@ -154,13 +152,11 @@ impl Chat {
     }
 
     /// Returns the time of the latest takeover or restored backup. Either may have lost the resolutions of alerts.
-    #[doc(hidden)]
     pub fn last_recovery(&self) -> Option<Timestamp> {
         self.facts.hooks().last_recovery()
     }
 
     /// Tells all members that this one has begun a takeover, if the group may have alerts.
-    #[doc(hidden)]
     pub fn handle_takeover(&mut self, now: Now) {
         if self.facts.hooks().has_had_any() {
             self.publish_later(&Later::TakenOver(now.wall), now.instant);
@@ -168,7 +164,6 @@ impl Chat {
     }
 
     /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
-    #[doc(hidden)]
     pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {
         self.facts.hooks().has_had_any().then(|| LaterFact::new(&Later::RestoredTo(time)).record(true))
     }

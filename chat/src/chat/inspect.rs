@@ -14,7 +14,7 @@ use crate::annotation::Annotation;
 use crate::fact::Receipt;
 use crate::guests::Guests;
 use crate::id::{FileId, Person};
-use crate::limits::{Capacity, Full, MAX_GUESTS, ratio};
+use crate::limits::{Capacity, MAX_GUESTS, ratio};
 use crate::mailbox::Kept;
 use crate::people::{Known, Role};
 use crate::rooms::RoomList;
@@ -54,15 +54,6 @@ impl Chat {
         self.feed.original(annotation.key?)
     }
 
-    /// Checks that there is room to [attach](Self::attach) another file.
-    ///
-    /// # Errors
-    ///
-    /// There always is, so this never fails.
-    pub fn may_attach(&self) -> Result<(), Full> {
-        Ok(())
-    }
-
     /// Returns true if every message that brought a file is retracted, or if none did and its upload has failed.
     pub fn is_withdrawn(&self, file: FileId) -> bool {
         self.facts.hidden().is_withdrawn(file)
@@ -74,13 +65,11 @@ impl Chat {
     }
 
     /// Returns their number.
-    #[doc(hidden)]
     pub fn file_count(&self) -> usize {
         self.facts.hidden().file_count()
     }
 
     /// Returns true if a file is withdrawn, and nobody is sending it again through this member.
-    #[doc(hidden)]
     pub fn is_unneeded(&self, file: FileId) -> bool {
         self.is_withdrawn(file) && !self.uploads.holds(file)
     }
@@ -196,7 +185,6 @@ impl Chat {
     }
 
     /// Returns true for the owner of a member that the group has removed.
-    #[doc(hidden)]
     pub fn is_removed_member(&self, person: Person) -> bool {
         self.people.removed().any(|member| Person::of(member) == person)
     }

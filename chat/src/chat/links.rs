@@ -55,7 +55,6 @@ impl Chat {
     /// # Errors
     ///
     /// A name is unknown, duplicated or from a backup, the guest URL is open during a rotation, or there is no room.
-    #[doc(hidden)]
     pub fn confirm_accounts(
         &mut self,
         names: Option<&[String]>,
@@ -101,7 +100,6 @@ impl Chat {
     /// # Errors
     ///
     /// The name is unknown, or there is no room.
-    #[doc(hidden)]
     pub fn renew_account(
         &mut self,
         name: &str,
@@ -148,7 +146,6 @@ impl Chat {
 
     /// Returns the record that tells all members when a backup was restored. Every older account then counts as
     /// restored, even one that a returning member brings back.
-    #[doc(hidden)]
     pub fn record_of_restore_time(time: Timestamp) -> Record {
         LaterFact::new(&Later::RestoredAt(time)).record(true)
     }

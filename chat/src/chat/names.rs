@@ -32,7 +32,6 @@ struct Likelihood {
 impl Chat {
     /// Notes the author of a message in the history, confirmed or not. `is_by_user` is asked only about a new author.
     /// Returns true if [`away`](Self::away) may have changed.
-    #[doc(hidden)]
     pub fn note_author(&mut self, message: &Message, is_by_user: impl FnOnce() -> Option<bool>) -> bool {
         if !self.directory().is_absent_person(message.from_id) {
             return false;
@@ -41,7 +40,6 @@ impl Chat {
     }
 
     /// Notes that an author, who must have been noted first, has given a message a key.
-    #[doc(hidden)]
     pub fn note_key(&mut self, author: PeerId) {
         self.authors.note_key(author);
     }
@@ -225,7 +223,6 @@ pub struct Directory<'a> {
 
 impl Chat {
     /// Returns the questions about whom a name means.
-    #[doc(hidden)]
     pub fn directory(&self) -> Directory<'_> {
         Directory { chat: self }
     }

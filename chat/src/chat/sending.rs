@@ -85,7 +85,6 @@ impl Chat {
     }
 
     /// Notes whether another member holds a copy of a waiting message for its recipient.
-    #[doc(hidden)]
     pub fn handle_deposited(&mut self, id: MessageId, is_deposited: bool) {
         // There is nothing to report if the message has stopped waiting, or was known to be deposited.
         let Some(letter) = self.mailbox.set_deposited(id, is_deposited) else { return };
@@ -98,14 +97,12 @@ impl Chat {
     }
 
     /// Notes that a member with which a waiting message was deposited has delivered it.
-    #[doc(hidden)]
     pub fn handle_delivered_elsewhere(&mut self, id: MessageId) {
         let delivered = self.mailbox.end_as_delivered(id);
         self.report(delivered);
     }
 
     /// Enters a message with a key into the deduplication table, or updates its entry for another attempt to deliver it.
-    #[doc(hidden)]
     pub fn remember_sending(&mut self, fingerprint: Fingerprint, first: FirstSending) {
         let changed_rows = self.repeats.remember(fingerprint, first);
         self.actions.store(changed_rows);
@@ -197,7 +194,6 @@ pub struct Outbox<'a> {
 
 impl Chat {
     /// Returns the private messages that this member has taken from their authors.
-    #[doc(hidden)]
     pub fn outbox(&self) -> Outbox<'_> {
         Outbox { chat: self }
     }

@@ -22,7 +22,6 @@ impl Chat {
     }
 
     /// Like [`receive`](Self::receive), but keeps the message until a person has [read](Self::mark_read) it.
-    #[doc(hidden)]
     pub fn receive_for_person(&mut self, private: Private, sender: PeerId, now: Now) -> bool {
         self.add_unseen(private, sender, Awaits::Person, now)
     }
@@ -35,7 +34,6 @@ impl Chat {
     }
 
     /// Forgets a private message that this member's owner has read.
-    #[doc(hidden)]
     pub fn mark_read(&mut self, id: MessageId) {
         let deletion = self.inbox.remove(id);
         self.actions.store(deletion);
@@ -52,7 +50,6 @@ impl Chat {
     }
 
     /// Returns the messages that this member keeps for its reader.
-    #[doc(hidden)]
     pub fn inbox(&self) -> &Inbox {
         &self.inbox
     }

@@ -32,7 +32,6 @@ pub enum Callees {
 
 impl Callees {
     /// Returns whom a public message calls.
-    #[doc(hidden)]
     pub fn of(message: &Message, annotation: &Annotation) -> Self {
         let Some(parent) = annotation.reply_to else { return Self::Mentioned };
         if Reaction::of(&message.text, annotation).is_some() {

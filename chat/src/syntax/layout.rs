@@ -27,7 +27,6 @@ pub const LEFT_OUT: &str = "The sender has left out";
 pub const SHORTENED: &str = "Shortened to the first line of each alert.";
 
 /// Begins each line that the hook adds at the end of a message, to say what was wrong with the post.
-#[doc(hidden)]
 pub const NOTE: &str = "Note: ";
 
 /// Makes a line ordinary text if it stands at its start, even if the rest looks like a header or a count.

@@ -32,7 +32,6 @@ const SYNCS_PER_WRITE: u32 = 4;
 
 /// What a driver sees of its disk.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct DiskSample {
     /// How long the current write has taken so far. `None` if the disk is idle.
     pub busy_for: Option<Duration>,

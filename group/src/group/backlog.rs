@@ -17,7 +17,6 @@ pub struct Backlog<'a> {
 
 impl Group {
     /// Returns what waits for confirmation at this member.
-    #[doc(hidden)]
     pub fn backlog(&self) -> Backlog<'_> {
         Backlog { group: self }
     }

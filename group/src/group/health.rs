@@ -64,13 +64,11 @@ impl Group {
     }
 
     /// Notes whether the state machine is stuck in one task. The next review of this member's fitness takes that up.
-    #[doc(hidden)]
     pub fn set_machine_blocked(&mut self, is_blocked: bool) {
         self.engine.layers.checkup.is_machine_blocked = is_blocked;
     }
 
     /// Returns true while the state machine is stuck in one task.
-    #[doc(hidden)]
     pub fn is_machine_blocked(&self) -> bool {
         self.engine.layers.checkup.is_machine_blocked
     }
@@ -104,11 +102,6 @@ impl Group {
         } else {
             layers.checkup.reports.get(peer).map(|theirs| theirs.fitness).unwrap_or_default()
         }
-    }
-
-    /// Returns true if this member was slow or broken too recently to displace a leader.
-    pub fn is_on_probation(&self, now: Instant) -> bool {
-        self.probation(now).is_some()
     }
 
     /// Returns true if this member stays slow, and a peer would clearly lead better.

@@ -179,11 +179,6 @@ impl Group {
         self.engine.members.partners().iter().copied().collect()
     }
 
-    /// Returns true if the partners are exactly these peers, sorted by id.
-    pub fn has_partners(&self, peers: &[PeerId]) -> bool {
-        self.engine.members.partners().iter().eq(peers)
-    }
-
     /// Returns the name of a user of this peer: its own, or one of its gateway, once the group has admitted it. Nobody
     /// has a name while this peer is no member.
     pub fn user_name(&self, user: PeerId) -> Option<&Name> {
@@ -316,7 +311,6 @@ impl Group {
     }
 
     /// Returns the confirmed indexes that this member is known to lack, and is yet to fetch.
-    #[doc(hidden)]
     pub fn hole(&self, now: Instant) -> Option<Hole> {
         if self.is_catching_up() {
             return self.lookup().hole();
@@ -328,7 +322,6 @@ impl Group {
     }
 
     /// Returns true if the history has a hole before the messages of the welcome, and a member in reach can fill it.
-    #[doc(hidden)]
     pub fn is_filling_hole(&self) -> bool {
         let lookup = self.lookup();
         if lookup.hole().is_none() {

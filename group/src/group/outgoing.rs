@@ -54,7 +54,6 @@ impl Outgoing {
     /// to a removed peer. The leader's welcome to a newcomer does not count, because it brings the removals along.
     /// `Pool` and `Offers` carry unconfirmed chat, and `Compact` and `CompactLearn` are short forms of the log's
     /// messages.
-    #[doc(hidden)]
     pub fn is_content(&self) -> bool {
         matches!(
             &*self.0,

@@ -19,7 +19,6 @@ pub struct PeerView<'a> {
 
 impl Group {
     /// Returns what this member knows about its peers.
-    #[doc(hidden)]
     pub fn peer_view(&self) -> PeerView<'_> {
         PeerView { group: self }
     }

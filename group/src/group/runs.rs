@@ -119,13 +119,11 @@ impl Group {
     /// # Errors
     ///
     /// The backlog of unconfirmed messages is full.
-    #[doc(hidden)]
     pub fn report_miss(&mut self, report: &[u8], now: Now) -> Result<MessageId, BacklogFull> {
         self.put(extension::annotation_body(TAG_MISS, report), now)
     }
 
     /// Returns the time from which every claimed key is still on record. An earlier one may have been forgotten.
-    #[doc(hidden)]
     pub fn run_horizon(&self, now: Now) -> Timestamp {
         once::horizon(self.engine.voting.fold().runs().map(|(_, run)| run.since).collect(), now.wall)
     }

@@ -100,7 +100,6 @@ impl Group {
 
     /// Returns why a member does not take the lead from one of lower rank. For this member, that is the longest of its
     /// own waits. For another, it is the reason why this member, as the leader, would not yield to it.
-    #[doc(hidden)]
     pub fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
         if peer != self.me().id {
             return if self.believes_to_lead() { self.engine.layers.delay_of(peer, now) } else { None };
@@ -118,7 +117,6 @@ impl Group {
     }
 
     /// Returns how long this member still displaces no leader, because it was slow or broken.
-    #[doc(hidden)]
     pub fn probation(&self, now: Instant) -> Option<Delay> {
         self.engine.layers.checkup.probation(now)
     }

@@ -28,7 +28,6 @@ pub struct VoterView<'a> {
 
 impl Group {
     /// Returns what this member knows about the voters.
-    #[doc(hidden)]
     pub fn voter_view(&self) -> VoterView<'_> {
         VoterView { group: self }
     }

@@ -103,7 +103,6 @@ impl Charter {
     /// ```text
     /// | root (3 bytes) | parent (3) | 0xf0 | digest of the backup (8) | seat (1) |
     /// ```
-    #[doc(hidden)]
     #[must_use]
     pub fn restored(&self, taken_at: Timestamp, hash: RunningHash) -> Self {
         // Nothing random goes in, so hosts that each restore the same backup form one group. Other backups give others.
@@ -119,14 +118,12 @@ impl Charter {
     }
 
     /// Returns true if a restore has founded this group.
-    #[doc(hidden)]
     pub fn is_restored(&self) -> bool {
         self.ancestors().is_some()
     }
 
     /// Returns what the group of another charter is to this one. The result means nothing if the two are equal.
-    #[doc(hidden)]
-    pub fn relation_of(&self, other: &Self) -> Relation {
+    pub(crate) fn relation_of(&self, other: &Self) -> Relation {
         if self.descends_from(other) {
             Relation::Original
         } else if other.descends_from(self) {
@@ -174,7 +171,6 @@ impl Charter {
 }
 
 /// What another group is to this one. It is kept out in every case.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Relation {
     /// This group was restored from a backup of that one.

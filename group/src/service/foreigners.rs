@@ -23,7 +23,6 @@ const MEMORY: Duration = Duration::from_secs(45);
 const MAX_FOREIGNERS: usize = 1_024;
 
 /// A member of another group with fixed voters.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Foreigner {
     /// The name that it was started with.
@@ -33,7 +32,6 @@ pub struct Foreigner {
 }
 
 /// What is in reach of another group with fixed voters.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ForeignGroup {
     /// What it is to this member's group.

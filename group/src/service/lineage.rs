@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 const MAX_RUNS: usize = 1_024;
 
 /// What a disk knows about the runs of its member. The order of the fields is stored.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Lineage {
     /// The runs that have ended, the oldest first.

@@ -20,7 +20,6 @@ pub(crate) const COMMAND: [u8; 4] = [0, 0, 0, 7];
 
 /// The kinds of state machine. A group has at most one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Machine {
     /// A program's own, which applies the program's entries.
     Program,

@@ -50,7 +50,6 @@ const MAX_KEY_BYTES: usize = 256;
 const MAX_KEYS: usize = 1_000;
 
 /// The age at which a key is forgotten, even if there is room for it.
-#[doc(hidden)]
 pub const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The age below which a key is not forgotten to make room for another. A slower host's claim of it may still come, and
@@ -58,7 +57,6 @@ pub const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 const MIN_AGE: Duration = Duration::from_secs(60 * 60);
 
 /// The longest wait of a claim. A caller that waited longer could find a key forgotten, and run it again.
-#[doc(hidden)]
 pub const MAX_CLAIM_WAIT: Duration = MIN_AGE;
 
 /// The key of a job that runs once: the hash of its [name](RunName).

@@ -44,7 +44,6 @@ pub struct Progress {
 
 /// What follows a [`Position`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Next {
     /// These entries.
     Entries(Excerpt),
@@ -90,7 +89,6 @@ impl Excerpt {
 
 impl Position {
     /// Returns the position after all that a log has confirmed.
-    #[doc(hidden)]
     pub fn end_of(log: &Log<PeerId>) -> Self {
         Self { index: log.decided(), hash: log.hash(), regime: log.lineage().at(log.decided()) }
     }

@@ -35,11 +35,6 @@ impl WitnessRecord {
     pub fn doubt(&mut self) {
         self.is_in_doubt = true;
     }
-
-    /// Returns true if this disk may have lost commits, and no leader has made up for that yet.
-    pub fn is_in_doubt(&self) -> bool {
-        self.is_in_doubt
-    }
 }
 
 /// The number of commits that a disk had synced at some time during a run.

@@ -7,7 +7,6 @@ use crate::log::{Lesson, RunningHash};
 use crate::{Log, LogMessage, Peer, Regime};
 
 /// A [`Learn`](LogMessage::Learn) without the messages that its receivers have from their authors.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CompactLesson<P> {
     regime: Regime<P>,

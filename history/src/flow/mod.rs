@@ -34,7 +34,6 @@ const MAX_TRANSMITS: usize = 1_024;
 
 /// A message of flow control. It should overtake the messages of the pool and the log, and may be lost or ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum FlowMessage<P> {
     /// From a busy leader to everybody. Its heartbeats say the same, but they wait in line behind the entries.
     Progress {
@@ -51,7 +50,6 @@ pub enum FlowMessage<P> {
 
 /// What a member sends to a peer without being asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Feed {
     /// Its own messages and, if it leads, new log entries. This is the default.
     Everything,

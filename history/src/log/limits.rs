@@ -58,7 +58,6 @@ pub(crate) const STEADY: Duration = Duration::from_secs(3);
 pub(crate) const STEADY_OF_FEW: Duration = Duration::from_millis(300);
 
 /// The longest time for which a leaving voter waits for a configuration without it.
-#[doc(hidden)]
 pub const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The same with fixed voters, unless a spare is ready to take the seat. It allows for finding that out.
@@ -66,7 +65,6 @@ pub(crate) const FIXED_LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The longest time from the beginning of a departure until a spare has the seat. The rest of a departure takes up to
 /// 2.5 s, so the whole fits into 8 s. Docker kills a process 10 s after it has asked it to stop.
-#[doc(hidden)]
 pub const SEAT_TIMEOUT: Duration = Duration::from_millis(5_500);
 
 /// The longest wait for the next step in handing a seat over. A step takes two or three syncs of a disk.

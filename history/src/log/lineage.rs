@@ -68,7 +68,7 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Returns true if both lineages begin with the same foundation.
-    pub fn is_kin_of(&self, other: &Self) -> bool {
+    pub(crate) fn is_kin_of(&self, other: &Self) -> bool {
         matches!((self.0.first(), other.0.first()), (Some(mine), Some(theirs)) if mine == theirs)
     }
 

@@ -227,7 +227,6 @@ impl<P: Peer> Log<P> {
 
     /// Suspends this peer, or ends that. A suspended peer reports that there is no quorum, and leads nothing, not even
     /// a takeover. It still votes, so that it costs no other leader a quorum.
-    #[doc(hidden)]
     pub fn suspend(&mut self, is_suspended: bool, now: Instant) {
         if self.peers.is_suspended != is_suspended {
             self.step(now, |log| {
@@ -331,7 +330,6 @@ impl<P: Peer> Log<P> {
     }
 
     /// Tells the others that this peer is about to [leave](Self::leave), so that a spare can take its seat meanwhile.
-    #[doc(hidden)]
     pub fn announce_departure(&mut self, now: Instant) {
         self.step(now, |log| {
             log.voters.depart(&log.replica, log.clock.now);

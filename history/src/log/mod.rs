@@ -123,7 +123,6 @@ pub use limits::{
 };
 pub use lineage::Lineage;
 pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};
-#[doc(hidden)]
 pub use outage::Split;
 pub use output::{Alarm, LogEvent, LogTransmit, Read};
 pub use peers::disks::DiskState;

@@ -15,7 +15,6 @@ pub struct Split<P> {
     pub new: Vec<P>,
 }
 
-#[doc(hidden)]
 impl<P: Peer> Log<P> {
     /// Returns both sides of a takeover, if they are in reach of each other and have not merged.
     pub fn split(&self) -> Option<Split<P>> {

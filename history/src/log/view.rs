@@ -33,7 +33,6 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns what has gone wrong if this log has broken an invariant. It then ignores all input.
-    #[doc(hidden)]
     pub fn breach(&self) -> Option<&'static str> {
         self.breach
     }
@@ -100,7 +99,6 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the latest time until which this leaving peer waits for spares to take seats, if it has found any.
-    #[doc(hidden)]
     pub fn seat_deadline(&self) -> Option<Instant> {
         self.voters.departure()?.seat_deadline()
     }
@@ -283,13 +281,11 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns true if a fixed voter in reach has shown that a takeover gave this log's history up.
-    #[doc(hidden)]
     pub fn is_superseded(&self) -> bool {
         self.peers.successor(self.replica.history(), &self.replica).is_some()
     }
 
     /// Returns the last status of a reachable peer.
-    #[doc(hidden)]
     pub fn standing_of(&self, peer: P) -> Option<&Standing<P>> {
         self.peers.statuses().get(peer)
     }

@@ -28,7 +28,6 @@ impl<P> Pool<P> {
     }
 
     /// Returns how close this peer is to being unable to write without a quorum, in percent of the nearest limit.
-    #[doc(hidden)]
     pub fn usage(&self) -> u8 {
         let limits = self.limits.of_author().extended();
         let own = self.streams.get(self.session);

@@ -44,7 +44,6 @@ pub enum Event {
 
 /// The reasons why a pool refuses to say a line. The pool stays as it was.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum SayError {
     /// The body is longer than [`MAX_BODY_BYTES`]. The error returns it.
     #[error("a message of {} bytes is longer than {MAX_BODY_BYTES}", .0.len())]

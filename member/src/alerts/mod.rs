@@ -112,7 +112,6 @@ impl Alerts {
                 self.queue.push_back(Queued { alert, caller, since: now, deadline: now + ATTEMPT_TIMEOUT })
             }
             AlertRequest::Holds(id) => caller.answer(group.holds(id).then_some(()).ok_or(AlertError::Unsafe), outbox),
-            _ => {}
         }
         true
     }

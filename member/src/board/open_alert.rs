@@ -21,7 +21,6 @@ use super::table::Table;
 
 /// An alert that has not ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct OpenAlert {
     /// Its id.
     pub id: AlertId,
@@ -34,7 +33,6 @@ pub struct OpenAlert {
     /// What it says beyond its headline.
     pub detail: String,
     /// Its meaning, if it has a header. It has only the labels that tell it from the other open alerts.
-    #[doc(hidden)]
     pub gist: Option<Gist>,
     /// Its latest message.
     pub message: MessageId,

@@ -126,7 +126,6 @@ impl<'a> View<'a> {
     }
 
     /// Returns those of the names whose mention calls nobody.
-    #[doc(hidden)]
     pub fn unknown_names(self, mut names: Vec<Name>) -> Vec<Name> {
         let everybody = self.everybody();
         names.retain(|name| {

@@ -267,7 +267,6 @@ impl Miss {
 }
 
 /// Reads any bytes as a report, for a fuzzer.
-#[doc(hidden)]
 pub fn fuzz_miss(bytes: &[u8]) {
     if let Ok(run) = overlay::decode(bytes) {
         Misses::default().insert(run);

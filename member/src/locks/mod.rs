@@ -74,7 +74,6 @@ const MAX_REQUESTS: usize = 1_024;
 
 /// A client's request. Each is answered within the [`REQUEST_TIMEOUT`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Request {
     /// A linearizable write.
     Write(Operation),

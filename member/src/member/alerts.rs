@@ -14,13 +14,11 @@ use crate::reports::PagerOptions;
 
 impl Member {
     /// Takes the answer to [`Output::ReadLog`].
-    #[doc(hidden)]
     pub fn handle_stored_log(&mut self, stored: StoredLog, now: Now) {
         self.board.handle_stored(stored, now.instant);
     }
 
     /// Takes the answer to [`Output::FindMessage`], which is `None` if the disk does not have that message.
-    #[doc(hidden)]
     pub fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.people.handle_found(id, message);
     }
@@ -41,13 +39,11 @@ impl Member {
     }
 
     /// Returns the open alerts, as far as the member [knows](Self::knows_alerts) them.
-    #[doc(hidden)]
     pub fn open_alerts(&self, now: Now) -> View<'_> {
         View { table: &self.board.table, chat: self.chat(), group: &self.group, now: now.wall }
     }
 
     /// Returns what somebody means by a plain `ack`, among the rooms that `is_wanted` picks.
-    #[doc(hidden)]
     pub fn alert_to_take(&self, taker: PeerId, is_wanted: impl Fn(Option<&RoomName>) -> bool, now: Now) -> Choice {
         let guests = self.chat().guests();
         let mut identities = guests.identities(Person::of(taker));
@@ -61,7 +57,6 @@ impl Member {
     }
 
     /// Returns false while the member is still reading its history for alerts.
-    #[doc(hidden)]
     pub fn knows_alerts(&self) -> bool {
         self.board.is_current(&self.group) && self.has_facts()
     }
@@ -93,7 +88,6 @@ pub struct Paging<'a> {
 
 impl Member {
     /// Returns how this member pages accounts.
-    #[doc(hidden)]
     pub fn paging(&self) -> Paging<'_> {
         Paging { people: &self.people, chat: self.chat.get() }
     }

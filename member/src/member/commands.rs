@@ -124,7 +124,6 @@ impl Member {
     }
 
     /// Raises the group to `goal`, unless it has reached that. [`Output::Upgraded`] follows.
-    #[doc(hidden)]
     pub fn upgrade_to(&mut self, request: u64, goal: Level, now: Now) {
         match Upgrade::begin(goal, &mut self.group, now) {
             Ok(upgrade) => self.operations.add(request, Operation::Upgrade(upgrade)),
@@ -141,7 +140,6 @@ impl Member {
     }
 
     /// Lets a spare take this member's seat, because the member is about to [leave](Self::leave).
-    #[doc(hidden)]
     pub fn give_up_seat(&mut self, now: Now) {
         self.group.give_up_seat(now);
     }

@@ -37,7 +37,6 @@ pub struct FileCopies<'a> {
 
 impl Member {
     /// Returns the further inputs and questions about the copies of files.
-    #[doc(hidden)]
     pub fn file_copies(&mut self) -> FileCopies<'_> {
         FileCopies { files: &mut self.files, chat: self.chat.get(), group: &self.group, outbox: &mut self.outbox }
     }

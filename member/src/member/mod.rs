@@ -164,7 +164,6 @@ impl Member {
     }
 
     /// See [`Chat::record_secret`].
-    #[doc(hidden)]
     pub fn record_secret(&mut self, secret: SecretTag, replaced: Option<SecretTag>, now: Now) {
         self.chat_mut().record_secret(secret, replaced, now.instant);
     }
@@ -207,11 +206,6 @@ impl Member {
     /// Returns who does the group's work, or why nobody does.
     pub fn work(&self, now: Instant) -> WorkStatus {
         self.work.status(&self.group, now)
-    }
-
-    /// Returns true while the leader, here or elsewhere, waits for its work to stop before it hands over.
-    pub fn is_leader_releasing(&self) -> bool {
-        self.work.is_leader_releasing(&self.group)
     }
 
     /// Returns this member's copy of the keyspace, which may be stale.

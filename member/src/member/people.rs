@@ -1,7 +1,7 @@
 //! The commands and questions about people: accounts, moderators, devices and pages.
 
-use chat::{Account, AccountError, Annotation, Confirmation, Person, Receipt, Token};
-use group::{Message, Name, Now};
+use chat::{Account, AccountError, Confirmation, Person, Receipt, Token};
+use group::{Name, Now};
 use overlay::PeerId;
 
 use super::Member;
@@ -31,7 +31,6 @@ impl Member {
     }
 
     /// Gives an account a new token under the guest URL `link`, and ends its earlier one.
-    #[doc(hidden)]
     pub fn renew_account(
         &mut self,
         name: &str,
@@ -44,7 +43,6 @@ impl Member {
     }
 
     /// Keeps the links of the named accounts, or of all. `spare` is a random token, in case a guest URL is needed.
-    #[doc(hidden)]
     pub fn confirm_accounts(
         &mut self,
         names: Option<&[String]>,
@@ -115,11 +113,6 @@ impl Member {
     /// Takes the outcome of [`Output::SyncRecords`](crate::Output::SyncRecords).
     pub fn handle_records_synced(&mut self, is_on_disk: bool, now: Now) {
         self.with_people(now, |people, cx| people.handle_synced(is_on_disk, cx));
-    }
-
-    /// Has a pager look for missed calls in a message of the history that its start did not show.
-    pub fn handle_earlier(&mut self, message: Message, annotation: &Annotation, now: Now) {
-        self.with_people(now, |people, cx| people.handle_earlier(message, annotation, cx));
     }
 
     /// Takes the outcome of an [`Output::Page`](crate::Output::Page).

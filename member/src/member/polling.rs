@@ -61,7 +61,6 @@ impl Member {
 
     /// Asks the idle parts, and returns true if one has work or a timer after all. The simulator calls this whenever
     /// [`poll_output`](Self::poll_output) has returned `None`.
-    #[doc(hidden)]
     pub fn has_skipped_work(&mut self, now: Now) -> bool {
         for_each_part!(P, {
             if <P as Part>::is_idle(self) {

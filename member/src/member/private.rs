@@ -42,7 +42,6 @@ impl Member {
 
     /// Like [`msg`](Self::msg), but a repeat with the same key is the same message. It is sent again only if no receipt
     /// has come for it.
-    #[doc(hidden)]
     pub fn msg_once(
         &mut self,
         author: PeerId,
@@ -69,7 +68,6 @@ impl Member {
     }
 
     /// Like [`keep`](Self::keep), but a repeat with the same key gets the state of the first message.
-    #[doc(hidden)]
     pub fn keep_once(
         &mut self,
         author: PeerId,
@@ -99,19 +97,16 @@ impl Member {
     }
 
     /// Takes the outcome of an [`Output::Acknowledge`](crate::Output::Acknowledge).
-    #[doc(hidden)]
     pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool) {
         self.chat.handle_kept(sender, id, is_stored, &mut self.group);
     }
 
     /// Notes that this member's owner has read a private message.
-    #[doc(hidden)]
     pub fn handle_read(&mut self, id: MessageId) {
         self.chat.handle_read(id, &mut self.group);
     }
 
     /// Notes that the owner has read a private message and all before it.
-    #[doc(hidden)]
     pub fn handle_read_through(&mut self, last: MessageId) {
         // The inbox may have had no room for the last.
         for id in self.chat().inbox().through(last).into_iter().chain([last]) {
@@ -208,7 +203,6 @@ pub struct Deliveries<'a> {
 
 impl Member {
     /// Returns what this member knows about the delivery of private messages to guests.
-    #[doc(hidden)]
     pub fn deliveries(&self) -> Deliveries<'_> {
         Deliveries { people: &self.people, chat: self.chat.get(), group: &self.group }
     }

@@ -27,7 +27,6 @@ pub struct Reports<'a> {
 
 impl Member {
     /// Returns the questions that this member can ask the others about their health.
-    #[doc(hidden)]
     pub fn reports(&mut self) -> Reports<'_> {
         Reports {
             inquiries: &mut self.inquiries,

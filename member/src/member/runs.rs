@@ -24,7 +24,6 @@ impl Member {
     }
 
     /// Like [`claim_named`](Self::claim_named), but waits this long for a verdict, up to an hour.
-    #[doc(hidden)]
     pub fn claim_waiting(&mut self, request: u64, name: RunName, wait: Duration, now: Now) {
         if let Err(error) = self.claims.claim(request, name.key(), Some(name), wait, &self.group, now) {
             self.outbox.push_back(Output::Claimed(request, Err(error)));
@@ -66,7 +65,6 @@ impl Member {
     /// # Errors
     ///
     /// The group has no fixed voters.
-    #[doc(hidden)]
     pub fn miss_run(
         &mut self,
         request: u64,
@@ -84,7 +82,6 @@ impl Member {
     }
 
     /// Returns the runs that no host has started, as far as this member knows.
-    #[doc(hidden)]
     pub fn missed_runs(&self, now: Now) -> Vec<MissedRun> {
         self.claims.misses.list(&self.group, now)
     }

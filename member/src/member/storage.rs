@@ -108,7 +108,6 @@ pub struct Changes<'a> {
 
 impl Member {
     /// Returns the means to wait until changes are stored.
-    #[doc(hidden)]
     pub fn changes(&mut self) -> Changes<'_> {
         Changes { durability: &mut self.durability }
     }

@@ -19,13 +19,11 @@ pub struct LostVoters<'a> {
 
 impl Member {
     /// Returns whom a name or an id means in `remove --lost`.
-    #[doc(hidden)]
     pub fn find_lost(&self, given: &str) -> Result<LostMember, NotLost> {
         takeovers::find_lost(given, self.chat(), &self.group)
     }
 
     /// Returns the commands that give up lost voters.
-    #[doc(hidden)]
     pub fn lost_voters(&mut self) -> LostVoters<'_> {
         let given_up = self.healing.given_up();
         LostVoters { takeovers: &mut self.takeovers, given_up, chat: self.chat.get_mut(), group: &mut self.group }

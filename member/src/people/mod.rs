@@ -167,11 +167,6 @@ impl People {
         self.devices.receive(direct, &mut self.outgoing, cx);
     }
 
-    /// Looks for missed calls in a message of the history that the member's start did not show.
-    pub(crate) fn handle_earlier(&mut self, message: Message, annotation: &Annotation, cx: &mut Context<'_>) {
-        self.paging.handle_message(&Message { earlier: true, ..message }, annotation, cx);
-    }
-
     /// Looks for calls in the messages that reached the log while the member started or returned.
     pub(crate) fn handle_missed(&mut self, missed: Missed, cx: &mut Context<'_>) {
         self.paging.handle_missed(missed, cx);

@@ -14,7 +14,6 @@ use crate::task::Snapshot;
 
 /// The content of a [`TAG_STATE_REQUEST`], after its number. An empty answer means that the receiver cannot serve it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Request {
     /// Asks for a [`Snapshot`] that reaches this index. The member answers it.
     Offer(u64),

@@ -9,7 +9,6 @@ use crate::lost::NotLost;
 
 /// An absent member that may be given up.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct LostMember {
     /// Its identity.
     pub id: PeerId,

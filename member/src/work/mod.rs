@@ -54,7 +54,6 @@ use crate::output::{Outbox, Output};
 const REFRESH: Duration = Duration::from_secs(5);
 
 /// Reads any bytes as a peer's message, for a fuzzer.
-#[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Ok(Message::Candidacy(mut candidacy, _)) = overlay::decode(bytes).map(Message::bounded) {
         candidacy.record.fail(Failure::Vanished);

@@ -52,7 +52,6 @@ const OUTLAST_UNKNOWN: Duration = Duration::from_secs(24 * 3_600);
 
 /// The settings of a member's work.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct WorkSetup {
     /// The file name of its job. A member with a job has work from its start, and not only while it asks for a guard.
     pub program: Option<String>,

@@ -52,7 +52,6 @@ pub(super) const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// How work has ended badly. The text completes "it rests, because ...".
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Failure {
     /// It may succeed if it starts again.
     Transient(String),

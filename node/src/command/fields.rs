@@ -35,7 +35,7 @@ pub(super) fn of_leader<S: Serializer>(
         since: leader.map(|leader| leader.since.to_string()),
         reason: leader.map(|leader| leader.reason.clone()),
         fence: fence.map(|fence| fence.to_string()),
-        lease: Some(*lease),
+        lease: *lease,
     };
     Fields { leadership, tags }.serialize(serializer)
 }

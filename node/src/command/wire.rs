@@ -3,7 +3,6 @@
 //! The two may be of different versions. So a field that some release lacks is optional, unknown fields are ignored, and
 //! each enum has a variant for words that it does not know. Fields stand in the order in which releases write them.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use folkmoot::KeptState;

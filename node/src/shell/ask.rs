@@ -142,7 +142,7 @@ fn may_be_lost(sent: &Sent) -> bool {
 /// it.
 fn check_leader(answer: &Answer) -> Result<u8, AskError> {
     match answer.reply() {
-        Ok(Leadership { me: true, fence: Some(_), lease: Some(true) | None, .. }) => Ok(LEADS),
+        Ok(Leadership { me: true, fence: Some(_), lease: true, .. }) => Ok(LEADS),
         Ok(Leadership { me: false, id: Some(_), .. }) => Ok(FOLLOWS),
         Ok(_) => Ok(NOBODY_LEADS),
         // The usual exit code of a refusal would say that another member leads.

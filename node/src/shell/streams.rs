@@ -82,4 +82,3 @@ pub(super) fn refusal(failed: FileError) -> Answer {
 pub(super) fn wishes() -> Wishes {
     Wishes { reference: serde_json::value::to_raw_value(REFERENCE).ok(), ..Wishes::default() }
 }
-

@@ -13,7 +13,6 @@ const BLACK_HOLE_MEMORY: Duration = Duration::from_secs(120);
 
 /// What the measurements say about a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct LinkHealth {
     /// The time that an answer over this link may take at present.
     pub patience: Duration,

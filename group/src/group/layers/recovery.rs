@@ -52,7 +52,6 @@ const DISK_GRACE: Duration = Duration::from_secs(60);
 
 /// What a disk kept beside the [`Restored`](crate::Restored) state.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Recovered {
     /// The last [`Group::names`](crate::Group::names).
     pub names: Vec<(PeerId, Name)>,
@@ -68,7 +67,6 @@ pub struct Recovered {
     /// The number of commits that the disk has synced in all its life.
     pub commits: u64,
     /// The earlier runs on this disk. `None` if the driver does not record them.
-    #[doc(hidden)]
     pub lineage: Option<Lineage>,
     /// True if the disk has set a damaged store aside. The member may then join a group with a fixed number of voters,
     /// but founds none.

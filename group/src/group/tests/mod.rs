@@ -23,10 +23,10 @@ use overlay::Incarnation;
 use uuid::Uuid;
 
 use super::*;
-use crate::envelope::Envelope;
+use crate::envelope::{Envelope, Hello};
 use crate::error::NameRefusal;
 use crate::event::{Event, LeftReason};
-use crate::message::Message;
+use crate::message::{Incoming, Message, read_frame};
 use crate::proposals::ProposalState;
 use crate::roster::Roster;
 use crate::timestamp::Timestamp;
@@ -232,14 +232,16 @@ impl Net {
         let mut barred = None;
         while let Some(output) = mind.group.poll_output() {
             match output {
-                Output::Send(to, mut message) => {
-                    if let Message::Envelope(Envelope::Hello(hello)) = &mut message
-                        && let Some(version) = self.hellos.get(&id)
+                Output::Send(to, message) => {
+                    let mut frame = Bytes::from(message.to_frame().unwrap());
+                    if let Some(version) = self.hellos.get(&id)
+                        && let Ok(Incoming::Message(message)) = read_frame(frame.clone())
+                        && let Message::Envelope(Envelope::Hello(hello)) = *message
                     {
-                        let Some(version) = version else { continue };
-                        hello.version = (*version).into();
+                        let Some(version) = *version else { continue };
+                        let forged = Envelope::Hello(Hello { version: version.into(), ..hello });
+                        frame = self::frame(&Message::Envelope(forged));
                     }
-                    let frame = Bytes::from(message.to_frame().unwrap());
                     let linked = to.into_iter().filter(|to| self.links.contains(&pair(id, *to)));
                     self.in_flight.extend(linked.map(|to| (id, to, frame.clone())));
                 }

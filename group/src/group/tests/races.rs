@@ -5,7 +5,6 @@
 //! then checks the roster, the events, or that the peers do not keep sending each other messages.
 
 use super::*;
-use crate::envelope::{Envelope, Hello};
 use crate::roster::{Edit, UserId};
 
 /// Returns the message from which peers learn that `heir` leads.

@@ -15,7 +15,6 @@
 use history::Index;
 
 /// The indexes that the group has confirmed, and that this member has yet to fetch.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Hole {
     /// The first missing index.
@@ -25,7 +24,6 @@ pub struct Hole {
 }
 
 /// Where a read of the history begins, and which way it goes.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Direction {
     /// Towards later messages, from this index on.

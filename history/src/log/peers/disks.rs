@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// The state of a member's disk. The default also stands for a member without one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DiskState {
     /// True if it holds a log. A blank member founds no history while it reaches such a disk.
     pub has_history: bool,

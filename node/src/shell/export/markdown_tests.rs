@@ -56,7 +56,6 @@ fn any_message_is_rendered_as_its_text_and_its_code() {
                     assert!(unescape(quote).contains(&format!("<code>{code}</code>")), "{text:?}: {quote}");
                     wanted += code;
                 }
-                other => panic!("{other:?}"),
             }
         }
         assert_shows(quote, &["p", "br", "pre", "code", "a"], &wanted);

@@ -86,7 +86,6 @@ fn html_text(text: &str) -> String {
         Span::Inline(code) => format!("<code>{}</code>", html(code)),
         Span::Block(code) => format!("<pre><code>{}</code></pre>", lines(trimmed(code), html, "\n")),
         Span::Prose(prose) => lines(prose, html, "\n"),
-        _ => String::new(),
     };
     spans(text).into_iter().map(span).collect()
 }
@@ -113,7 +112,6 @@ fn markdown_text(text: &str) -> String {
             }
             // No block contains three backticks in a row.
             Span::Block(code) => written += &format!("\n```\n{}\n```\n", lines(trimmed(code), visible, "\n")),
-            _ => {}
         }
     }
     written

@@ -5,11 +5,10 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use folkmoot::internal::Visitor;
 use folkmoot::text::escape;
-use folkmoot::{Config, Node, Secret, SecretFile, Secrets, StartError};
+use folkmoot::{Config, Node, Secret, SecretFile, Secrets};
 use group::kinship::Kinship;
 use secure::Invitation;
 
@@ -77,7 +76,6 @@ pub(super) async fn examine(
     }
     Ok(Inviter { kinship, secret })
 }
-
 
 /// Refuses the present secret and the former ones. A removed person still has those, and may well be online.
 fn check_is_new(secret: &Secret, secret_file: &Path, group: &str) -> Result<(), Failure> {
