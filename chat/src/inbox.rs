@@ -141,10 +141,6 @@ impl Inbox {
         self.due
     }
 
-    pub(crate) fn has(&self, id: MessageId) -> bool {
-        self.messages.iter().any(|unseen| unseen.id == id)
-    }
-
     /// Returns true if a message is kept already, perhaps under the id of an earlier attempt.
     pub fn has_copy_of(&self, private: &Private) -> bool {
         self.messages.iter().any(|unseen| unseen.id == private.id || unseen.is_repeated_by(private))

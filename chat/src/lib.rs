@@ -1,7 +1,9 @@
 //! The chat's features above a [`group::Group`]: rooms, replies, edits, retractions, guests, waiting messages, files and hooks.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `folkmoot`
-//! drives it, and is the right choice for most programs.
+//! drives it.
 //!
 //! The group knows none of these features. To it every message is an ordinary one whose text stands alone, and the rest
 //! travels in two kinds of envelope that it only passes on:

@@ -25,7 +25,7 @@ pub struct AwaitedVoter {
 
 impl AwaitedVoter {
     /// Returns true if it can come back with its vote, and nothing suggests that it is gone for good.
-    pub fn may_return(&self) -> bool {
+    pub(crate) fn may_return(&self) -> bool {
         self.has_disk && !self.is_reachable && !self.is_removed && !self.has_namesake
     }
 }

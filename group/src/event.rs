@@ -12,6 +12,7 @@ use crate::timestamp::Timestamp;
 
 /// Something that happened in the group.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Event {
     /// A member joined. The first such event is this member's own.
     Joined {

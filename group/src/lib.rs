@@ -1,7 +1,8 @@
 //! The state machine of one group member: election, membership, chat history and requests. No I/O.
 //!
-//! The crate `folkmoot` drives a [`Group`] with sockets and timers, and is the right choice for most programs. This crate
-//! is for programs with a transport or loop of their own, and for simulators.
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
+//! The crate `folkmoot` drives a [`Group`] with sockets and timers, and the simulator drives it without them.
 //!
 //! # Where to read
 //!

@@ -38,7 +38,7 @@ impl Words {
     /// # Errors
     ///
     /// The text has no word, or too many.
-    pub fn wanted(&self) -> Result<BTreeSet<&str>, HistoryError> {
+    pub(crate) fn wanted(&self) -> Result<BTreeSet<&str>, HistoryError> {
         let wanted: BTreeSet<_> = self.iter().collect();
         Err(HistoryError::Words(match wanted.len() {
             0 => format!("`{}` has no word to search for: give some letters or digits", text::quote(&self.0)),

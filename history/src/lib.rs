@@ -1,6 +1,8 @@
 //! The history of a group, which every peer keeps itself. Peers say lines, and the group confirms them in one order.
 //! There is no server.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! A [`Pool`] holds the lines that are *said*. It sends each new line to all reachable peers at once, in any partition,
 //! with any number of survivors down to one. The author's pool shows a line at once, and every other pool when it
 //! arrives. Each pool shows a line once, and each author's lines in the order said. It shows an answer after the line

@@ -48,7 +48,7 @@ impl Offer {
     }
 
     /// Offers the lines that it `replays`, and only the numbers of the others.
-    pub fn gather(lines: &[Say], replays: impl Fn(&Say) -> bool) -> Vec<Self> {
+    pub(crate) fn gather(lines: &[Say], replays: impl Fn(&Say) -> bool) -> Vec<Self> {
         let continues =
             |a: &Say, b: &Say| (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b));
         let mut offers = Vec::new();

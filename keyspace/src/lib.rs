@@ -1,5 +1,7 @@
 //! The replicated keys, sessions and named locks of a group with `--locks`.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! Every member applies the same [`Command`]s to a [`Keyspace`], in the order of the log. This crate reads no clock, opens
 //! no file and draws no random number, so all of them reach the same state.
 //!

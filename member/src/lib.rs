@@ -1,8 +1,10 @@
 //! One whole member of a group, as a state machine.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. A *driver* moves
-//! bytes, time and disk results in and out of a [`Member`]. There are two drivers: the crate `folkmoot`, which is the
-//! right choice for programs, and the simulator, which therefore tests the same decisions.
+//! bytes, time and disk results in and out of a [`Member`]. There are two drivers: the crate `folkmoot`,
+//! and the simulator, which therefore tests the same decisions.
 //!
 //! # Where to read
 //!

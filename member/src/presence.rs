@@ -106,7 +106,7 @@ impl PresenceFile {
 
 impl Found {
     /// Returns true if the member has ended for good. Without a disk, its next run is another member.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         !self.is_running && !self.file.has_disk
     }
 }

@@ -1,5 +1,7 @@
 //! The members of a group as one of them sees them: their identities, links and paths (pure).
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! The crate opens no socket and reads no clock. A transport carries the messages of [`Overlay`] to its neighbours.
 //!
 //! - [`PeerId`], [`Incarnation`], [`Address`], [`PeerInfo`]: the identity of a peer, and of one run of it

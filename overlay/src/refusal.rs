@@ -47,7 +47,7 @@ pub enum Refusal {
 
 impl Refusal {
     /// Returns true if another dial is useless until somebody changes something.
-    pub fn is_final(self) -> bool {
+    pub(crate) fn is_final(self) -> bool {
         !matches!(self, Self::Duplicate | Self::Outdated | Self::Leaving | Self::Full | Self::Unexpected)
     }
 }

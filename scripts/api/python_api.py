@@ -3,8 +3,8 @@
 
     scripts/api/python_api.py RELEASED CURRENT
 
-Both folders hold a version of the package, whose API is what `__all__` lists. As in public_api.py, the API becomes a
-set of facts, and every released fact must still hold. New names and new optional parameters pass, and so does moving
+Both folders hold a version of the package, whose API is what `__all__` lists. The API becomes a set of facts,
+and every released fact must still hold. New names and new optional parameters pass, and so does moving
 an item between private modules. Any change to a type annotation is reported.
 """
 
@@ -18,6 +18,8 @@ from collections.abc import Callable, Iterator
 from inspect import Parameter
 from pathlib import Path
 from types import ModuleType
+
+from breaks import report
 
 Fact = tuple[str, str]
 
@@ -110,12 +112,10 @@ def is_public(name: str) -> bool:
 
 
 def main(released_folder: str, current_folder: str) -> int:
-    released = facts(Path(released_folder))
-    broken = sorted(released - facts(Path(current_folder)))
-    print(f"{len(broken)} of {len(released)} facts are broken")
-    for path, fact in broken:
-        print(f"{path} is no longer: {fact}")
-    return 1 if broken else 0
+    released, current = (
+        {f"{path}: {fact}" for path, fact in facts(Path(folder))} for folder in (released_folder, current_folder)
+    )
+    return report(released, released - current)
 
 
 if __name__ == "__main__":

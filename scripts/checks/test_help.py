@@ -10,7 +10,7 @@ from pathlib import Path
 SCRIPTS = Path(__file__).resolve().parents[1]
 
 # Only cargo and other scripts run these.
-INTERNAL = {"api/rustc_with_json", "api/rustdoc_json", "packages/base", "packages/build", "structure"}
+INTERNAL = {"packages/base", "packages/build", "structure"}
 
 MODULES = [
     "--access",

@@ -1,5 +1,7 @@
 //! Encrypted links between the members of a group, without a socket.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! The crate opens no connection, reads no clock and keeps nothing on disk. Bytes go in, and bytes come out. Its only
 //! source of chance is the operating system, for keys.
 //!

@@ -1,5 +1,7 @@
 //! The data directory of a member, which lets it return after a restart as the same member.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! # The promise
 //!
 //! The store writes a [`Batch`] as a whole or not at all. Once [`Event::Written`] has named its ticket, the promises of

@@ -29,9 +29,14 @@ pub(crate) fn assert_compatible(scenario: fn(&Path, &mut Recording)) {
     let release = Release::latest();
     let released = record(&release.node());
     assert!(released.len() > 10, "too little was recorded: {released:#?}");
-    let lost: Vec<_> = released.difference(&current).collect();
+    let lost: Vec<_> = released.difference(&current).filter(|fact| !is_broken_on_purpose(fact)).cloned().collect();
     let added: Vec<_> = current.difference(&released).collect();
-    assert!(lost.is_empty(), "only in {release:?}: {lost:#?}\nonly in this version: {added:#?}");
+    assert!(lost.is_empty(), "only in {release:?}:\n{}\nonly in this version: {added:#?}", lost.join("\n"));
+}
+
+/// Returns true if `tests/breaks.txt` lists a fact. `scripts/api/breaks.py` compares that list with the changelog.
+fn is_broken_on_purpose(fact: &str) -> bool {
+    include_str!("../breaks.txt").lines().any(|line| line.starts_with(' ') && line.trim() == fact)
 }
 
 impl Recording {

@@ -1,5 +1,7 @@
 //! A full mesh of encrypted links between the members of a group.
 //!
+//! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
+//!
 //! A member listens, dials its seeds and every member that it hears of, and keeps exactly one link to each. A link
 //! counts only while it works both ways: a fault in one direction takes it down at both ends.
 //!

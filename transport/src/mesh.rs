@@ -180,11 +180,6 @@ impl Mesh {
         self.shared.with_peering(|peering, _| peering.set_voters(voters));
     }
 
-    /// Stops dialling a member. A link that is up stays.
-    pub fn forget_member(&self, peer: PeerId) {
-        self.shared.update_peering(|peering, _| peering.forget_member(peer));
-    }
-
     /// Returns the secrets that this peer accepts.
     pub fn secrets(&self) -> Secrets {
         lock(&self.shared.door).secrets().clone()

@@ -44,11 +44,6 @@ impl Chat {
         self.inbox.all()
     }
 
-    /// Returns true if this member [keeps](Self::receive) a private message for its reader.
-    pub fn is_unseen(&self, id: MessageId) -> bool {
-        self.inbox.has(id)
-    }
-
     /// Returns the messages that this member keeps for its reader.
     pub fn inbox(&self) -> &Inbox {
         &self.inbox

@@ -21,6 +21,7 @@ pub struct AllowFile(Followed<BTreeSet<PeerId>>);
 
 /// The reasons why a list of allowed ids is not usable.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum AllowFileError {
     /// The file cannot be read, or others can change it.
     #[error(transparent)]

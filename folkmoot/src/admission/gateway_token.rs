@@ -22,6 +22,7 @@ pub struct GatewayToken(Zeroizing<String>);
 
 /// The reasons why a file has no usable token. None of them quotes the file.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum GatewayTokenError {
     /// The file cannot be read, or others can.
     #[error(transparent)]

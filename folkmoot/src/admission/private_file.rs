@@ -23,6 +23,7 @@ const FORBIDDEN_CHANGES: u32 = 0o022;
 
 /// The reasons why a private file is not usable. None of them quotes the file.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum PrivateFileError {
     /// The system refused to open, read or write the file.
     #[error("cannot use {}: {source}: {}", path.display(), remedy(path, source))]

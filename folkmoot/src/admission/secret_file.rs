@@ -33,6 +33,7 @@ pub struct SecretFile(Followed<Secrets>);
 
 /// The reasons why a secret file is not usable. None of them quotes a secret.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum SecretFileError {
     /// The file cannot be read or written, or others can.
     #[error(transparent)]

@@ -21,6 +21,7 @@ const MAX_BYTES: usize = 16 * 1024;
 
 /// The reasons why there is no one-time invitation.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
 pub enum InviteOnceError {
     /// The group has no secret to hand out.
     #[error("this group has no secret, so nobody needs an invitation: `{LEADER}` is enough")]

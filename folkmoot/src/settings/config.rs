@@ -23,6 +23,7 @@ const GUARD_THE_GATEWAY: Wording = Wording::new(
 
 /// The settings of one member.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Config {
     /// The member's name, unique in the group.
     pub name: Name,
@@ -70,6 +71,7 @@ pub struct Config {
 
 /// The reasons why the settings make no sense.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
 pub enum ConfigError {
     /// An address beyond loopback, without a secret and without `insecure`.
     #[error(

@@ -118,7 +118,7 @@ impl Charter {
     }
 
     /// Returns true if a restore has founded this group.
-    pub fn is_restored(&self) -> bool {
+    pub(crate) fn is_restored(&self) -> bool {
         self.ancestors().is_some()
     }
 

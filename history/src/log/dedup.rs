@@ -105,7 +105,7 @@ impl Default for Applied {
 
 impl Applied {
     /// Creates an empty table of at most `limit` sessions. All members of a group must use the same limit.
-    pub fn with_limit(limit: usize) -> Self {
+    pub(crate) fn with_limit(limit: usize) -> Self {
         Self { limit: limit.max(1), floor: 0, sessions: BTreeMap::new(), by_last: BTreeSet::new() }
     }
 

@@ -131,7 +131,9 @@ pub(crate) fn check_place(config: &Config) -> Result<(), StartError> {
 async fn meet(invitation: &Invitation, config: &Config) -> Result<(), Failure> {
     let Some(inviter) = invitation.inviter() else { return Ok(()) };
     let met = ask(invitation, config, async |address, timeout| {
-        match who_is_at(address, &Config { timeout, ..config.clone() }).await {
+        let mut config = config.clone();
+        config.timeout = timeout;
+        match who_is_at(address, &config).await {
             Ok(found) if found.id == inviter => Ok(Ok(())),
             Ok(found) => Ok(Err(Failure::OtherInviter { address: address.clone(), name: found.name })),
             // It has a list of allowed ids, and this question came under no lasting one.
@@ -241,7 +243,8 @@ mod tests {
         let path = folder.path().join("secret");
         let secrets = [(); 3].map(|()| Secret::random());
         for secret in &secrets {
-            let config = Config { secrets: Secrets::new(secret.clone()), ..Config::new("bob".parse().unwrap()) };
+            let mut config = Config::new("bob".parse().unwrap());
+            config.secrets = Secrets::new(secret.clone());
             for _ in 0..2 {
                 write(&path, &config).unwrap();
             }

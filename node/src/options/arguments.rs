@@ -171,7 +171,8 @@ impl Arguments {
         let files = [&self.data_dir, &self.admission.secret_file, &self.admission.invite_file];
         let is_configured = self.network.group.is_some() || pasted.is_some() || files.iter().any(|path| path.is_some());
         // The settings are checked before the member's own name is known.
-        let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
+        let mut config = Config::new("somebody".parse().expect("a valid name"));
+        config.data_dir = self.data_dir;
         let joins_only = self.network.join_only;
         let has_default_bind = self.network.bind.is_none();
         let discovery = self.network.apply(&mut config)?;

@@ -35,8 +35,9 @@ fn meshes() -> impl Iterator<Item = PathBuf> {
 /// A killed script leaves its files behind, so an invitation counts only once a peer has proved that it has its secret.
 async fn try_mesh(mesh: &Path, leader: &Address, config: &Config) -> Option<Config> {
     let invitation = invitation::from_file(&mesh.join(leader.host_and_port().1.to_string())).ok()?;
-    let secrets = Secrets::new(invitation.secret().clone());
-    let mut invited = Config { group: invitation.group().into(), secrets, ..config.clone() };
+    let mut invited = config.clone();
+    invited.group = invitation.group().into();
+    invited.secrets = Secrets::new(invitation.secret().clone());
     match who_is_at(leader, &invited).await {
         Ok(_) => return Some(invited),
         // The mesh is there to have its peers killed or stopped, so any other will do.

@@ -66,12 +66,12 @@ impl Recorded {
         self
     }
 
-    /// Also checks that the group still has its level, or none if its voters are not fixed.
+    /// Also checks that a group with a recorded level rises to 3, and that any other has none.
     fn until_alice_leads(&self, level: Option<u64>) {
         eventually("alice holds the lease", || self.alice().ask(json!({"do": "leader"}))["lease"] == true);
-        let status = self.alice().ask(json!({"do": "status"}));
-        assert_eq!(status["level"].as_u64(), level);
-        assert_eq!(status["fixed_voters"] == 1, level.is_some());
+        let status = || self.alice().ask(json!({"do": "status"}));
+        eventually("the group has its level", || status()["level"].as_u64() == level.map(|_| 3));
+        assert_eq!(status()["fixed_voters"] == 1, level.is_some());
     }
 
     pub(super) fn launch_alice(&self, directory: &str) -> Launch {

@@ -19,6 +19,8 @@ use crate::command::typed;
 use crate::display::announcement;
 
 /// Formats an event for the member `me`. Returns `None` if the event has no line.
+// The lint makes sure that the last arm hides no event.
+#[warn(clippy::wildcard_enum_match_arm)]
 pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
     let news = |text| Some(Shown::News(text));
     let complaint = |text| Some(Shown::Complaint(text));
@@ -44,6 +46,7 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
         // The lines of these depend on earlier events: see the conversation.
         Event::Proposal(_) | Event::Confirmed { .. } | Event::Unconfirmed { .. } | Event::Quorum { .. } => None,
         Event::Entry(_) | Event::Cast { .. } | Event::Bye(_) => None,
+        _ => None,
     }
 }
 

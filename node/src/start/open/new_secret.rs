@@ -25,7 +25,9 @@ pub(super) async fn replace(saved: &SavedGroup, secret_file: &Path, config: &Con
              secret on their hosts, as `folkmoot secret --help` says, and then run `folkmoot open {group} --rejoin`"
         )));
     }
-    joining::replace(secret_file, &Config { secrets: Secrets::new(Secret::random()), ..config.clone() })?;
+    let mut renewed = config.clone();
+    renewed.secrets = Secrets::new(Secret::random());
+    joining::replace(secret_file, &renewed)?;
     diagnostics::tell(&escape(&format!(
         "the group {group} has a new secret: this signs out all guests and accounts, and ends earlier invitations"
     )));
