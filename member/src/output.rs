@@ -94,7 +94,7 @@ pub enum Output {
     SyncMessages(u64),
     /// The verdict on a [change of the voters](crate::Member::set_voters).
     VotersChanged(u64, Result<(), VotersError>),
-    /// The verdict on an [upgrade](crate::Member::upgrade).
+    /// The verdict on an upgrade.
     Upgraded(u64, Result<Level, UpgradeError>),
     /// The verdict on a [handover](crate::Member::hand_over), with the successor.
     HandedOver(u64, Result<Leader, StepDownError>),

@@ -127,14 +127,20 @@ fn whoever_has_a_members_facts_knows_that_it_takes_alerts() {
     // The poster has had no hello yet, so it only answers.
     receiver.chat.handle_contact(peer(1), now);
     for action in receiver.actions() {
-        if let Action::Send(_, bytes) = action {
-            poster.chat.handle_message(peer(0), &bytes, now);
+        match action {
+            Action::Send(_, bytes) => poster.chat.handle_message(peer(0), &bytes, now),
+            Action::SendLater(_, bytes) => poster.chat.handle_later_message(peer(0), &bytes, now),
+            _ => {}
         }
     }
     for action in poster.actions() {
-        if let Action::Send(_, bytes) = action {
-            receiver.chat.handle_message(peer(1), &bytes, now);
-            assert!(receiver.chat.pages().contains_key(&peer(1)), "the page comes first");
+        match action {
+            Action::Send(_, bytes) => {
+                receiver.chat.handle_message(peer(1), &bytes, now);
+                assert!(receiver.chat.pages().contains_key(&peer(1)), "the page comes first");
+            }
+            Action::SendLater(_, bytes) => receiver.chat.handle_later_message(peer(1), &bytes, now),
+            _ => {}
         }
     }
     assert_eq!(receiver.chat.contacts().collect::<Vec<_>>(), [(peer(1), true)]);

@@ -27,7 +27,8 @@ struct World {
     members: Vec<Member>,
     /// Both directions of each link that works.
     links: BTreeSet<(usize, usize)>,
-    in_flight: Vec<(usize, usize, Vec<u8>)>,
+    /// Each message with its sender, its receiver, and whether it is about the later facts.
+    in_flight: Vec<(usize, usize, bool, Vec<u8>)>,
     tokens: Vec<Token>,
     retracted: Vec<u64>,
     now: Instant,
@@ -133,8 +134,10 @@ impl World {
     /// Delivers any one message, so that they overtake each other.
     fn deliver(&mut self) {
         if !self.in_flight.is_empty() {
-            let (from, to, bytes) = self.in_flight.swap_remove(self.random.random_range(0..self.in_flight.len()));
-            self.members[to].chat.handle_message(peer(from), &bytes, self.now);
+            let (from, to, is_later, bytes) =
+                self.in_flight.swap_remove(self.random.random_range(0..self.in_flight.len()));
+            let handle = if is_later { Chat::handle_later_message } else { Chat::handle_message };
+            handle(&mut self.members[to].chat, peer(from), &bytes, self.now);
         }
     }
 
@@ -148,10 +151,11 @@ impl World {
     fn collect(&mut self) {
         for (from, member) in self.members.iter_mut().enumerate() {
             while let Some(action) = member.chat.poll_action() {
+                let is_later = matches!(action, Action::SendLater(..));
                 match action {
-                    Action::Send(peers, bytes) => {
+                    Action::Send(peers, bytes) | Action::SendLater(peers, bytes) => {
                         let receivers = (0..MEMBERS).filter(|to| peers.contains(&peer(*to)));
-                        self.in_flight.extend(receivers.map(|to| (from, to, bytes.clone())));
+                        self.in_flight.extend(receivers.map(|to| (from, to, is_later, bytes.clone())));
                     }
                     Action::Store(record) => {
                         member.disk.retain(|stored| (&stored.kind, &stored.key) != (&record.kind, &record.key));

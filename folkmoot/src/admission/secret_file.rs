@@ -17,7 +17,8 @@ use crate::admission::private_file::{self, PrivateFile, PrivateFileError};
 ///
 /// # async fn start() -> Result<(), Box<dyn std::error::Error>> {
 /// let mut file = SecretFile::open("secret")?;
-/// let config = Config { secrets: file.secrets().clone(), ..Config::new("alice".parse()?) };
+/// let mut config = Config::new("alice".parse()?);
+/// config.secrets = file.secrets().clone();
 /// let (alice, events) = Node::start(config).await?;
 /// let member = alice.clone();
 /// runtime::spawn(async move {

@@ -161,7 +161,7 @@ mod tests {
         (0..3).for_each(|n| ticks.said(id(n), now + ms(n)));
         assert_eq!(ticks.poll_timeout(), Some(now + DELAYED_AFTER));
         assert_eq!(ticks.handle_timeout(now + ms(1_999)), [""; 0]);
-        assert_eq!(ticks.handle_timeout(now + ms(2_000)), ["**not confirmed yet: 3 lines**"]);
+        assert_eq!(ticks.handle_timeout(now + ms(2_000)), ["**not confirmed yet: 3 messages**"]);
         ticks.said(id(3), now + ms(4_000));
         assert_eq!((ticks.poll_timeout(), ticks.handle_timeout(now + ms(9_000))), (None, Vec::new()));
         for n in 0..3 {
@@ -171,7 +171,7 @@ mod tests {
         assert_eq!(end.as_deref(), Some("**confirmed up to #812**"));
         ticks.said(id(4), now + ms(10_000));
         assert_eq!(ticks.poll_timeout(), Some(now + ms(12_000)), "the next that waits is mentioned again");
-        assert_eq!(ticks.handle_timeout(now + ms(12_000)), ["**not confirmed yet: 1 line**"]);
+        assert_eq!(ticks.handle_timeout(now + ms(12_000)), ["**not confirmed yet: 1 message**"]);
     }
 
     #[test]
@@ -200,8 +200,8 @@ mod tests {
         }
         (2..5).rev().for_each(|n| ticks.unconfirmed(id(n), place(n + 1), now));
         let told = ticks.handle_timeout(ticks.poll_timeout().unwrap());
-        assert_eq!(told, ["**no longer confirmed: 3 lines from #3 on, which wait for another place**"]);
-        assert_eq!(ticks.handle_timeout(now + DELAYED_AFTER), ["**not confirmed yet: 3 lines**"]);
+        assert_eq!(told, ["**no longer confirmed: 3 messages from #3 on, which wait for another number**"]);
+        assert_eq!(ticks.handle_timeout(now + DELAYED_AFTER), ["**not confirmed yet: 3 messages**"]);
         ticks.confirmed(&id(2), place(3), now + DELAYED_AFTER);
         ticks.confirmed(&id(3), place(4), now + DELAYED_AFTER);
         let end = ticks.confirmed(&id(4), place(5), now + DELAYED_AFTER);

@@ -193,11 +193,14 @@ mod tests {
         let later = talk.poll_timeout().unwrap();
         assert_eq!(
             lines(talk.handle_timeout(later)),
-            ["**no quorum: lines are shown but not confirmed (no vote from Bob)**", "**not confirmed yet: 2 lines**"]
+            [
+                "**no quorum: messages are shown but not confirmed (no vote from Bob)**",
+                "**not confirmed yet: 2 messages**"
+            ]
         );
         assert_eq!(talk.poll_timeout(), None);
         let again = talk.handle(&Event::Quorum { held: true, missing: Vec::new() }, later);
-        assert_eq!(lines(again), ["**quorum again: lines are confirmed**"]);
+        assert_eq!(lines(again), ["**quorum again: messages are confirmed**"]);
         assert_eq!(lines(talk.handle(&confirmed(0, 811), later)), [""; 0]);
         assert_eq!(lines(talk.handle(&confirmed(1, 812), later)), ["**confirmed up to #812**"]);
     }

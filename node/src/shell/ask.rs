@@ -193,12 +193,12 @@ mod tests {
     #[test]
     fn only_a_leader_with_a_quorum_counts_as_one() {
         for (leader, code) in [
-            (json!({ "id": "a", "me": true, "fence": "00" }), 0),
+            (json!({ "id": "a", "me": true, "fence": "00", "lease": true }), 0),
             (json!({ "id": "a", "me": true, "fence": "00", "lease": false }), 3),
-            (json!({ "id": "a", "me": true, "fence": null }), 3),
-            (json!({ "id": "b", "me": false, "fence": "00" }), 1),
-            (json!({ "id": "b", "me": false, "fence": null }), 1),
-            (json!({ "id": null, "me": false, "fence": null }), 3),
+            (json!({ "id": "a", "me": true, "fence": null, "lease": false }), 3),
+            (json!({ "id": "b", "me": false, "fence": "00", "lease": false }), 1),
+            (json!({ "id": "b", "me": false, "fence": null, "lease": false }), 1),
+            (json!({ "id": null, "me": false, "fence": null, "lease": false }), 3),
         ] {
             assert_eq!(check_leader(&reply(leader.clone())).unwrap(), code, "{leader}");
         }

@@ -71,10 +71,10 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     }
     alice.write(b"is anybody there?\n@takeover yes\n");
     alice.line("no quorum", |line| {
-        line == "**no quorum: lines are shown but not confirmed (no vote from Bob, Carol)**"
-            || line == "**no quorum: lines are shown but not confirmed (no vote from Carol, Bob)**"
+        line == "**no quorum: messages are shown but not confirmed (no vote from Bob, Carol)**"
+            || line == "**no quorum: messages are shown but not confirmed (no vote from Carol, Bob)**"
     });
-    alice.line("a line waits", |line| line == "**not confirmed yet: 1 line**");
+    alice.line("a line waits", |line| line == "**not confirmed yet: 1 message**");
     alice.complaint("not asked yet", |line| line.contains("type @takeover alone first"));
     alice.write(b"@history 1\n@status\n");
     alice.line("it waits", |line| line.starts_with('·') && line.ends_with("[Alice] is anybody there?"));
@@ -82,7 +82,7 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     alice.write(b"@takeover\n\n@takeover yes\n@takeover\n@takeover YES\n");
     alice.line("what may be lost", |line| line.contains("lost"));
     alice.line("taken over", |line| line.starts_with("going on without"));
-    alice.line("the quorum is back", |line| line == "**quorum again: lines are confirmed**");
+    alice.line("the quorum is back", |line| line == "**quorum again: messages are confirmed**");
     alice.line("it is confirmed", |line| line.starts_with("**confirmed up to #"));
     alice.complaints(2, "that Enter alone leaves it", |line| line.contains("type @takeover alone first"));
     alice.write(b"@exit\n");

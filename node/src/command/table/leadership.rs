@@ -95,7 +95,7 @@ EXAMPLES:
 
 const UPGRADE_EXAMPLES: &str = "\
 EXAMPLES:
-    folkmoot upgrade  succeed once the group is at level 3";
+    folkmoot upgrade --to 3  succeed once the group is at level 3";
 
 fn upgrade(given: &mut dyn Arguments) -> Result<Command, String> {
     let goal = match given.number("to")? {

@@ -38,7 +38,7 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
         Event::Lagged { events } => {
             complaint(format!("{events} messages are lost: they came faster than they could be shown"))
         }
-        Event::Disk { trouble: None } => news("**the disk works again: lines are kept**".into()),
+        Event::Disk { trouble: None } => news("**the disk works again: messages are kept**".into()),
         Event::Disk { trouble: Some(trouble) } => complaint(super::notices::disk_trouble(trouble)),
         Event::Alarm(detail) => {
             complaint(format!("the history is inconsistent, so run `folkmoot doctor`: {}", escape(detail)))

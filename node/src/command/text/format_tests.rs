@@ -249,7 +249,7 @@ fn what_happened_to_the_history_is_a_complaint_and_escaped() {
         let Some(Shown::Complaint(line)) = super::event(&event, id('0')) else { panic!() };
         assert!(!line.contains(['\u{1b}', '\n']), "{line}");
     }
-    reads(&Event::Disk { trouble: None }, "**the disk works again: lines are kept**");
+    reads(&Event::Disk { trouble: None }, "**the disk works again: messages are kept**");
 }
 
 #[test]
