@@ -197,8 +197,7 @@ pub(crate) mod tests {
     /// One envelope of each tag, with its bytes.
     pub(crate) fn golden() -> [(Envelope, String); 23] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
-        let mut state = DiskState::default();
-        state.has_history = true;
+        let state = DiskState { has_history: true, ..DiskState::default() };
         let disk = DiskReport { state, salvaged: None, former_id: Some(PeerId::new(uuid)) };
         let (voter, offer) = ((PeerId::new(uuid), "a".parse().unwrap()), Offer::Withheld(Session::new(uuid), 1..2));
         let (one, two) = ("0000000000000001", "0000000000000002");

@@ -12,7 +12,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tomllib
 from pathlib import Path
 
 from breaks import ROOT, report
@@ -20,16 +19,25 @@ from breaks import ROOT, report
 EXAMPLES = ("folkmoot/examples/*.rs", "election/examples/*.rs", "examples/*/src/main.rs")
 MANUAL = ("README.md", "docs/guide/**/*.md", "docs/reference/**/*.md")
 
-# The crates that the programs use besides ours, with the features that they need.
-DEPENDENCIES = {
-    "bytes": [],
-    "futures": ["std", "async-await"],
-    "serde": ["derive"],
-    "serde_json": [],
-    "tokio": ["io-util", "macros", "net", "rt", "signal", "time"],
-    "tracing": [],
-    "tracing-subscriber": [],
-}
+# The lock file of the working tree chooses the versions.
+MANIFEST = f"""
+[workspace]
+
+[package]
+name = "released"
+edition = "2024"
+
+[dependencies]
+election.path = {json.dumps(str(ROOT / "election"))}
+folkmoot.path = {json.dumps(str(ROOT / "folkmoot"))}
+bytes = "*"
+futures = "*"
+serde = {{ version = "*", features = ["derive"] }}
+serde_json = "*"
+tokio = {{ version = "*", features = ["io-util", "macros", "net", "rt", "signal", "time"] }}
+tracing = "*"
+tracing-subscriber = {{ version = "*", features = ["env-filter"] }}
+"""
 
 
 def programs(release: Path, folder: Path) -> dict[str, Path]:
@@ -48,14 +56,7 @@ def programs(release: Path, folder: Path) -> dict[str, Path]:
 
 def manifest(sources: list[Path]) -> str:
     """Returns the manifest of a package whose programs are named by their numbers."""
-    versions = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["dependencies"]
-    lines = ["[workspace]", "[package]", 'name = "released"', 'edition = "2024"', "[dependencies]"]
-    for name in ("folkmoot", "election"):
-        lines.append(f"{name} = {{ path = {json.dumps(str(ROOT / name))} }}")
-    for name, features in DEPENDENCIES.items():
-        entry = versions[name] if isinstance(versions[name], dict) else {"version": versions[name]}
-        entry["features"] = entry.get("features", []) + features
-        lines.append(f"{name} = {{ {', '.join(f'{key} = {json.dumps(value)}' for key, value in entry.items())} }}")
+    lines = [MANIFEST]
     for number, source in enumerate(sources):
         lines += ["[[bin]]", f'name = "program_{number}"', f"path = {json.dumps(str(source))}"]
     return "\n".join(lines)
@@ -64,7 +65,6 @@ def manifest(sources: list[Path]) -> str:
 def compile_all(sources: list[Path], folder: Path) -> set[Path]:
     """Returns the sources that compile, and prints the errors of the others."""
     (folder / "Cargo.toml").write_text(manifest(sources))
-    # The dependencies keep the versions with which the working tree is tested.
     shutil.copy(ROOT / "Cargo.lock", folder)
     command = ["cargo", "check", "--quiet", "--offline", "--keep-going", "--message-format", "json"]
     output = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, text=True, check=False).stdout

@@ -100,9 +100,11 @@ impl Workload {
     }
 
     pub(crate) fn setup(&self) -> WorkSetup {
-        let mut setup = WorkSetup::default();
-        setup.program = matches!(self.program, Program::Job | Program::ExitingJob).then(|| "job".into());
-        (setup.has_host_check, setup.has_job_check) = (self.host_check.is_some(), self.has_job_check);
-        setup
+        WorkSetup {
+            program: matches!(self.program, Program::Job | Program::ExitingJob).then(|| "job".into()),
+            has_host_check: self.host_check.is_some(),
+            has_job_check: self.has_job_check,
+            ..WorkSetup::default()
+        }
     }
 }

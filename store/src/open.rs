@@ -271,16 +271,16 @@ fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
 
 fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<Recovered, Trouble> {
     let former_id = connection.query_row("SELECT id FROM former_identity", [], |row| row.get(0)).optional()?;
-    let mut recovered = Recovered::default();
-    recovered.absent =
-        addresses(connection, "address_book WHERE peer NOT IN (SELECT peer FROM addresses) ORDER BY rowid")?;
-    recovered.witness = witness::read(connection)?;
-    recovered.commits = log.commits;
-    recovered.lineage = lineage::read(connection)?;
-    recovered.names = names::read(connection)?;
-    recovered.displaced.clone_from(&displaced.sessions);
-    recovered.former_id = former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id)));
-    Ok(recovered)
+    Ok(Recovered {
+        absent: addresses(connection, "address_book WHERE peer NOT IN (SELECT peer FROM addresses) ORDER BY rowid")?,
+        witness: witness::read(connection)?,
+        commits: log.commits,
+        lineage: lineage::read(connection)?,
+        names: names::read(connection)?,
+        displaced: displaced.sessions.clone(),
+        former_id: former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id))),
+        ..Recovered::default()
+    })
 }
 
 /// Gives a key to the peer of an earlier version, and with it another id. The peer keeps its history.

@@ -196,10 +196,12 @@ impl Queue {
 
     pub(super) fn sample(&self, now: Instant) -> DiskSample {
         let mut state = self.lock();
-        let mut sample = DiskSample::default();
-        sample.is_checkpoint = state.is_checkpoint;
-        sample.commits = state.commits;
-        sample.synced_in = state.synced_in.take();
+        let mut sample = DiskSample {
+            is_checkpoint: state.is_checkpoint,
+            commits: state.commits,
+            synced_in: state.synced_in.take(),
+            ..DiskSample::default()
+        };
         if let Some(oldest) = state.outstanding.front() {
             sample.backlog = now - oldest.since;
             sample.busy_for = state.began.max(Some(oldest.since)).map(|since| now - since);

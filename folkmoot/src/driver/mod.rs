@@ -361,7 +361,7 @@ impl Driver {
         {
             storage.save_run_elsewhere(later);
         }
-        self.exit(ByeReason::IdInUse, Some(StartError::IdInUse.into()));
+        self.exit(ByeReason::IdInUse, Some(StartError::IdInUse));
     }
 
     /// Handles a report of the thread that writes to the data directory.
@@ -484,7 +484,7 @@ impl Driver {
             Output::Duty(Duty::Store(_)) => group.handle_stored(now),
             Output::Group(group::Output::Refused(reason)) => {
                 let failure = StartError::NameRefused { name: self.config.name.clone(), reason };
-                self.exit(ByeReason::Left, Some(failure.into()));
+                self.exit(ByeReason::Left, Some(failure));
             }
             Output::Group(group::Output::NotJoined(attempts)) => {
                 let not_joined = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
@@ -492,7 +492,7 @@ impl Driver {
                 let failure = match (group.obstacle(), self.config.data_dir.clone()) {
                     (Some(Obstacle::OwnVoters(count)), Some(path)) => StartError::OtherVoters(path, count),
                     (Some(obstacle), _) => StartError::Obstacle(obstacle),
-                    (None, _) => not_joined.into(),
+                    (None, _) => not_joined,
                 };
                 self.exit(ByeReason::Left, Some(failure));
             }
@@ -507,7 +507,7 @@ impl Driver {
                     self.exit(ByeReason::Fault, None);
                 }
             }
-            Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed.into())),
+            Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed)),
             Output::Group(group::Output::Depart) => self.exit(ByeReason::Left, None),
             errand => {
                 let Self { member, inputs, outputs, handlers, monitor, .. } = self;

@@ -220,14 +220,16 @@ fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
     let peers_whose_link = |has_trouble: &dyn Fn(&LinkHealth) -> bool| {
         health.iter().filter(|(_, link)| has_trouble(link)).map(|(peer, _)| *peer).collect()
     };
-    let mut own = Condition::default();
-    own.lossy = peers_whose_link(&|link| link.is_lossy);
-    own.black_holes = peers_whose_link(&|link| link.has_black_hole);
-    own.timeout = timeout;
-    own.distant = peers_whose_link(&|link| link.base_round_trip > timeout / 2);
-    own.undialable = mesh.undialable();
-    own.has_lost_address = mesh.has_lost_address();
-    own.observed = observed_addresses(group, mesh);
+    let mut own = Condition {
+        lossy: peers_whose_link(&|link| link.is_lossy),
+        black_holes: peers_whose_link(&|link| link.has_black_hole),
+        timeout,
+        distant: peers_whose_link(&|link| link.base_round_trip > timeout / 2),
+        undialable: mesh.undialable(),
+        has_lost_address: mesh.has_lost_address(),
+        observed: observed_addresses(group, mesh),
+        ..Condition::default()
+    };
     // A member that was given its address announces no others.
     if mesh.learns_addresses() {
         own.addresses = own_addresses(group, mesh);

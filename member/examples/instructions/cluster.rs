@@ -145,13 +145,14 @@ fn settings(me: &PeerInfo, peers: &[PeerInfo], kind: Kind) -> Settings {
 
 /// Returns what the crate `folkmoot` sets up for such a member.
 fn setup(kind: Kind) -> Setup {
-    let mut recovered = Recovered::default();
-    recovered.witness = Some(Default::default());
-    let mut setup = Setup::default();
-    setup.recovered = Some(recovered);
-    setup.serves_devices = true;
-    setup.repairs_files = true;
-    setup.audits = true;
+    let recovered = Recovered { witness: Some(Default::default()), ..Recovered::default() };
+    let mut setup = Setup {
+        recovered: Some(recovered),
+        serves_devices: true,
+        repairs_files: true,
+        audits: true,
+        ..Setup::default()
+    };
     if kind == Kind::Keyspace {
         setup.service.voters = Some(MEMBERS.try_into().expect("a group may have five voters"));
         setup.snapshot = Some(Default::default());

@@ -73,7 +73,7 @@ async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
     };
     Ok([
         Aspect { text: format!("leader: {leader}"), is_trouble: false },
-        Aspect { text: format!("quorum: {}", format::quorum(&status, &details)), is_trouble: !status.quorum },
+        Aspect { text: format!("quorum: {}", format::quorum(&status, details)), is_trouble: !status.quorum },
         work(&node.work().await?),
     ])
 }

@@ -175,7 +175,7 @@ async fn start_holding(
     expiry::start(extras, handle.clone(), &shared.files);
     let following = founding::follow(&config.leaders, may_found || extras.never_founds(), (&mesh, &handle), &report);
     let Either::Left((admitted, _)) = select(admitted, pin!(following)).await;
-    let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
+    let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted))?;
     // The name may differ from the requested one, if two groups met meanwhile.
     let name = admitted_with.iter().find(|member| member.id == me.id).map_or(&config.name, |me| &me.name).clone();
     let about = About {

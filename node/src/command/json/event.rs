@@ -151,8 +151,6 @@ impl EventLines {
 }
 
 /// Returns the line for an event, or `None` if this interface does not show it. `epoch` is the greatest epoch seen.
-// The lint makes sure that the last arm hides no event.
-#[warn(clippy::wildcard_enum_match_arm)]
 fn event(event: &Event, epoch: u64) -> Option<String> {
     Some(match event {
         Event::Joined { id, name, address, via, known } => {

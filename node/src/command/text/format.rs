@@ -19,8 +19,6 @@ use crate::command::typed;
 use crate::display::announcement;
 
 /// Formats an event for the member `me`. Returns `None` if the event has no line.
-// The lint makes sure that the last arm hides no event.
-#[warn(clippy::wildcard_enum_match_arm)]
 pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
     let news = |text| Some(Shown::News(text));
     let complaint = |text| Some(Shown::Complaint(text));

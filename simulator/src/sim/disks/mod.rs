@@ -116,11 +116,12 @@ impl Disk {
     }
 
     pub(super) fn sample(&self, now: Instant) -> DiskSample {
-        let mut sample = DiskSample::default();
-        sample.commits = self.contents.syncs;
-        sample.busy_for = self.busy_since.map(|since| now - since);
-        sample.backlog = self.jobs.front().map(|(since, _)| now - *since).unwrap_or_default();
-        sample
+        DiskSample {
+            commits: self.contents.syncs,
+            busy_for: self.busy_since.map(|since| now - since),
+            backlog: self.jobs.front().map(|(since, _)| now - *since).unwrap_or_default(),
+            ..DiskSample::default()
+        }
     }
 
     pub(super) fn set_sync_time(&mut self, sync_time: Duration) {

@@ -195,8 +195,10 @@ impl Driver<'_> {
             self.process.peering.set_alternates(peer, &addresses, self.scheduler.now());
         }
         if self.network.routes().has_moved(self.host()) {
-            let mut own = Condition::default();
-            own.addresses = vec![self.network.routes().socket_address(self.host()).into()];
+            let own = Condition {
+                addresses: vec![self.network.routes().socket_address(self.host()).into()],
+                ..Condition::default()
+            };
             self.step(|group, now| group.handle_condition(own, now));
         }
     }

@@ -239,11 +239,13 @@ impl Contents {
     }
 
     pub(crate) fn recovered(&self) -> Recovered {
-        let mut recovered = Recovered::default();
-        recovered.witness = Some(self.witness.clone());
-        recovered.commits = self.syncs;
-        recovered.lineage = Some(self.lineage.clone());
-        recovered.names.clone_from(&self.names);
+        let mut recovered = Recovered {
+            witness: Some(self.witness.clone()),
+            commits: self.syncs,
+            lineage: Some(self.lineage.clone()),
+            names: self.names.clone(),
+            ..Recovered::default()
+        };
         for MessageId { session, number } in self.displaced.values().map(|say| say.id) {
             recovered.displaced.entry(session).or_insert(number..number).end = number + 1;
         }
