@@ -4,7 +4,6 @@ use mesh_tests::http::Visitor;
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]

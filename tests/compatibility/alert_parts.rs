@@ -8,7 +8,6 @@ use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, history, place_of, until_voters};
-use mesh_tests::{Cluster, Home, Outcome, Process, program};
+use mesh_tests::{Cluster, Home, Outcome, program};
 use rustix::process::Signal;
 use serde_json::json;
 

@@ -7,7 +7,6 @@ use mesh_tests::{Cluster, Home, Outcome, help, ports};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 use crate::solo::Solo;
 
 #[test]

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use crate::consul_client::Api;
 use crate::recording::{Recording, assert_compatible};
-use crate::release::Release;
 
 /// Requests in order, some with a body. `OURS` and `THEIRS` stand for two sessions, and `INDEX` for that of the latest
 /// read.

@@ -6,13 +6,13 @@ use std::path::Path;
 
 use mesh_tests::http::exchange;
 use mesh_tests::places::eventually;
-use mesh_tests::{Control, Process, ports, program};
+use mesh_tests::{Control, ports, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
 use crate::release::Release;
-use crate::trio::{NAMES, Trio, stop};
+use crate::trio::{NAMES, Trio};
 
 #[test]
 fn a_group_at_level_3_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {

@@ -13,7 +13,6 @@ use mesh_tests::{Cluster, PATIENCE};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
-use crate::release::Release;
 use crate::routes::metrics;
 
 /// Commands whose outcome depends on no id, valid ones first.

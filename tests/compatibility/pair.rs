@@ -5,7 +5,7 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, ports, program};
+use mesh_tests::{Cluster, Launch, PATIENCE, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -56,12 +56,6 @@ impl Pair {
 
     pub(crate) fn socket(&self, name: &str) -> PathBuf {
         self.mesh.home().socket(name)
-    }
-
-    /// Runs a subcommand of the current program for a member.
-    pub(crate) fn run(&self, name: &str, words: &str) -> Outcome {
-        let mut command = program::command(words.split(' '));
-        Outcome::of(words, command.arg("--control").arg(self.socket(name)))
     }
 
     /// Checks the level after a new message is confirmed, and with it any raise that was under way.

@@ -1,11 +1,10 @@
 //! Accounts beside a member of the latest release.
 
-use std::fs;
 use std::path::Path;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
-use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, Peer, program};
+use mesh_tests::places::{eventually_within, until_voters};
+use mesh_tests::{Cluster, Launch, PATIENCE, Peer, program};
 use serde_json::json;
 
 use crate::release::Release;

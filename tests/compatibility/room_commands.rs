@@ -7,7 +7,6 @@ use mesh_tests::places::{history, place_of};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 use crate::solo::Solo;
 use crate::visiting::upload;
 

@@ -6,7 +6,6 @@ use mesh_tests::{Cluster, Process, ports};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
-use crate::release::Release;
 
 const PATHS: [&str; 9] = ["/", "/page.js", "/page.css", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
 

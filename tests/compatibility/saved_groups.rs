@@ -3,11 +3,10 @@
 use std::path::Path;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, place_of, until_voters};
-use mesh_tests::{Cluster, Launch, Outcome, ports, program, write_private};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
+use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program, write_private};
 use serde_json::Value;
 
-use crate::access::texts;
 use crate::recording::assert_compatible;
 use crate::release::Release;
 
@@ -138,4 +137,8 @@ fn open(version: &Path, home: &Path, words: &str) -> Outcome {
 
 fn ready(outcome: &Outcome) -> Value {
     serde_json::from_str(outcome.stdout.first().unwrap_or_else(|| panic!("{outcome:?}"))).unwrap()
+}
+
+fn texts(peer: &Peer) -> Vec<Value> {
+    history(peer).iter().map(|entry| entry["text"].clone()).collect()
 }

@@ -8,7 +8,6 @@ use mesh_tests::{Cluster, Control, Home, Outcome, PATIENCE, help, unique_group};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 
 /// A value that no option accepts shows that the variable is read.
 #[test]

@@ -7,7 +7,6 @@ use mesh_tests::places::eventually;
 use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
-use crate::release::Release;
 use crate::routes::metrics;
 use crate::solo::Solo;
 

@@ -357,7 +357,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns true if this peer leads and takes no more lines until some are decided.
-    pub(crate) fn is_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.established().is_some()
             && (!self.lead.has_room(&self.replica) || self.lead.resumes_takeover(&self.replica))
     }

@@ -1,12 +1,12 @@
 //! Holders whose members restart, revocations, and sessions that take all the room.
 
-use keyspace::{Condition, MAX_SESSIONS, Operation};
+use keyspace::{Condition, Operation};
 use member::locks::{LockOptions, Request};
 use simulator::sim::{HostId, Identity, Mutation, World};
 
 use super::promises::quiet_trio;
-use super::{FOREVER, create, hold, must, session, trio, with_locks};
-use crate::services::{SECOND, STEP, must_catch, recover, trips_in, world};
+use super::{FOREVER, create, hold, must, session, trio};
+use crate::services::{SECOND, STEP, trips_in};
 
 #[test]
 fn holders_outlast_the_restart_of_every_member() {

@@ -5,9 +5,9 @@ use std::time::Duration;
 use group::service::Level;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
-use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
+use simulator::sim::{HostId, Identity, Rule, Verdict, World};
 
-use super::{seeds, some_seed_trips};
+use super::seeds;
 use crate::services::{SECOND, STEP, loud_world, play_all, recover, world};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
