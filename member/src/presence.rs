@@ -54,7 +54,7 @@ pub struct PresenceFile {
     pub config: ConfigPosition,
     /// The voters that it may be waiting for. Their files must stay.
     pub voters: Vec<PeerId>,
-    /// The members that it knew last, if it is networked and has no disk to remember them on.
+    /// The members that it knew last, if it has no disk to remember them on.
     pub peers: Vec<(PeerId, Address)>,
     /// The time of the last change.
     pub written_at: Timestamp,

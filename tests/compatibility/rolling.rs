@@ -116,3 +116,21 @@ impl Group {
         }
     }
 }
+
+#[test]
+fn a_first_member_without_a_disk_starts_again_and_joins_a_survivor_of_the_release() {
+    let mut mesh = Cluster::empty();
+    let first = mesh.apart("ada");
+    let port = mesh.start(first.clone()).port();
+    mesh.start(mesh.through_first("bob").using(&Release::latest().node())).ready();
+    mesh.start(mesh.through_first("cy")).ready();
+    until_voters(&mesh, 3);
+    let message = mesh.peer("bob").say("before");
+    let index = place_of(mesh.peer("bob"), &message);
+    mesh.peer("ada").kill();
+    mesh.peer("cy").kill();
+
+    let ready = mesh.start(first.port(port)).ready();
+    assert!(ready["members"].as_array().unwrap().iter().any(|member| member["name"] == "bob"), "{ready:?}");
+    assert_eq!(history(mesh.peer("bob"))[0]["index"], index);
+}

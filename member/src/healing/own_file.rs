@@ -72,7 +72,8 @@ impl OwnFile {
         file.config = ConfigPosition { takeovers, index: source.config_index };
         file.voters = log.voters();
         file.is_networked |= group.roster().any(|member| !member.address.is_local());
-        if file.is_networked && !file.has_disk {
+        // Members on other machines, of other users or of 0.1.6 have no files here by which they could be found.
+        if !file.has_disk {
             file.peers = self.latest_peers(group);
         }
         file.peers.retain(|(peer, _)| !self.departed.contains(peer));

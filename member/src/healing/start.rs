@@ -77,7 +77,8 @@ pub fn unneeded(found: &[Found]) -> Vec<usize> {
             continue;
         }
         let is_last_on_port = last.get(&(file.group.as_str(), file.port)).is_some_and(|last| last.id == file.id);
-        let leads_to_a_group = is_last_on_port && (lasting_families.contains(&file.family) || !file.peers.is_empty());
+        let knows_other_machines = file.is_networked && !file.peers.is_empty();
+        let leads_to_a_group = is_last_on_port && (lasting_families.contains(&file.family) || knows_other_machines);
         if file.has_disk || awaited_by_stopped.contains(&file.id) || leads_to_a_group {
             idle.push(position);
         } else {
