@@ -97,6 +97,8 @@ pub enum Duty {
     Store(Charter),
     /// From now on exactly these peers get no *links* (connections to this member), because they have another history.
     Refuse(BTreeSet<PeerId>),
+    /// Close the link to this peer. Either side may dial again at once.
+    Disconnect(PeerId),
     /// Put this on the disk, to come back in [`Recovered::witness`](crate::Recovered::witness).
     StoreWitness {
         /// What this member knows about writes that its own disk or a voter's may have lost. It replaces the one

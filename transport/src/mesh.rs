@@ -256,6 +256,13 @@ impl Mesh {
         self.shared.end_unwelcome_links();
     }
 
+    /// Closes the link to a peer, if there is one, as if it had fallen silent. It is dialled again as usual.
+    pub fn disconnect(&self, peer: PeerId) {
+        if let Some(link) = self.shared.link(peer) {
+            link.end(Unreachable::Silent);
+        }
+    }
+
     /// From now on makes no new links with releases that do not understand level 3: see [`overlay::LEVEL_3_VERSION`].
     pub fn require_level_3(&self) {
         self.shared.local.versions.require(overlay::LEVEL_3_VERSION);

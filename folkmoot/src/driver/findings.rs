@@ -46,8 +46,8 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
         findings.extend(missed_secret(joining.other_secrets));
     }
     foreigners::diagnose(group, joining.group_name, &mut findings, now.instant);
+    findings.extend(foreigners::diagnose_outdated(group));
 
-    // The level is the version of the rules that the group follows. An old one is reported only if it could be raised.
     findings.extend(work::diagnose(&member.work(now.instant)));
     outage::explain(&mut findings, member);
     outage::explain_stall_after_takeover(&mut findings, group, now.wall);

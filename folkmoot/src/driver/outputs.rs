@@ -116,6 +116,7 @@ impl Outputs {
         match self.layers.carry_out(output)? {
             Output::Group(output) => return self.carry_out_for_group(output).map(Output::Group),
             Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
+            Output::Duty(Duty::Disconnect(peer)) => self.mesh.disconnect(peer),
             Output::Duty(Duty::RequireLevel3) => self.mesh.require_level_3(),
 
             // These are events for the application.

@@ -33,6 +33,16 @@ pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, n
     }
 }
 
+/// Reports each peer that is refused for its version. It would otherwise look as if it were down.
+pub(crate) fn diagnose_outdated(group: &Group) -> impl Iterator<Item = Finding> {
+    group.outdated_peers().map(|peer| Finding {
+        kind: FindingKind::MixedVersions,
+        members: peer.name.parse().into_iter().collect(),
+        problem: format!("{peer} is running, but is refused because its version is too old"),
+        remedy: "upgrade that member, and start it with the same data directory",
+    })
+}
+
 fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     let ForeignGroup { relation, members, may_have_quorum } = foreign;
     let is_laptop = group.voter_view().is_observing_laptop();

@@ -7,6 +7,7 @@ use overlay::PeerId;
 use super::Group;
 use super::layers::VERSION;
 use crate::envelope::HEADLESS;
+use crate::service::Foreigner;
 
 impl Group {
     /// Returns true for this peer and the reachable ones.
@@ -31,6 +32,11 @@ impl Group {
     /// A member that is still a voter does not count as one.
     pub fn is_observer(&self, peer: PeerId) -> bool {
         self.engine.is_observer(peer)
+    }
+
+    /// Returns the peers in reach that are refused because their release is too old.
+    pub fn outdated_peers(&self) -> impl Iterator<Item = &Foreigner> {
+        self.engine.gate.outdated()
     }
 
     /// Returns the version that this peer runs, or a reachable one whose hello has arrived.

@@ -16,8 +16,8 @@
 //! I/O, to deny it links for a while. So is a peer that is too old.
 //!
 //! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
-//! Any other member blocks only peers whose hello names an outdated release. A group that is *restored* from a backup gets a new charter, so the
-//! hosts of the old group are foreigners to it.
+//! Any other member blocks only peers whose hello names an outdated release. A group that is *restored* from a backup
+//! gets a new charter, so the hosts of the old group are foreigners to it.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
 //! this member does if it is the one that cannot get in. See `docs/decisions/021-charter-and-pledges.md` and
@@ -87,9 +87,9 @@ pub(super) struct Gate {
     /// The reachable peers that the other parts do not see.
     blocked: BTreeMap<PeerId, BlockedPeer>,
     /// The reachable peers of releases that are too old. They are blocked too, and are asked nothing.
-    outdated: BTreeSet<PeerId>,
-    /// The refused peers that only have to lose their present links, for which this member need not be strict.
-    dropped: BTreeSet<PeerId>,
+    outdated: BTreeMap<PeerId, Foreigner>,
+    /// The reachable peers whose links were closed, each with the time of that.
+    dropped: BTreeMap<PeerId, Instant>,
     /// The time of the next round of questions to the blocked peers.
     ask_at: Option<Instant>,
     /// The peers that are to get no links, each with the time at which that ends.
@@ -149,8 +149,8 @@ impl Gate {
             is_laptop: service.is_some_and(|service| service.is_observer && !service.is_application_host),
             stopping: service.map(|service| service.stopping).unwrap_or_default(),
             blocked: BTreeMap::new(),
-            outdated: BTreeSet::new(),
-            dropped: BTreeSet::new(),
+            outdated: BTreeMap::new(),
+            dropped: BTreeMap::new(),
             ask_at: None,
             refused_until: BTreeMap::new(),
             has_links_to_close: false,
@@ -179,7 +179,7 @@ impl Gate {
     }
 
     pub(super) fn is_blocked(&self, peer: PeerId) -> bool {
-        self.blocked.contains_key(&peer) || self.outdated.contains(&peer)
+        self.blocked.contains_key(&peer) || self.outdated.contains_key(&peer)
     }
 
     pub(super) fn blocked_peer(&self, peer: PeerId) -> Option<&PeerInfo> {
@@ -195,17 +195,23 @@ impl Gate {
     }
 
     /// Blocks a peer of a release that is too old, until it becomes unreachable. It may then come back upgraded.
-    pub(super) fn block_outdated(&mut self, peer: PeerId) {
-        self.outdated.insert(peer);
+    pub(super) fn block_outdated(&mut self, peer: PeerId, who: Foreigner) {
+        self.outdated.insert(peer, who);
     }
 
-    /// Has the link to a peer closed, and lets it make a new one soon. Returns false if that has begun already.
-    pub(super) fn drop_link(&mut self, peer: PeerId, now: Instant) -> bool {
-        let is_new = self.refuse(peer, OLDER_REFUSAL, now);
-        if is_new {
-            self.dropped.insert(peer);
+    pub(super) fn outdated(&self) -> impl Iterator<Item = &Foreigner> {
+        self.outdated.values()
+    }
+
+    /// Has the link to a peer closed, without refusing the next one. Returns false if that was done within `interval`,
+    /// as it can be for a peer that others relay.
+    pub(super) fn drop_link(&mut self, peer: PeerId, interval: Duration, now: Instant) -> bool {
+        if self.dropped.get(&peer).is_some_and(|at| now < *at + interval) {
+            return false;
         }
-        is_new
+        self.dropped.insert(peer, now);
+        self.duties.push_back(Duty::Disconnect(peer));
+        true
     }
 
     /// Notes that a blocked peer is reached another way.
@@ -221,7 +227,8 @@ impl Gate {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) -> bool {
         self.bootstrap.handle_unreachable(peer);
         self.upgrade.handle_unreachable(peer);
-        self.blocked.remove(&peer).is_some() || self.outdated.remove(&peer)
+        self.dropped.remove(&peer);
+        self.blocked.remove(&peer).is_some() || self.outdated.remove(&peer).is_some()
     }
 
     /// Handles the stance of a reachable peer, and sends this member's in return if the peer wants that.
@@ -255,14 +262,11 @@ impl Gate {
         let has_any_expired = self.refused_until.len() < refused_before;
         // Links are closed only with the next round, so that the peer first gets this member's stance and learns why.
         let must_close_links = is_round_due && self.has_links_to_close;
-        // Only a strict member denies links to foreigners. A duty replaces the driver's whole set of refused peers, so
-        // one is also due when a refusal has expired.
-        let is_strict = self.bootstrap.is_strict();
-        if (has_any_expired || must_close_links) && (is_strict || !self.dropped.is_empty()) {
+        // Only a strict member denies links. A duty replaces the driver's whole set of refused peers, so one is also
+        // due when a refusal has expired.
+        if self.bootstrap.is_strict() && (has_any_expired || must_close_links) {
             self.has_links_to_close = false;
-            self.dropped.retain(|peer| self.refused_until.contains_key(peer));
-            let refused = if is_strict { self.refused_until.keys().copied().collect() } else { self.dropped.clone() };
-            self.duties.push_back(Duty::Refuse(refused));
+            self.duties.push_back(Duty::Refuse(self.refused_until.keys().copied().collect()));
         }
 
         if is_round_due {
@@ -293,9 +297,7 @@ impl Gate {
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        // Nothing else may wake this member when the only link that it had was dropped.
-        let ends = self.dropped.iter().filter_map(|peer| self.refused_until.get(peer).copied());
-        ends.chain(self.ask_at).min()
+        self.ask_at
     }
 
     /// Tells peers the number of voters, and then which levels this member understands and is bound to.

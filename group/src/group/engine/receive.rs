@@ -139,6 +139,8 @@ impl Engine {
                 self.drop_if_hello_is_overdue(from);
             }
             Message::Pull => membership.send_roster(from),
+            // A newcomer joins nobody whose version is unknown. It asks for the roster again.
+            Message::Roster(_) if membership.is_joining() && !self.layers.versions.has_hello(from) => {}
             Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
             Message::Change(change) => membership.handle_change(from, &change, members, cx),
             // Nobody is admitted whose version is unknown. A newcomer repeats its request.

@@ -25,6 +25,10 @@ use crate::text;
 /// How long a peer may talk without a hello before its link is closed. It has been asked several times by then.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The same between a newcomer and a group, which talk every heartbeat. It ends before the newcomer gives up, so that
+/// the log has the reason.
+const NEWCOMER_HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+
 impl Engine {
     /// Tells all parts that a peer is reachable.
     pub(crate) fn add_peer(&mut self, peer: PeerInfo, path: Path) {
@@ -110,21 +114,23 @@ impl Engine {
     pub(super) fn refuse_outdated(&mut self, peer: PeerId, version: &str) {
         let Some(info) = self.members.peers().info(peer) else { return };
         let version = text::quote(version);
-        warn!("{} is refused, because it runs version {version}, and {UPGRADE_ADVICE}", Foreigner::from(info));
+        let who = Foreigner::from(info);
+        warn!("{who} is refused, because it runs version {version}, and {UPGRADE_ADVICE}");
         let why = DialError::Connect(format!("it runs version {version}, and {UPGRADE_ADVICE}"));
         self.membership.handle_seed_failed(info.address.clone(), why);
         self.remove_peer(peer, Unreachable::Silent);
-        self.gate.block_outdated(peer);
+        self.gate.block_outdated(peer, who);
     }
 
     /// Closes the link to a peer that talks but sends no hello. It is dialled again, because it may only be slow.
     pub(super) fn drop_if_hello_is_overdue(&mut self, peer: PeerId) {
         let peers = self.members.peers();
-        let is_overdue = peers.since(peer).is_some_and(|since| since + HELLO_TIMEOUT <= self.cx.now.instant);
+        let timeout = if self.members.lists_run_of(peer) { HELLO_TIMEOUT } else { NEWCOMER_HELLO_TIMEOUT };
+        let is_overdue = peers.since(peer).is_some_and(|since| since + timeout <= self.cx.now.instant);
         if is_overdue
             && !self.layers.versions.has_hello(peer)
             && let Some(info) = peers.info(peer)
-            && self.gate.drop_link(peer, self.cx.now.instant)
+            && self.gate.drop_link(peer, timeout, self.cx.now.instant)
         {
             let who = Foreigner::from(info);
             warn!("{who} does not say its version, so it is dialled again; if it runs 0.1.0, {UPGRADE_ADVICE}");

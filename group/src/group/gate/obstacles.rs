@@ -101,7 +101,7 @@ impl Gate {
 
     /// Returns true if this member should give up when all its seeds lead to peers like this one.
     fn shuts_out(&self, peer: PeerId) -> bool {
-        if !self.refused_until.contains_key(&peer) || self.dropped.contains(&peer) {
+        if !self.refused_until.contains_key(&peer) {
             return false;
         }
         if self.relation_of(peer) == Some(Relation::Restored) {

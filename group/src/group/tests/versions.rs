@@ -12,16 +12,19 @@ fn with_third(hello: Option<&'static str>) -> (Net, [PeerId; 3]) {
     (net, [ids[0], ids[1], carol])
 }
 
-/// Returns each set of peers that a member has told its driver to refuse.
-fn refusals(net: &mut Net, id: PeerId) -> Vec<Vec<PeerId>> {
+/// Returns the peers whose links a member has told its driver to close. It must not have refused or barred any.
+fn disconnected(net: &mut Net, id: PeerId) -> Vec<PeerId> {
+    assert!(net.barred.values().all(Vec::is_empty));
     let group = &mut net.minds.get_mut(&id).unwrap().group;
-    let mut refusals = Vec::new();
+    let mut peers = Vec::new();
     while let Some(duty) = group.poll_duty() {
-        if let Duty::Refuse(peers) = duty {
-            refusals.push(peers.into_iter().collect());
+        match duty {
+            Duty::Disconnect(peer) => peers.push(peer),
+            Duty::Refuse(refused) => assert!(refused.is_empty()),
+            _ => {}
         }
     }
-    refusals
+    peers
 }
 
 #[test]
@@ -30,6 +33,7 @@ fn only_a_peer_of_the_latest_release_or_a_later_one_is_admitted() {
         let (mut net, [alice, ..]) = with_third(Some(version));
         net.run(5_000);
         assert_eq!(net.names(alice).len(), members, "{version}");
+        assert_eq!(net.minds[&alice].group.outdated_peers().count(), 3 - members, "{version}");
     }
 }
 
@@ -52,23 +56,36 @@ fn a_member_that_comes_back_too_old_hears_nothing_and_is_heard_again_once_it_is_
 }
 
 #[test]
-fn a_peer_without_a_hello_loses_its_link_for_a_moment_and_is_not_barred() {
+fn a_peer_without_a_hello_loses_its_link_and_is_not_barred() {
     let (mut net, [alice, bob, carol]) = with_third(Some("0.1.6"));
     net.run(2_000);
     net.split(&[alice, bob], &[carol]);
     net.hellos.insert(carol, None);
     net.heal();
-    net.run(9_000);
-    assert!(refusals(&mut net, alice).is_empty(), "it may only be slow");
+    net.run(4_000);
+    assert!(disconnected(&mut net, alice).is_empty(), "it may only be slow");
 
-    net.run(6_000);
-    assert_eq!(refusals(&mut net, alice)[..2], [vec![carol], vec![]]);
-    assert!(net.barred.values().all(Vec::is_empty));
+    net.run(11_000);
+    assert!(disconnected(&mut net, alice).contains(&carol));
 
     net.hellos.remove(&carol);
     net.run(5_000);
-    refusals(&mut net, alice);
+    disconnected(&mut net, alice);
     net.run(20_000);
-    assert!(refusals(&mut net, alice).is_empty());
+    assert!(disconnected(&mut net, alice).is_empty());
     assert_eq!(net.names(alice).len(), 3);
+}
+
+#[test]
+fn without_a_hello_nobody_joins_in_either_direction_and_the_link_ends_before_the_join_timeout() {
+    for is_founder_silent in [true, false] {
+        let mut net = Net::new();
+        let alice = net.start("alice", 0, &[]);
+        let bob = net.start("bob", 0, &[alice]);
+        let (silent, other) = if is_founder_silent { (alice, bob) } else { (bob, alice) };
+        net.hellos.insert(silent, None);
+        net.run(9_000);
+        assert_eq!(net.names(alice), ["alice"]);
+        assert_eq!(disconnected(&mut net, other), [silent]);
+    }
 }

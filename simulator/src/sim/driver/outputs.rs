@@ -92,6 +92,7 @@ impl Driver<'_> {
         match duty {
             Duty::Store(charter) => self.submit(Job::Charter(charter)),
             Duty::Refuse(peers) => self.refuse(peers),
+            Duty::Disconnect(peer) => self.disconnect(peer),
             Duty::StoreWitness { record, is_urgent } => {
                 self.submit(Job::Witness(record));
                 if is_urgent {

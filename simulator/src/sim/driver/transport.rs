@@ -295,6 +295,12 @@ impl Driver<'_> {
         self.close_refused_links();
     }
 
+    pub(super) fn disconnect(&mut self, peer: PeerId) {
+        if let Some(&end) = self.process.links.get(&peer) {
+            self.close(end, Unreachable::Silent);
+        }
+    }
+
     fn close_refused_links(&mut self) {
         let Process { peering, links, .. } = &*self.process;
         let refused: Vec<_> = links.iter().filter_map(|(id, end)| Some((*end, peering.end_of(*id)?))).collect();
