@@ -173,6 +173,8 @@ fn a_newcomer_asks_for_one_roster_and_once_to_be_admitted_however_often_the_rost
     let mut theirs = roster(&net.minds[&ours].group);
     let mind = &mut net.minds.get_mut(&bob).unwrap().group;
     mind.handle_reachable(info, true, now);
+    let hello = Envelope::Hello(Hello { version: "0.1.6".into(), features: 0 });
+    mind.handle_frames(ours, vec![frame(&Message::Envelope(hello))], now);
     let mut sent = Vec::new();
     let mut poll = |mind: &mut Group| {
         sent.extend(std::iter::from_fn(|| mind.poll_output()).filter_map(|output| match output {
