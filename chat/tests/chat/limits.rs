@@ -26,7 +26,8 @@ fn private(number: u64, from_id: PeerId) -> Private {
 #[test]
 #[ignore = "it is slow; `scripts/check simulation` runs it"]
 fn retractions_beyond_the_released_limit_spread_and_survive_a_restart() {
-    let ([mut alice, mut bob], none) = ([0, 1].map(|at| Stored::start(at, Vec::new())), Annotation::default());
+    let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
+    let none = Annotation::default();
     let receipts: Vec<_> =
         (0..100_001).map(|n| alice.chat.retract(message(n), &none, testkit::start()).unwrap()).collect();
     alice.meet(&mut bob);

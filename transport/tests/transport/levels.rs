@@ -40,7 +40,8 @@ fn an_earlier_release_that_dials_is_told_another_version() {
 
 #[test]
 fn an_earlier_release_that_is_dialled_is_never_offered_its_own_version() {
-    let (listener, mut a) = (RawListener::new(), at_level_3(1));
+    let listener = RawListener::new();
+    let mut a = at_level_3(1);
     // The second dial follows the refusal of the first.
     for _ in 0..2 {
         a.mesh.add_seed(listener.address());
