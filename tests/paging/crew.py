@@ -129,8 +129,11 @@ class Crew(Site):
         """Starts three members, and waits until all vote."""
         for name, program in zip(NAMES, programs, strict=True):
             self.hosts.append(Host(self, name, program, *options))
-        eventually("all vote", lambda: all(host.run.ask("status")["voters"] == len(NAMES) for host in self.hosts))
+        self.expect_all_to_vote()
         return self.hosts
+
+    def expect_all_to_vote(self) -> None:
+        eventually("all vote", lambda: all(host.run.ask("status")["voters"] == len(self.hosts) for host in self.hosts))
 
     def live(self) -> list[Host]:
         return [host for host in self.hosts if host.is_running()]

@@ -1,7 +1,9 @@
-"""Checks that without --notify-repeat and --notify-fallback each call gets one page, as in every release.
+"""Checks that pagers behave as in the latest release, and that an old pager obeys a new member.
 
-That must hold alone, beside the old program, and through upgrades and rollbacks of a member with --notify. A group of
-old members shows that the expectations are the released behaviour. Run this with PYTHONPATH=scripts.
+Without --notify-repeat and --notify-fallback each call gets one page. That must hold alone, beside the old program, and
+through upgrades and rollbacks of a member with --notify. With --notify-repeat, an old pager must stop once somebody
+takes or closes the alert at a new member. Groups of old members show that the expectations are the released behaviour.
+Run this with PYTHONPATH=scripts.
 """
 
 import json
@@ -13,9 +15,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 
-from crew import Crew, command_line, eventually, executable, play
+from crew import Crew, Host, command_line, eventually, executable, play, request
 
-from harness.launcher import until
+from harness.launcher import Event, until
 
 # Appends the call to a file for its recipient. It fails while the file `outage` exists.
 COMMAND = 'if [ -e outage ]; then cat >>refused.log; exit 1; fi; cat >>"pages-${FOLKMOOT_PERSON:-$FOLKMOOT_NAME}.log"'
@@ -24,6 +26,10 @@ PRIVATE = "(private)"
 # In seconds: enough for every other pager's turn and any retry, and enough for a member to record a page.
 AFTERMATH = 70
 RECORDING_TIME = 3
+# Each of these accounts is called by one alert, and is named after what happens to that alert.
+FATES = ["taken", "closed", "acked", "left"]
+# A function that posts an alert for each fate to a hook of a member.
+Sender = Callable[[Host, str], None]
 
 
 def expect(crew: Crew, name: str, texts: list[str]) -> None:
@@ -110,6 +116,62 @@ def replacements(new: str, old: str, crew: Crew, *, kills: bool) -> None:
     expect(crew, "bob", wanted)
 
 
+def post_as_alertmanager(host: Host, hook: str) -> None:
+    """Posts all alerts as one group."""
+    alerts: list[Event] = []
+    for fate in FATES:
+        labels = {"alertname": "Down", "instance": fate}
+        summary = " ".join(f"@{name}" for name in called_by(fate))
+        alert = {"status": "firing", "labels": labels, "annotations": {"summary": summary}}
+        alerts.append({**alert, "startsAt": "2026-01-01T09:00:00Z"})
+    group = {"version": "4", "groupKey": '{}:{alertname="Down"}', "externalURL": "http://eu.invalid"}
+    request(host.web_port, hook, {**group, "status": "firing", "truncatedAlerts": 0, "alerts": alerts})
+
+
+def post_as_kuma(host: Host, hook: str) -> None:
+    """Posts each alert in Slack's format, with a line for the monitor's group."""
+    for fate in FATES:
+        text = f"_Production_\n{fate}\n[{fate}] [🔴 Down] no answer in 48 s"
+        request(host.web_port, f"{hook}?mention={','.join(called_by(fate))}", {"text": text, "attachments": []})
+
+
+def called_by(fate: str) -> list[str]:
+    # A plain `ack` at Bob's member takes the alerts that call him.
+    return [fate, "bob"] if fate == "acked" else [fate]
+
+
+def answers(program: str, old: str, send: Sender, crew: Crew, *, posted_to: str) -> None:
+    """Takes and closes alerts at Bob's member, which runs `program`, while Alice's old member repeats their pages."""
+    crew.hosts.append(Host(crew, "alice", old, f"--notify-person={COMMAND}", "--notify-repeat=10s"))
+    crew.hosts.append(Host(crew, "bob", program))
+    crew.hosts.append(Host(crew, "carol", old))
+    crew.expect_all_to_vote()
+    alice, bob, _ = crew.hosts
+    for fate in FATES:
+        alice.run.ask("person", add=fate)
+    send(next(host for host in crew.hosts if host.name == posted_to), alice.add_hook("monitor"))
+
+    def pages(fate: str) -> int:
+        return len(crew.lines(f"pages-{fate}.log"))
+
+    def wait_for_two_rounds() -> None:
+        before = pages("left")
+        eventually("the alert that is left keeps paging", lambda: pages("left") >= before + 2)
+
+    eventually("all pages repeat", lambda: all(pages(fate) >= 2 for fate in FATES))
+    ids = {name: alert["id"] for alert in bob.alerts() for name in alert["calls"]}
+    bob.run.ask("alerts", take=ids["taken"])
+    bob.run.ask("alerts", close=ids["closed"])
+    bob.run.ask("ack")
+
+    # A page may be under way, and another one tells that the alert is closed.
+    wait_for_two_rounds()
+    settled = {fate: pages(fate) for fate in FATES if fate != "left"}
+    wait_for_two_rounds()
+    still_paged = [fate for fate, count in settled.items() if pages(fate) > count]
+    assert not still_paged, f"the old pager goes on with the alerts that are {still_paged}"
+
+
 def main() -> int:
     parser = command_line(__doc__)
     parser.add_argument("--old", type=executable, required=True, help="the program of the latest release")
@@ -123,6 +185,11 @@ def main() -> int:
         "upgrades and rollbacks": partial(replacements, new, old, kills=False),
         "upgrades and rollbacks after kills": partial(replacements, new, old, kills=True),
     }
+    for sender, send in (("Alertmanager", post_as_alertmanager), ("Kuma", post_as_kuma)):
+        stories[f"old answers to {sender}"] = partial(answers, old, old, send, posted_to="alice")
+        # The member that receives a post writes its text, and the two programs may write different ones.
+        stories[f"new answers to {sender} at an old hook"] = partial(answers, new, old, send, posted_to="alice")
+        stories[f"new answers to {sender} at a new hook"] = partial(answers, new, old, send, posted_to="bob")
     with ThreadPoolExecutor(len(stories)) as pool:
         return 0 if all(list(pool.map(play, stories, stories.values()))) else 1
 
