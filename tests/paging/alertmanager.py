@@ -1,114 +1,21 @@
-"""Lets a real Alertmanager judge the members' lists of alerts, in random stories or in a few fixed ones.
+"""Lets real Alertmanagers judge the members' lists of alerts, in random stories or in a few fixed ones.
 
-In a random story, alerts fire, resolve, expire and return, while members and Alertmanager are killed and restarted.
-Five hooks get every alert, each grouped or truncated in another way. At rest, the lists must obey the rules in
-judge.py. A seed fixes the story, but not the timing. Run this with PYTHONPATH=scripts.
+In a random story, the alerts of two clusters fire, resolve, flap, expire and return, as seen by two Prometheus replicas
+each. Meanwhile members and Alertmanagers are killed and restarted, routes are edited, and a replica of Alertmanager
+stalls. Six hooks get every alert, each grouped, truncated or routed in another way. At rest, the lists must obey the
+rules in judge.py. A seed fixes the story, but not the timing. Run this with PYTHONPATH=scripts.
 """
 
 import random
-import signal
 import sys
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from crew import Crew, announce, command_line, play
+from crew import Crew, command_line, play
 from fixed_stories import STORIES
 from judge import Judge
-from monitoring import ALERTS, NAMESPACES
-
-CHANGES_BETWEEN_RESTS = 48
-CHANGES_BETWEEN_FAULTS = 8
-# Alerts stay cut off for about seven seconds, which is enough for them to expire, and Alertmanager to post that.
-CHANGES_WHILE_DISCONNECTED = 24
-# In seconds. Alertmanager retries an outdated post for ten, so a shorter agreement might not last.
-REST = 12
-
-
-def random_story(program: str, seed: int, crew: Crew) -> None:
-    announce(f"seed {seed}: begins")
-    dice = random.Random(seed)
-    judge = Judge(crew, program)
-    # The first restart of Alertmanager ends the exact comparison, so the first half has none.
-    for restarts in (0, dice.choice([1, 2, 3])):
-        upheaval(judge, dice, restarts)
-        revive(crew)
-        crew.note("all rest")
-        judge.expect_right_lists(REST)
-        for exception in judge.exceptions(crew.hosts[0]):
-            announce(f"seed {seed}: as an exception, {exception}")
-
-
-def upheaval(judge: Judge, dice: random.Random, restarts: int) -> None:
-    """Changes random alerts, among faults of members, one lost connection, and some restarts of Alertmanager."""
-    changes = range(1, CHANGES_BETWEEN_RESTS + 1)
-    disconnect_at = dice.choice(changes[:-CHANGES_WHILE_DISCONNECTED])
-    restart_at = dice.sample(changes, restarts)
-    for change in changes:
-        toggle(judge, dice)
-        time.sleep(dice.uniform(0, 0.6))
-        if change == disconnect_at:
-            disconnect(judge, dice)
-        elif change == disconnect_at + CHANGES_WHILE_DISCONNECTED:
-            judge.crew.note("Prometheus is back")
-            judge.prometheus.reconnect()
-        if change in restart_at:
-            restart_alertmanager(judge, dice)
-        if change % CHANGES_BETWEEN_FAULTS == 0 and not revive(judge.crew):
-            disturb(judge.crew, dice)
-
-
-def toggle(judge: Judge, dice: random.Random) -> None:
-    alert = dice.choice(ALERTS)
-    if alert in judge.prometheus.firing_since:
-        judge.crew.note(f"{alert.headline()} resolves")
-        judge.prometheus.resolve(alert)
-    else:
-        judge.crew.note(f"{alert.headline()} fires")
-        judge.prometheus.fire(alert)
-
-
-def disconnect(judge: Judge, dice: random.Random) -> None:
-    """Cuts off all alerts, or only some, as if each namespace had its own Prometheus."""
-    namespaces = dice.sample(NAMESPACES, dice.randint(1, len(NAMESPACES)))
-    judge.crew.note(f"Prometheus is cut off in {namespaces}")
-    judge.prometheus.disconnect(*(alert for alert in ALERTS if alert.namespace in namespaces))
-
-
-def restart_alertmanager(judge: Judge, dice: random.Random) -> None:
-    if dice.random() < 0.5:
-        judge.crew.note("Alertmanager stops")
-        judge.alertmanager.stop()
-    else:
-        judge.crew.note("Alertmanager is killed")
-        judge.alertmanager.kill()
-    # It never hears the beginning, or the end, of an outage that changes twice meanwhile.
-    for _ in range(dice.randint(0, 3)):
-        toggle(judge, dice)
-    judge.alertmanager.start()
-
-
-def disturb(crew: Crew, dice: random.Random) -> None:
-    """Kills one or two members, or lets one leave."""
-    if dice.random() < 0.25:
-        host = dice.choice(crew.hosts)
-        crew.note(f"{host.name} leaves")
-        host.run.finish()
-    else:
-        for host in dice.sample(crew.hosts, dice.choice([1, 1, 2])):
-            crew.note(f"{host.name} is killed")
-            host.run.kill()
-
-
-def revive(crew: Crew) -> bool:
-    """Starts the members that are down, and returns true if there were any."""
-    down = [host for host in crew.hosts if not host.is_running()]
-    for host in down:
-        assert host.run.child.returncode in (0, -signal.SIGKILL), f"{host.name} has crashed"
-        crew.note(f"{host.name} starts")
-        host.start()
-    return bool(down)
+from random_story import random_story
 
 
 def fixed_story(program: str, story: Callable[[Judge], None], crew: Crew) -> None:

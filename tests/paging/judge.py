@@ -1,25 +1,32 @@
-"""Decides whether the members list the right alerts, given Alertmanager's own list and its posts.
+"""Decides whether the members list the right alerts, given the Alertmanagers' own lists and their posts.
 
-A hook must list exactly the active alerts if Alertmanager tells it everything. That is so if its posts are never
-truncated, and Alertmanager has never stopped. Otherwise a firing or a resolution may never be posted, and these hold:
+A hook must list exactly the active alerts of a cluster that tells it everything. That is so if its posts are never
+truncated, and come from a single Alertmanager that has never stopped or reloaded. Otherwise a firing or a resolution
+may never be posted, or an outdated post may be the last, and these hold:
 
-- An active alert is listed if the last post that named it said that it fires.
-- An alert that is not active is not listed if the last post that named it said that it is resolved.
+- An active alert is listed if the last post that named it said that it fires. Nothing that another cluster posts
+  changes that, and neither does a second resolution of an earlier outage.
+- An alert that is not active is not listed if the last post that named it, on any route, said that it is resolved.
 
-There are two exceptions, which each random story reports:
+An alert is listed at most once for each route on which it may be open. There are three exceptions:
 
-- A complete post ends the alerts of its group that it omits, and Alertmanager may never name such an alert again
+- A complete post ends the alerts of its route that it omits, and Alertmanager may never name such an alert again
   although it is active: see `Word.OMITTED`.
 - For any hook, a resolved alert may stay listed if its resolution has overtaken a firing: see `may_have_reopened`.
+- For any hook, it may also stay if its resolution looks like a late copy of an earlier one: see `Word.OUTDATED`.
+
+Each random story reports every difference from the active alerts, with the posts that excuse it.
 """
 
 import re
 import time
 from collections import Counter
-from enum import Enum
 
+from cluster import Cluster
 from crew import Crew, Host
-from monitoring import ALERTS, RECEIVERS, Alert, Alertmanager, Prometheus, Receiver
+from ledger import ENDED, OPEN, Entry, Ledger, Word
+from monitoring import ALERTS, CLUSTERS, RECEIVERS, Alert, Receiver
+from prometheus import Clock
 from relay import Post, Relay
 
 from harness.launcher import PATIENCE, Event
@@ -30,30 +37,24 @@ PAUSE = 1
 LEFT_OUT = re.compile(r"^The sender has left out \d+ more\.: ")
 
 
-class Word(Enum):
-    """What a post says about an alert."""
-
-    FIRES = "fires"
-    RESOLVED = "resolved"
-    # A complete post has omitted an alert that was firing. Either Alertmanager has restarted and not heard of the alert
-    # yet, or its resolution was cut off from an earlier post. If the alert is active later on, every further post may
-    # be cut off before it. Or there is none, because a killed Alertmanager has forgotten that it omitted the alert.
-    OMITTED = "omitted"
-
-
 class Judge:
-    """Three members with a hook for each receiver, and all that sends them alerts."""
+    """Three members with a hook for each receiver, and all that sends them alerts. It begins with one cluster."""
 
     def __init__(self, crew: Crew, program: str) -> None:
         self.crew = crew
         founder, *_ = crew.found([program] * 3)
         self.relay = Relay(crew)
-        urls = {}
-        for receiver in RECEIVERS:
-            hook = founder.add_hook(receiver.name)
-            urls[receiver] = [self.relay.url(host, hook) for host in crew.hosts]
-        self.alertmanager = Alertmanager(crew, urls)
-        self.prometheus = Prometheus(crew, self.alertmanager.port)
+        self.clock = Clock()
+        self.hooks = {receiver: founder.add_hook(receiver.name) for receiver in RECEIVERS}
+        self.clusters: dict[str, Cluster] = {}
+        self.first = self.add_cluster()
+        self.alertmanager = self.first.alertmanager
+        self.prometheus = self.first.prometheus
+
+    def add_cluster(self) -> Cluster:
+        name = CLUSTERS[len(self.clusters)]
+        self.clusters[name] = Cluster(self.crew, name, self.clock, self.relay, self.hooks)
+        return self.clusters[name]
 
     def expect_right_lists(self, seconds: float = 0) -> None:
         """Waits until the lists are right, and have stayed so for some time. All members must be running."""
@@ -68,23 +69,31 @@ class Judge:
             time.sleep(PAUSE)
 
     def mistakes(self) -> list[str]:
-        active = self.alertmanager.active()
+        active = self.active()
         # Until the reports have arrived, the lists would be right too easily.
-        reported = set(self.prometheus.firing_since) - self.prometheus.cut_off
+        reported: set[Alert] = set()
+        for cluster in self.clusters.values():
+            reported |= cluster.prometheus.firing() - cluster.prometheus.cut_off
         if active != reported:
             return [f"Alertmanager and Prometheus differ in {active ^ reported}"]
 
         allowed = {}
         for receiver in RECEIVERS:
-            for alert in ALERTS:
-                allowed[receiver.name, alert.headline()] = self.allowed_counts(receiver, alert, alert in active)
+            posts = self.posts_of(receiver)
+            ledger = Ledger(posts)
+            for alert in self.alerts():
+                if alert in active:
+                    counts = self.counts_if_active(receiver, ledger, posts, alert)
+                else:
+                    counts = self.counts_if_resolved(receiver, ledger, posts, alert)
+                allowed[receiver.name, alert.headline()] = counts
         lists = {host.name: host.alerts() for host in self.crew.hosts}
         first = self.crew.hosts[0].name
         found = []
         for name, alerts in lists.items():
             listed = count(alerts)
             lacking = [key for key, counts in allowed.items() if listed[key] < min(counts)]
-            surplus = [key for key in listed if listed[key] not in allowed.get(key, set())]
+            surplus = [key for key in listed if listed[key] not in allowed.get(key, ())]
             if lacking or surplus:
                 found.append(f"{name} lacks {lacking}, and wrongly lists {surplus}")
             elif alerts != lists[first]:
@@ -92,34 +101,49 @@ class Judge:
                 found.append(f"{name} differs from {first} in {own or 'the order or the length'}")
         return found
 
-    def allowed_counts(self, receiver: Receiver, alert: Alert, is_active: bool) -> set[int]:
-        """Returns how many times a member may list an alert for a hook."""
-        posts = self.posts_of(receiver)
-        if not is_active and may_have_reopened(posts, alert):
-            return {0, 1}
-        if receiver.max_alerts == 0 and not self.alertmanager.has_stopped_before:
-            return {1} if is_active else {0}
-        words = last_words(posts, alert)
-        if is_active and words == {Word.FIRES}:
-            return {1}
-        if not is_active and words <= {Word.RESOLVED, None}:
-            return {0}
-        return {0, 1}
+    def counts_if_active(self, receiver: Receiver, ledger: Ledger, posts: list[Post], alert: Alert) -> range:
+        """Returns how many times a member may list an active alert for a hook."""
+        entries = ledger.entries[alert]
+        is_told = any(entry.is_surely_open() for entry in entries.values())
+        least = 1 if is_told or self.clusters[alert.cluster].tells_everything(receiver) else 0
+        most = 0
+        for route, entry in entries.items():
+            if not entry.is_surely_ended() or may_have_reopened(posts, route, alert):
+                most += 1
+        return range(least, max(1, most) + 1)
+
+    def counts_if_resolved(self, receiver: Receiver, ledger: Ledger, posts: list[Post], alert: Alert) -> range:
+        """Returns how many times a member may list an alert that is not active for a hook."""
+        is_exact = self.clusters[alert.cluster].tells_everything(receiver)
+        most = 0
+        for route, entry in ledger.entries[alert].items():
+            is_untold = not is_exact and not entry.is_surely_ended()
+            if is_untold or Word.OUTDATED in entry.words() or may_have_reopened(posts, route, alert):
+                most += 1
+        return range(most + 1)
 
     def exceptions(self, host: Host) -> list[str]:
-        """Describes where a member's list is right only thanks to an exception."""
+        """Describes where a member's list differs from the active alerts, once the lists count as right."""
         listed = count(host.alerts())
-        active = self.alertmanager.active()
+        active = self.active()
         found = []
         for receiver in RECEIVERS:
             posts = self.posts_of(receiver)
-            for alert in ALERTS:
+            ledger = Ledger(posts)
+            for alert in self.alerts():
                 is_listed = listed[receiver.name, alert.headline()] > 0
-                if alert in active and not is_listed and Word.OMITTED in last_words(posts, alert):
-                    found.append(f"{receiver.name} lacks {alert.headline()}, which a complete post has omitted")
-                if alert not in active and is_listed and may_have_reopened(posts, alert):
-                    found.append(f"{receiver.name} lists {alert.headline()}, whose resolution has overtaken a firing")
+                entries = ledger.entries[alert]
+                if alert in active and not is_listed:
+                    found.append(f"{receiver.name} lacks {alert.headline()}: {why_lacking(entries)}")
+                if alert not in active and is_listed:
+                    found.append(f"{receiver.name} lists {alert.headline()}: {why_listed(entries, posts, alert)}")
         return found
+
+    def alerts(self) -> list[Alert]:
+        return [alert for alert in ALERTS if alert.cluster in self.clusters]
+
+    def active(self) -> set[Alert]:
+        return {alert for cluster in self.clusters.values() for alert in cluster.alertmanager.active()}
 
     def posts_of(self, receiver: Receiver) -> list[Post]:
         return [post for post in self.relay.posts if post.receiver == receiver.name]
@@ -130,37 +154,35 @@ def count(alerts: list[Event]) -> Counter[tuple[str, str]]:
     return Counter((alert["hook"], LEFT_OUT.sub("", alert["headline"])) for alert in alerts)
 
 
-def may_have_reopened(posts: list[Post], alert: Alert) -> bool:
-    """Returns true if a slow member may have posted a firing of an alert after its last resolution.
+def may_have_reopened(posts: list[Post], route: str, alert: Alert) -> bool:
+    """Returns true if a slow member may have posted a firing of an alert after its last resolution on a route.
 
     Alertmanager gives up a post after ten seconds, and goes on to the next, but the member does not give up. The group
     cannot tell that firing from the return of an expired alert, so it takes the safe side.
     """
     resolutions: list[Post] = []
     for post in posts:
+        if post.group != route:
+            continue
         if alert in post.firing:
             resolutions.clear()
         elif alert in post.resolved:
             resolutions.append(post)
-    return any(alert in slow.firing for resolution in resolutions for slow in resolution.overtaken)
+    overtaken = [slow for resolution in resolutions for slow in resolution.overtaken]
+    return any(slow.group == route and alert in slow.firing for slow in overtaken)
 
 
-def last_words(posts: list[Post], alert: Alert) -> set[Word | None]:
-    """Returns what the group may last have heard about an alert from one receiver, where `None` is nothing at all.
+def why_lacking(entries: dict[str, Entry]) -> str:
+    reasons = {claim.describe() for entry in entries.values() for claim in entry.claims if claim.word not in OPEN}
+    return last_of(reasons) if reasons else "no accepted post has named it"
 
-    There are several possibilities only if a post was not accepted, and no accepted one has settled the matter since.
-    """
-    words: set[Word | None] = {None}
-    group = None
-    for post in posts:
-        if alert in post.firing:
-            group = post.group
-            after: set[Word | None] = {Word.FIRES}
-        elif alert in post.resolved:
-            after = {Word.RESOLVED}
-        elif post.group == group and not post.is_truncated:
-            after = {Word.OMITTED if word == Word.FIRES else word for word in words}
-        else:
-            continue
-        words = after if post.is_accepted else words | after
-    return words
+
+def why_listed(entries: dict[str, Entry], posts: list[Post], alert: Alert) -> str:
+    reasons = {claim.describe() for entry in entries.values() for claim in entry.claims if claim.word not in ENDED}
+    if any(may_have_reopened(posts, route, alert) for route in entries):
+        return "its resolution has overtaken a firing"
+    return last_of(reasons)
+
+
+def last_of(reasons: set[str]) -> str:
+    return f"the last news is that {', or that '.join(sorted(reasons))}"
