@@ -1,16 +1,23 @@
-// The list of alerts, and its count in the heading.
+// The list of alerts: in its dialog, as a count in the heading, and as the answer to `/alerts`.
 
 /** @import { ListedAlert } from './api.js' */
-import { act, memberTime, reason } from './api.js';
+import { act, memberTime } from './api.js';
+import { pointAt } from './cards.js';
 import { $, ask, button, closeOnBackdrop, find, make, setChildren } from './dom.js';
-import { gistText, rankOf, summaryOf, titleOf } from './gist.js';
+import { gistOf, gistText, summaryOf, titleOf } from './gist.js';
 import { me } from './group.js';
 import { lookUp } from './message.js';
 import { leaveFor } from './search.js';
+import { byNeed, complain, labelOf, stateOf, takingButton } from './taking.js';
 import { capped, list, visible } from './text.js';
 
 /** The rows that are shown at first, and that each step adds. */
 const STEP = 50;
+
+/** The digits of an id that people see, as at a console. */
+const SHOWN_DIGITS = 8;
+
+const INCOMPLETE = 'This list may be wrong: this member has missed messages or alerts.';
 
 const dialog = find(HTMLDialogElement, '#board'), filter = find(HTMLInputElement, '#board input');
 
@@ -22,6 +29,9 @@ let rows = new Map();
 
 let limit = STEP;
 
+/** The id of the alert that a link has opened the dialog for. */
+let linked = '';
+
 /**
  * @param {ListedAlert[]} latest
  * @param {boolean} isCurrent
@@ -30,11 +40,11 @@ let limit = STEP;
  */
 export function showAlerts(latest, isCurrent, failure, isComplete) {
   // Among equally urgent alerts, the member's order stays, which has the newest first.
-  alerts = [...latest].sort((one, other) => Number(one.state !== 'open') - Number(other.state !== 'open') || rankOf(one) - rankOf(other));
+  alerts = byNeed(latest);
   const open = alerts.filter(({ state }) => state === 'open').length, taken = alerts.length - open;
   let [count, summary] = isCurrent ? ['0', 'No alert is open.'] : ['…', 'Loading…'];
   if (alerts.length) [count, summary] = [open ? `${capped(open)} open` : `${capped(taken)} taken`, `${open} open, ${taken} taken`];
-  if (!isComplete) [count, summary] = [`${count}?`, 'This list may be wrong: this member has missed messages or alerts.'];
+  if (!isComplete) [count, summary] = [`${count}?`, INCOMPLETE];
   if (failure) [count, summary] = ['?', `This list may be out of date: ${failure}. Trying again…`];
   Object.assign($('#open-alerts b'), { textContent: count, className: open ? 'urgent' : '' });
   $('#open-alerts').title = summary;
@@ -43,8 +53,18 @@ export function showAlerts(latest, isCurrent, failure, isComplete) {
   if (dialog.open) display();
 }
 
-/** @param {ListedAlert} alert */
-const stateOf = ({ state, taken_by }) => (state === 'open' ? 'Open' : `Taken by ${list(taken_by)}`);
+/**
+ * Returns the answer to `/alerts`, with a paragraph for each alert. The member's own is a table, which no phone has room for.
+ * @param {ListedAlert[]} listed
+ * @param {boolean} isComplete
+ */
+export function listAsText(listed, isComplete) {
+  const paragraphs = byNeed(listed).map(alert =>
+    `${gistText(gistOf(alert))}\n${stateOf(alert)} · ${detailsOf(alert)} · id ${alert.id.slice(0, SHOWN_DIGITS)}`);
+  if (paragraphs.length === 0) paragraphs.push('No alert is open.');
+  if (!isComplete) paragraphs.push(INCOMPLETE);
+  return paragraphs.join('\n\n');
+}
 
 /** @param {ListedAlert} alert */
 function detailsOf({ room, hook, since, calls }) {
@@ -58,9 +78,12 @@ function display() {
   /** @type {(alert: ListedAlert) => string} */
   const textOf = alert => `${alert.headline} ${alert.detail} ${gistText(alert)} ${stateOf(alert)} ${detailsOf(alert)}`.toLowerCase();
   const found = alerts.filter(alert => !query || textOf(alert).includes(query));
+  // The alert of a link stands first, so that it is in sight in a list of any length.
+  found.sort((one, other) => Number(other.id === linked) - Number(one.id === linked));
   rows = new Map(found.slice(0, limit).map(alert => {
     const key = JSON.stringify(alert), row = rows.get(key) ?? rowOf(alert);
     row.querySelector('small')?.replaceChildren(detailsOf(alert));
+    row.classList.toggle('linked', alert.id === linked);
     return [key, row];
   }));
   setChildren($('#board ul'), [...rows.values()]);
@@ -72,36 +95,40 @@ function display() {
 
 /** @param {ListedAlert} alert */
 function rowOf(alert) {
-  const { id, state, message, urgency = 'unknown' } = alert;
-  // An alert without labels has only a headline and a detail.
-  const gist = alert.name === undefined ? { name: alert.headline, summary: alert.detail } : alert;
-  const headline = gistText({ ...gist, summary: '' }) || 'Alert';
-  /** @type {(label: string, run: () => Promise<unknown>, className?: string) => HTMLElement} */
-  const action = (label, run, className) => Object.assign(
-    button(label, () => run().catch(error => ask('That did not work', [make('p', {}, reason(error))])), className),
-    { name: label.toLowerCase(), ariaLabel: `${label} ${headline}` });
+  const { id, state, message, retracted, urgency = 'unknown' } = alert;
+  const gist = gistOf(alert);
+  const headline = labelOf(alert);
+  /** @type {(label: string, run: () => Promise<unknown>) => HTMLElement} */
+  const action = (label, run) =>
+    Object.assign(button(label, () => run().catch(complain)), { name: label.toLowerCase(), ariaLabel: `${label} ${headline}` });
   const show = async () => {
     if (!(await lookUp(message))) throw new Error('The message is not available at this member.');
     dialog.close();
     await leaveFor(message);
+    pointAt(message, id);
   };
   const close = async () => (await ask('Close this alert for everybody?', [headline], 'Close alert')) && act({ do: 'alerts', close: id });
   const row = make('li', { className: state === 'open' ? 'firing' : '' },
     make('p', {}, make('span', { className: 'state' }, stateOf(alert)), ' ', ...titleOf(gist), summaryOf(gist), make('small')),
     make('p', { className: 'buttons' },
-      state === 'open' ? action('Take', () => act({ do: 'alerts', take: id }), '') : '',
-      action('Show', show),
+      takingButton(alert) ?? '',
+      retracted ? '' : action('Show', show),
       me.isOwner || me.account ? action('Close', close) : ''));
   row.dataset.urgency = urgency;
   return row;
 }
 
-$('#open-alerts').addEventListener('click', () => {
+/** @param {string} [id] that of an alert to show first */
+export function openList(id = '') {
+  linked = id;
   limit = STEP;
   filter.value = '';
   display();
-  dialog.showModal();
-});
+  if (!dialog.open) dialog.showModal();
+  $('#board section').scrollTop = 0;
+}
+
+$('#open-alerts').addEventListener('click', () => openList());
 $('#more-alerts').addEventListener('click', () => {
   limit += STEP;
   display();

@@ -3,14 +3,16 @@
 // The wish for them moves along to another member. The browser's permission does not: it belongs to one origin.
 
 /** @import { Message } from './api.js' */
+/** @import { Destination } from './notifications.js' */
 /** @import { Setting } from './session.js' */
+import { callerIn } from './caller.js';
 import { authorOf } from './calls.js';
 import { sleep } from './clock.js';
 import { $, ask, entitle, make } from './dom.js';
-import { shortFormOf } from './gist.js';
 import { excerpt } from './markup.js';
+import { isRetracted } from './message.js';
 import { askPermission, canNotify, notify, obstacle } from './notifications.js';
-import { bodyOf, roomOf } from './rooms.js';
+import { roomOf } from './rooms.js';
 import { save, tab } from './session.js';
 import { chime, startSound } from './sound.js';
 import { localStorage } from './storage.js';
@@ -44,11 +46,25 @@ const turn = (setting, on) => localStorage.setItem(setting, on ? 'on' : '');
 export async function raise(message, silent) {
   if (isOn('sound') && !silent) check('sound').then(chime);
   if (!isOn('notify')) return;
+  const { text, alert } = await callerIn(message);
+  // A retraction withdraws only the notifications that are already shown.
+  if (isRetracted(message.id)) return;
   // A locked screen shows notifications, so they leave out private text. No person's name has a space.
-  const body = message.to ? 'A private message' : excerpt(shortFormOf(message) ?? bodyOf(message));
+  const body = message.to ? 'A private message' : excerpt(text);
   const title = `${authorOf(message)}${message.hook ? ' (hook)' : ''}${message.room ? ` in #${message.room}` : ''}`;
-  broken.notify = !(await notify(title, { body, tag: message.id, data: message.to ? null : roomOf(message), ...(silent && { silent }) }));
+  broken.notify = !(await notify(title, { body, tag: message.id, data: destinationOf(message, alert), ...(silent && { silent }) }));
   display();
+}
+
+/**
+ * @param {Message} message
+ * @param {string} [alert] the id of the alert that the notification names
+ * @returns {Destination | null}
+ */
+function destinationOf(message, alert) {
+  if (message.to) return null;
+  if (!message.hook) return { room: roomOf(message) };
+  return alert ? { message: message.id, alert } : { message: message.id };
 }
 
 /**

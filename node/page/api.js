@@ -10,7 +10,7 @@ import { parseJson } from './storage.js';
  * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, to_id?: string,
  *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean,
  *   mentions?: Mention[], room?: string, label?: string, reaction?: { with: string, on: boolean }, alert?: Alert, firing?: string[],
- *   replaces?: string[], original?: { index?: number | null, sent_at: string } }} Message
+ *   alert_reply?: AlertReply, replaces?: string[], original?: { index?: number | null, sent_at: string } }} Message
  *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
  *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`.
  */
@@ -24,8 +24,9 @@ import { parseJson } from './storage.js';
  */
 /**
  * @typedef {{ id: string, hook: string, room: string, state: 'open' | 'taken', headline: string, detail: string, message: string,
- *   since: string, calls: string[], taken_by: string[] } & Partial<Gist>} ListedAlert
+ *   since: string, calls: string[], taken_by: string[], retracted?: boolean } & Partial<Gist>} ListedAlert
  */
+/** @typedef {{ action: 'take' | 'close', id: string, name: string | null }} AlertReply The one alert that a reply is about. */
 /** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
 /** @typedef {{ entries: Message[], more: boolean, truncated?: boolean, incomplete?: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */

@@ -1,16 +1,14 @@
-// Keeps the member's list of alerts up to date, and shows on each message what has become of its alerts.
+// Keeps the member's list of alerts up to date, for the dialog that shows it and for the cards in the room.
 
 /** @import { ListedAlert, Message } from './api.js' */
 import { showAlerts } from './alertlist.js';
 import { act, reason } from './api.js';
+import { describeCards, noteAlerts } from './cards.js';
 import { sleep } from './clock.js';
 import { $ } from './dom.js';
-import { gistText, showEnded } from './gist.js';
 import { me, members } from './group.js';
-import { lineIds, lines } from './lines.js';
-import { showState } from './message.js';
-import { ACK, reactionsTo, showTaken } from './reactions.js';
-import { list, visible } from './text.js';
+import { lineIds } from './lines.js';
+import { ACK } from './reactions.js';
 
 /** The pause between requests, in ms: at least, and for each person here. Each alert adds 1 ms. */
 const PAUSE = 1000, PAUSE_EACH = 20;
@@ -20,8 +18,8 @@ const INTERVAL = 30_000, RETRY = 3000, PATIENCE = 10_000;
 
 const CAUSES = ['you', 'away', 'retracted', 'unconfirmed', 'missed', 'room'];
 
-/** @type {Map<string, ListedAlert>} */
-let alerts = new Map();
+/** @type {ListedAlert[]} */
+let alerts = [];
 
 /** False from a possible change until the list has it. */
 let isCurrent = false;
@@ -31,12 +29,21 @@ let isComplete = true;
 
 let isDue = false, isAsking = false, isOffline = false, failure = '';
 
+/** @type {((value: void) => void)[]} Those who wait for the next request to end. */
+const waiting = [];
+
 /** @param {{ event: string } & Partial<Message>} event */
 export function reviewAlerts({ event, hook, reply_to, reaction }) {
-  if (CAUSES.includes(event) || hook || (reaction ? reaction.with === ACK : reply_to && alerts.size)) invalidate();
+  if (CAUSES.includes(event) || hook || (reaction ? reaction.with === ACK : reply_to && alerts.length)) invalidate();
 }
 
-const display = () => showAlerts([...alerts.values()], isCurrent, isOffline ? 'no connection' : failure, isComplete);
+/** Returns the list, after the next request if it may have changed. If that fails, the last known list must do. */
+export async function currentAlerts() {
+  if (!isCurrent && !isOffline) await new Promise(resolve => void waiting.push(resolve));
+  return alerts;
+}
+
+const display = () => showAlerts(alerts, isCurrent, isOffline ? 'no connection' : failure, isComplete);
 
 function invalidate() {
   if (isCurrent) queueMicrotask(display);
@@ -51,51 +58,30 @@ async function refresh() {
   while (isDue && me.person && !isOffline && !document.hidden) {
     isDue = false;
     const known = lineIds();
+    const waitedBefore = waiting.length;
     try {
       /** @type {{ alerts: ListedAlert[], complete: boolean }} */
       const reply = await act({ do: 'alerts' }, PATIENCE);
-      alerts = new Map(reply.alerts.map(alert => [alert.id, alert]));
+      alerts = reply.alerts;
       isComplete = reply.complete;
       failure = '';
+      noteAlerts(alerts, isComplete);
       // A message that is newer than the list would seem to have ended.
-      (isDue ? known : lineIds()).forEach(describe);
+      describeCards(isDue ? known : lineIds());
     } catch (error) {
       failure = reason(error).split(':')[0] || 'no answer';
       isDue = true;
     }
     isCurrent = !isDue;
     display();
-    await sleep(failure ? RETRY : PAUSE + members.size * PAUSE_EACH + alerts.size);
+    // Whoever began to wait during the request may be after a message that is newer than its answer.
+    for (const resolve of waiting.splice(0, isCurrent ? waiting.length : waitedBefore)) resolve();
+    await sleep(failure ? RETRY : PAUSE + members.size * PAUSE_EACH + alerts.length);
   }
   isAsking = false;
 }
 
-/**
- * Names an alert by its short form. One without labels has only a headline.
- * @param {ListedAlert} alert
- */
-const nameOf = alert => (alert.name ? gistText(alert) : visible(alert.headline));
-
-/** @param {string} id */
-function describe(id) {
-  const line = lines.get(id), firing = line?.message.firing;
-  if (!firing) return;
-  const { message, element } = line;
-  // An alert keeps its id when it fires again after a resolution.
-  const listed = firing.flatMap(each => alerts.get(each) ?? [])
-    .filter(alert => alert.message === id || Date.parse(message.sent_at) >= Date.parse(alert.since));
-  const open = listed.filter(({ state }) => state === 'open');
-  const isUnknown = !isComplete && !firing.every(each => alerts.has(each));
-  const isTaken = !open.length && !isUnknown, hasAck = reactionsTo(message).get(ACK)?.length;
-  const takers = list([...new Set(listed.flatMap(({ taken_by }) => taken_by))]);
-  let remark = isTaken && takers && !hasAck ? ` Taken earlier by ${takers}` : '';
-  if (open.length && hasAck) remark = ` Still open: ${nameOf(open[0])}${open.length > 1 ? ` and ${open.length - 1} more` : ''}`;
-  showTaken(element, isTaken);
-  showEnded(element, isUnknown ? [] : firing.filter(each => !listed.some(alert => alert.id === each)));
-  if (message.alert?.state === 'firing') showState(element, listed.length || isUnknown ? 'firing' : 'ended', remark);
-}
-
-new MutationObserver(() => isCurrent && lineIds().forEach(describe)).observe($('#log'), { childList: true });
+new MutationObserver(() => isCurrent && describeCards(lineIds())).observe($('#log'), { childList: true });
 new MutationObserver(() => {
   if (isOffline === document.body.classList.contains('away')) return;
   isOffline = !isOffline;

@@ -8,6 +8,9 @@ import { parse } from './syntax.js';
 /** The characters that are shown on each side of a mention. */
 const CONTEXT = 150;
 
+/** Finds the line with which an alert begins. */
+const HEADER = /^(\*\*)?\[(FIRING|RESOLVED)\]/;
+
 /**
  * A hook's message is nobody's own, whichever member received it.
  * @param {Message} message
@@ -49,13 +52,29 @@ export const mentionsMe = ({ file, mentions = [] }) => !file && mentions.some(is
 const callsMe = ({ kind, name }) => kind === 'everyone' || (kind === 'person' && ownNames().includes(name ?? ''));
 
 /**
- * Returns the lines that call this person. Long ones are cut around the mention, which a NUL marks meanwhile.
+ * Returns the lines of a message without its blocks of code, with a NUL before each mention of this person.
+ * @param {Message} message
+ */
+const markedLines = message =>
+  piecesOf(message).map(piece => (piece.kind === 'block' ? '\n' : (callsMe(piece) ? '\0' : '') + piece.text)).join('').split('\n');
+
+/**
+ * Returns the first line of the alert whose text calls this person, or undefined if the call stands above all alerts.
+ * @param {Message} message
+ */
+export function callingHeader(message) {
+  const lines = markedLines(message);
+  const call = lines.findIndex(line => line.includes('\0'));
+  return lines.slice(0, call + 1).findLast(line => HEADER.test(line))?.replaceAll('\0', '');
+}
+
+/**
+ * Returns the lines that call this person. Long ones are cut around the mention.
  * @param {Message} message
  */
 export function callingLines(message) {
   if (isOwn(message) || !mentionsMe(message)) return [];
-  const text = piecesOf(message).map(piece => (piece.kind === 'block' ? '\n' : (callsMe(piece) ? '\0' : '') + piece.text)).join('');
-  return [...new Set(text.split('\n'))].filter(line => line.includes('\0')).map(line => {
+  return [...new Set(markedLines(message))].filter(line => line.includes('\0')).map(line => {
     const start = Math.max(0, line.indexOf('\0') - CONTEXT), end = start + 2 * CONTEXT;
     return `${start ? '…' : ''}${line.slice(start, end).replaceAll('\0', '').trim()}${end < line.length ? '…' : ''}`;
   });

@@ -1,7 +1,9 @@
 // What becomes of a draft: a message, a reply, a correction, a private line or a command.
 
+/** @import { Message } from './api.js' */
 /** @import { Draft, Outgoing, Recipient } from './session.js' */
 import { leave } from './account.js';
+import { listAsText } from './alertlist.js';
 import { Refused, act, isTemporary, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
@@ -91,7 +93,9 @@ function isPlain(line) {
 
 /** @param {Outgoing} command */
 async function run(command) {
-  const { shown, room } = await runInTurn(command);
+  const { shown, room, alerts, complete } = await runInTurn(command);
+  // Other replies may name some alerts too, but only the whole list says if it is complete.
+  if (alerts && complete !== undefined) return answer(listAsText(alerts, complete), false, command.line);
   // A late reply must not take somebody out of a private conversation.
   const switches = room !== undefined && /^\s*[@/]room\s+(?!archive\s)\S/i.test(command.line) && !tab.draft.to;
   if (!switches) return shown && answer(shown, false, command.line);
@@ -217,22 +221,24 @@ function remember({ text: line, to }) {
 }
 
 /**
- * @param {string} id
+ * @param {Message} message
  * @param {string} question
  * @param {string} yes
  */
-async function retract(id, question, yes) {
+async function retract({ id, hook }, question, yes) {
   const what = 'It leaves the page, the history, search and export at every member. Phones, terminals, log files ' +
     'and the disks of present and later members can still have the text, so change any password in it.';
-  if (!(await ask(question, [quote(make('p', { className: 'quote' }), id), make('p', {}, what)], yes))) return;
+  const content = [quote(make('p', { className: 'quote' }), id), make('p', {}, what)];
+  if (hook) content.push(make('p', {}, 'A firing alert stays open without its text, and keeps paging until it is taken or closed in Alerts.'));
+  if (!(await ask(question, content, yes))) return;
   const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
 }
 
 whenRefused(({ line, typed = line, command, reply_to, room }, error) =>
   giveBack({ text: typed, command, to: null, replyTo: reply_to ?? null, room }, error));
-onAction('retract', ({ id }) => retract(id, 'Retract this message?', 'Retract'));
-onAction('takedown', ({ id, from }) => retract(id, `Take down this message from ${from}?`, 'Take down'));
+onAction('retract', message => retract(message, 'Retract this message?', 'Retract'));
+onAction('takedown', message => retract(message, `Take down this message from ${message.from}?`, 'Take down'));
 onAction('reply', ({ id }) => {
   endEditing();
   edit({ replyTo: id });

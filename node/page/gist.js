@@ -1,8 +1,8 @@
 // What an alert with labels means: its severity, name, place and summary. The member chooses these parts.
 
-/** @import { Alert, Gist, Message } from './api.js' */
+/** @import { Alert, Gist, ListedAlert, Message } from './api.js' */
 /** @import { Child } from './dom.js' */
-import { make } from './dom.js';
+import { make, setChildren } from './dom.js';
 import { written } from './markup.js';
 import { visible } from './text.js';
 
@@ -16,6 +16,13 @@ const URGENCIES = ['high', 'unknown', 'medium', 'low'];
  * @param {Partial<Gist>} gist
  */
 export const rankOf = ({ urgency = 'unknown' }) => URGENCIES.indexOf(urgency);
+
+/**
+ * Returns the parts of a listed alert. One without labels, or whose text is retracted, has only a headline and a detail.
+ * @param {ListedAlert} alert
+ * @returns {Partial<Gist>}
+ */
+export const gistOf = alert => (alert.name === undefined ? { name: alert.headline, summary: alert.detail } : alert);
 
 /**
  * Returns an alert's short form as one line of text, in the words of the console and of a page on a phone.
@@ -71,34 +78,62 @@ export function summaryOf({ summary = '', labels = [] }) {
  * @param {Alert} alert
  */
 export function gistsOf({ alerts = [] }) {
-  if (alerts.length === 0) return '';
-  if (alerts.length === 1) return make('div', { className: 'gists' }, summaryOf(alerts[0]));
-  const rows = alerts.map(gist => {
-    const isResolved = gist.state === 'resolved';
-    const row = make('div', { className: isResolved ? 'gist over' : 'gist' },
-      make('span', { className: 'outcome' }, isResolved ? '✓ Resolved ' : ''), ...titleOf(gist), summaryOf(gist));
-    Object.assign(row.dataset, { alert: gist.id, urgency: gist.urgency });
-    return row;
-  });
-  const gists = make('div', { className: 'gists' }, ...rows.splice(0, MAX_ROWS));
-  if (rows.length) gists.append(make('details', {}, make('summary', {}, 'Show more alerts'), ...rows));
+  const gists = make('div', { className: 'gists' });
+  if (alerts.length === 1) gists.append(summaryOf(alerts[0]));
+  else arrange(gists, alerts.map(rowOf));
   return gists;
 }
 
 /**
- * Calms the rows of a card whose alerts have ended since, and gives the card the urgency of the others.
- * @param {HTMLElement} line
- * @param {string[]} ended their ids
+ * Returns the row of one of a card's alerts.
+ * @param {Partial<Gist> & { id: string, state: 'firing' | 'resolved' }} gist
  */
-export function showEnded(line, ended) {
-  for (const row of line.querySelectorAll('.gist')) {
-    const outcome = row.firstElementChild;
-    const hasEnded = ended.includes(row.getAttribute('data-alert') ?? '');
-    // A row that was posted as resolved stays as it is.
-    if (!outcome || outcome.textContent.startsWith('✓') || row.matches('.over') === hasEnded) continue;
-    row.classList.toggle('over', hasEnded);
-    outcome.textContent = hasEnded ? '△ Ended ' : '';
-  }
-  const urgency = line.querySelector('.gist:not(.over)')?.getAttribute('data-urgency');
-  if (urgency) line.dataset.urgency = urgency;
+export function rowOf(gist) {
+  const isResolved = gist.state === 'resolved';
+  const row = make('div', { className: 'gist' }, make('div', {}, make('span', { className: 'outcome' }), ...titleOf(gist), summaryOf(gist)));
+  Object.assign(row.dataset, { alert: gist.id, urgency: gist.urgency ?? 'unknown' });
+  showOutcome(row, isResolved ? '✓ Resolved' : '', isResolved);
+  return row;
+}
+
+/**
+ * Says in a row what has become of its alert. What is unchanged stays, or a screen reader would read it again.
+ * @param {Element} row
+ * @param {string} outcome
+ * @param {boolean} isOver
+ */
+export function showOutcome(row, outcome, isOver) {
+  const element = row.querySelector('.outcome');
+  const text = outcome && `${outcome} `;
+  if (element && element.textContent !== text) element.textContent = text;
+  row.classList.toggle('over', isOver);
+}
+
+/**
+ * Returns the rows that a card has from its own message.
+ * @param {Element} line
+ */
+export const ownRowsOf = line => [...line.querySelectorAll('.gist:not([data-added])')];
+
+/**
+ * Gives the card of several alerts these rows.
+ * @param {Element} line
+ * @param {Element[]} rows
+ */
+export function setRows(line, rows) {
+  const gists = line.querySelector('.gists');
+  if (gists) arrange(gists, rows);
+}
+
+/**
+ * Shows the first rows, and folds the others. A fold that the reader has opened stays open.
+ * @param {Element} gists
+ * @param {Element[]} rows
+ */
+function arrange(gists, rows) {
+  if (rows.length <= MAX_ROWS) return setChildren(gists, rows);
+  const fold = gists.querySelector('details') ?? make('details');
+  const opener = fold.querySelector('summary') ?? make('summary', {}, 'Show more alerts');
+  setChildren(fold, [opener, ...rows.slice(MAX_ROWS)]);
+  return setChildren(gists, [...rows.slice(0, MAX_ROWS), fold]);
 }

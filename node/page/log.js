@@ -184,15 +184,30 @@ function merge(entries, keep, { comeFirst = false } = {}) {
 function arrange() {
   const items = interleave([...lines.values()], [...beyond.values()], { hasEarlier, hasLater });
   /** @type {Set<Element>} */
-  const wanted = new Set(items.map(({ element }) => element)), top = scroll.getBoundingClientRect().top;
-  const anchor = [...log.children].find(child => wanted.has(child) && child.getBoundingClientRect().bottom > top);
-  const before = anchor?.getBoundingClientRect().bottom ?? 0;
-  items.forEach((item, number) => group(items[number - 1], item));
-  setChildren(log, [...wanted]);
-  lastShown = items.at(-1);
-  $('#earlier').hidden = !hasEarlier;
+  const wanted = new Set(items.map(({ element }) => element));
+  keepingPlace(() => {
+    items.forEach((item, number) => group(items[number - 1], item));
+    setChildren(log, [...wanted]);
+    lastShown = items.at(-1);
+    $('#earlier').hidden = !hasEarlier;
+  }, child => wanted.has(child));
   if (following) pin();
-  else if (anchor) lastTop = scroll.scrollTop += anchor.getBoundingClientRect().bottom - before;
+}
+
+/**
+ * Changes the lines without moving what the reader looks at. A reader at the end is kept there anyway.
+ * @param {() => void} change
+ * @param {(child: Element) => boolean} [stays] tells the lines that outlast the change
+ */
+export function keepingPlace(change, stays = () => true) {
+  if (following) return change();
+  const { top } = scroll.getBoundingClientRect();
+  const anchor = [...log.children].find(child => stays(child) && child.getBoundingClientRect().bottom > top);
+  const before = anchor?.getBoundingClientRect().bottom ?? 0;
+  change();
+  const shift = (anchor?.getBoundingClientRect().bottom ?? 0) - before;
+  // Setting the position stops a swipe, even if it is the same.
+  if (shift) lastTop = scroll.scrollTop += shift;
 }
 
 function pin() {
@@ -376,11 +391,20 @@ export const jumpTo = id => inTurn(async () => {
   following = false;
   if (!lineOf(message.id)?.element.isConnected) await around(message);
   const element = lineOf(message.id)?.element;
-  element?.scrollIntoView({ block: 'center' });
   element?.focus({ preventScroll: true });
+  centre(element);
+});
+
+/**
+ * Scrolls a line, or a part of one, to the middle of the conversation.
+ * @param {Element | undefined} element
+ */
+export function centre(element) {
+  following = false;
+  element?.scrollIntoView({ block: 'center' });
   lastTop = scroll.scrollTop;
   scroll.dispatchEvent(new Event('scroll'));
-});
+}
 
 onRooms(showOpenRoom);
 scroll.addEventListener('scroll', () => {

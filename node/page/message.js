@@ -1,6 +1,7 @@
 // One message as an element, with its quote, its file and its buttons.
 
 /** @import { Alert, Message } from './api.js' */
+import { deedOf } from './alertreply.js';
 import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
 import { authorOf, callingLines, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
@@ -59,7 +60,7 @@ export function render(message, { own = isOwn(message), isResult = false } = {})
   const edited = message.replaces ? make('span', { className: 'edited', title: `Edited ${when(sent_at).textContent}` }, 'edited ') : '';
   const bubble = make('div', { className: 'bubble' },
     make('b', {}, ...byline(message)),
-    reply_to ? quote(make('button', { name: 'jump', className: 'quote' }), reply_to) : '',
+    reply_to ? quoteAbove(message, reply_to) : '',
     ...contentOf(message, isResult),
     make('small', {}, edited, when(original?.sent_at ?? sent_at), ' ', make('span', { className: 'place' })),
     buttons.length ? make('div', { className: 'actions' }, ...buttons) : '');
@@ -78,6 +79,21 @@ export function render(message, { own = isOwn(message), isResult = false } = {})
 }
 
 /**
+ * Returns the quote above a reply. If that takes or closes one alert, a quote of the message might name another of its group.
+ * @param {Message} reply
+ * @param {string} id that of the message that it answers
+ */
+function quoteAbove({ alert_reply }, id) {
+  const element = make('button', { name: 'jump', className: 'quote' });
+  if (!alert_reply) return quote(element, id);
+  // As in any quote, the name goes when that message is retracted.
+  element.dataset.quote = id;
+  element.classList.add('short-form');
+  element.textContent = isRetracted(id) ? absence(id) : visible(alert_reply.name ?? 'An alert whose text is retracted or not here');
+  return element;
+}
+
+/**
  * @param {string} name
  * @param {string} label
  */
@@ -87,13 +103,13 @@ const action = (name, label, value = '') => make('button', { name, value, classN
  * @param {Message} message
  * @param {boolean} own
  */
-function actionsOn({ to, file, alert }, own) {
+function actionsOn({ to, file, alert, alert_reply }, own) {
   if (to) return [];
   const buttons = [action('reply', 'Reply'), action('react', 'React')];
   // A firing alert has this button in plain sight.
   if (alert && !alert.state) buttons.push(action('toggle', 'Take', ACK));
   buttons.push(action('link', 'Copy link'));
-  if (own && !file) buttons.push(action('edit', 'Edit'));
+  if (own && !file && !alert_reply) buttons.push(action('edit', 'Edit'));
   if (own) buttons.push(action('retract', 'Retract'));
   else if (mayModerate()) buttons.push(action('takedown', 'Take down'));
   return buttons;
@@ -108,6 +124,7 @@ function contentOf(message, isResult) {
   const reactions = to || isResult ? '' : reactionRow(message);
   if (file) return [attachment(file), reactions];
   const body = bodyOf(message);
+  if (message.alert_reply) return [make('p', { dir: 'auto' }, visible(deedOf(message.alert_reply, body))), reactions];
   const paragraph = make('p', { dir: 'auto' }, formatted(piecesOf(message), ownNames()));
   const isBrief = !alert?.state && !body.trim().includes('\n') && body.length <= 2 * ROW;
   if (!alert || isBrief || isResult) return [...foldable(paragraph, message), reactions];
@@ -249,9 +266,16 @@ export function quote(element, id) {
     element.dataset.quote = quoted.id;
     element.classList.toggle('short-form', Boolean(quoted.alert?.alerts));
     if (isOwn(quoted)) element.closest('.line:not(.own)')?.classList.add('calls');
-    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(shortFormOf(quoted) ?? bodyOf(quoted))}`);
+    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${beginningOf(quoted)}`);
   });
   return element;
+}
+
+/** @param {Message} message */
+function beginningOf(message) {
+  if (message.file) return visible(message.file.name);
+  if (message.alert_reply) return excerpt(deedOf(message.alert_reply, bodyOf(message)));
+  return excerpt(shortFormOf(message) ?? bodyOf(message));
 }
 
 /**

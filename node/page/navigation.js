@@ -4,7 +4,7 @@ import { $ } from './dom.js';
 import { open } from './drafts.js';
 import { THIS_PAGE } from './identity.js';
 import { onNotificationClick } from './notifications.js';
-import { messageIn } from './permalink.js';
+import { messageIn, openMessage } from './permalink.js';
 import { MAIN, onRooms, openRoom } from './rooms.js';
 
 /** The most characters of a room's name. */
@@ -33,7 +33,7 @@ export function followAddress() {
   addEventListener('popstate', follow);
 }
 
-onNotificationClick(room => open(null, room));
+onNotificationClick(({ room, message, alert }) => (message ? openMessage(message, alert) : open(null, room)));
 // A new tab would not have the owner's token.
 document.addEventListener('click', event => {
   const link = event.target instanceof Element && event.target.closest('a');

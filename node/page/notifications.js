@@ -14,10 +14,12 @@ let worker;
 /** @type {boolean | undefined} Whether the page can show one itself, once that is known. Android forbids it. */
 let canConstruct;
 
-/** @type {(room: string) => void} */
+/** @typedef {{ room?: string, message?: string, alert?: string }} Destination Where a click leads, as in the query of a link. */
+
+/** @type {(destination: Destination) => void} */
 let onClick = () => {};
 
-/** @param {typeof onClick} listener is called with the room that a clicked notification has as its `data` */
+/** @param {typeof onClick} listener is called with the `data` of a clicked notification */
 export function onNotificationClick(listener) {
   onClick = listener;
   try {

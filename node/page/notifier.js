@@ -5,15 +5,15 @@ const worker = /** @type {any} */ (self);
 
 /**
  * Brings the chat to the front, or opens it.
- * @param {string | null} room
+ * @param {Record<string, string> | null} destination the query of a link to a room or an alert
  */
-async function showChat(room) {
+async function showChat(destination) {
   const { scope } = worker.registration;
-  /** @type {{ url: string, focus: () => Promise<unknown>, postMessage: (room: string) => void }[]} */
+  /** @type {{ url: string, focus: () => Promise<unknown>, postMessage: (data: unknown) => void }[]} */
   const tabs = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
   const tab = tabs.find(({ url }) => url.startsWith(scope));
-  if (room) tab?.postMessage(room);
-  await (tab?.focus() ?? worker.clients.openWindow(room ? `${scope}?${new URLSearchParams({ room })}` : scope));
+  if (destination) tab?.postMessage(destination);
+  await (tab?.focus() ?? worker.clients.openWindow(destination ? `${scope}?${new URLSearchParams(destination)}` : scope));
 }
 
 worker.addEventListener('install', () => worker.skipWaiting());

@@ -1,6 +1,6 @@
 // Messages stay in the outbox until the group has them, and are sent again after a break. Readers drop repeats by key.
 
-/** @import { Message, Room } from './api.js' */
+/** @import { ListedAlert, Message, Room } from './api.js' */
 /** @import { Outgoing } from './session.js' */
 import { TokenRefused, Unanswered, act } from './api.js';
 import { $, make } from './dom.js';
@@ -70,7 +70,7 @@ export function post(message) {
 /**
  * Carries out a command between the messages that were typed before and after it. It is never repeated.
  * @param {Outgoing} command
- * @returns {Promise<{ shown?: string, room?: Room | null }>}
+ * @returns {Promise<{ shown?: string, room?: Room | null, alerts?: ListedAlert[], complete?: boolean }>}
  */
 export const runInTurn = command => new Promise((resolve, reject) => {
   commands.push({ earlier: [...tab.outbox], run: () => act({ do: 'type', ...command }).then(resolve, reject), reject });

@@ -1,5 +1,8 @@
-// The link to a message. It holds no credential, so it opens the message only in a browser that is signed in.
+// The link to a message, or to one of its alerts. It holds no credential, so it works only in a browser that is signed in.
 
+import { openList } from './alertlist.js';
+import { currentAlerts } from './board.js';
+import { pointAt } from './cards.js';
 import { ask } from './dom.js';
 import { me, site } from './group.js';
 import { THIS_PAGE } from './identity.js';
@@ -7,6 +10,7 @@ import { copyableLink } from './links.js';
 import { answer } from './log.js';
 import { lookUp, onAction } from './message.js';
 import { leaveFor } from './search.js';
+import { byNeed, callerAmong } from './taking.js';
 
 /** The most characters of an id. */
 const MAX_ID = 64;
@@ -20,22 +24,45 @@ const CONFIRMING = 1500;
  */
 export const messageIn = ({ search }) => new URLSearchParams(search).get('message')?.slice(0, MAX_ID);
 
+/** @param {{ search: string }} url */
+const alertIn = ({ search }) => new URLSearchParams(search).get('alert')?.slice(0, MAX_ID) || undefined;
+
 /** Returns the address at which others are signed in. The owner comes by one that works only on the member's machine. */
 const sharedPage = () => (me.isOwner && site.publicUrl ? site.publicUrl : THIS_PAGE);
 
-/** @param {string} id */
-async function open(id) {
-  if (await lookUp(id)) await leaveFor(id);
-  else answer('The link leads to a message that has been deleted, or that this member does not have.', true);
+/**
+ * Goes to a message. One of a hook then waits for the list of alerts, which must not hold up the rest of the page.
+ * @param {string} id
+ * @param {string} [alert] the id of the alert that is meant
+ */
+export async function openMessage(id, alert) {
+  const message = await lookUp(id);
+  if (!message) return void openWithoutText(id, alert);
+  await leaveFor(id);
+  if (message.hook) currentAlerts().then(() => pointAt(message.id, alert));
+}
+
+/**
+ * An alert goes on paging after its message is retracted, and can then be taken only from the list.
+ * @param {string} id that of a message that is not here
+ * @param {string} [wanted]
+ */
+async function openWithoutText(id, wanted) {
+  const meant = (await currentAlerts()).filter(alert => (wanted ? alert.id === wanted : alert.message === id));
+  const alert = callerAmong(meant) ?? byNeed(meant).at(0);
+  // The list also tells if the alert has ended, or if the member cannot say.
+  if (alert || wanted) openList(alert?.id ?? wanted);
+  if (!alert) answer('The link leads to a message that has been deleted, or that this member does not have.', true);
 }
 
 /** Opens the message that the address names. That waits for the history, since the person may have to sign in first. */
 export async function openLinkedMessage() {
   const id = messageIn(location);
   if (!id) return;
+  const alert = alertIn(location);
   // A reload or a reconnection must not take the reader back there.
   history.replaceState(null, '', THIS_PAGE);
-  await open(id);
+  await openMessage(id, alert);
 }
 
 onAction('link', async ({ id }, pressed) => {
@@ -55,5 +82,5 @@ document.addEventListener('click', event => {
   if (!id || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   link.closest('dialog')?.close();
-  open(id);
+  openMessage(id, alertIn(link));
 });

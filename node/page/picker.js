@@ -8,6 +8,7 @@ import { mayModerate } from './group.js';
 import { answer } from './log.js';
 import { isFromMember, onAction } from './message.js';
 import { ACK, reactionsTo } from './reactions.js';
+import { complain } from './taking.js';
 import { list } from './text.js';
 
 const COMMON = ['👍', '👎', '👀', '✅', '❤️', '🎉', '🙏', '😄', '🔥'];
@@ -31,13 +32,8 @@ const hasGiven = (message, emoji) => [...reactionsTo(message)].some(([each, give
  * @param {Message} message
  * @param {string} emoji
  */
-const toggle = (message, emoji) => act({ do: hasGiven(message, emoji) ? 'unreact' : 'react', message: message.id, with: emoji, key: newKey() });
-
-/**
- * A complaint at the end of the conversation may be out of sight.
- * @param {unknown} error
- */
-const complain = error => ask('That did not work', [make('p', {}, reason(error))]);
+const toggle = (message, emoji, isOn = hasGiven(message, emoji)) =>
+  act({ do: isOn ? 'unreact' : 'react', message: message.id, with: emoji, key: newKey() });
 
 /** @param {Message} reaction */
 const mayTakeDown = reaction => mayModerate() && !isOwn(reaction) && !isFromMember(reaction);
@@ -93,5 +89,9 @@ function pick(message, opener) {
 }
 
 onAction('react', pick);
-onAction('toggle', (message, { value }) => toggle(message, value).catch(complain));
+onAction('toggle', (message, pressed) => {
+  // A card's button does what it shows. It follows the list of alerts, and so may disagree with the reader's last reaction.
+  const isOnCard = pressed.matches(`.reactions [value=${ACK}]`);
+  toggle(message, pressed.value, isOnCard ? pressed.matches('[aria-pressed=true]') : undefined).catch(complain);
+});
 closeOnBackdrop(picker);

@@ -25,14 +25,25 @@ const targets = new WeakMap();
 const stale = new Set();
 
 /**
- * An acknowledgement may cover only some of a message's alerts, so it reads as "Taken" only while none is open.
- * @param {Element} line
- * @param {boolean} isTaken
+ * @typedef {object} Holding What the member's list says of a message's alerts.
+ * @property {boolean} isWhole true if none of them may still need somebody
+ * @property {string[]} [takers] Without them, the list has none of the alerts, and the reactions tell who took them.
+ * @property {boolean} [isMine] true if the reader is among the takers
+ * @property {string} [offer] the button's label while there are no takers
  */
-export function showTaken(line, isTaken) {
+
+/** @type {WeakMap<Element, Holding>} By row of buttons. */
+const holdings = new WeakMap();
+
+/**
+ * Makes the button that takes a message's alerts follow the member's list.
+ * @param {Element} line
+ * @param {Holding} holding
+ */
+export function showHolding(line, holding) {
   const row = line.querySelector('.reactions'), message = row && targets.get(row);
-  if (!message || row.matches('.taken') === isTaken) return;
-  row.classList.toggle('taken', isTaken);
+  if (!message || JSON.stringify(holdings.get(row)) === JSON.stringify(holding)) return;
+  holdings.set(row, holding);
   fillRow(row, message);
 }
 
@@ -142,47 +153,77 @@ function refresh() {
 function fillRow(row, message) {
   const before = [...row.querySelectorAll('button')];
   const hadFocus = row.contains(document.activeElement);
-  const shown = [...reactionsTo(message)].filter(([emoji, given]) => given.length || (emoji === ACK && message.alert?.state === 'firing'));
-  const verb = takenWords(message, row);
-  setChildren(row, shown.map(([value, given]) =>
-    describe(before.find(chip => chip.value === value) ?? make('button', { name: 'toggle', value }), given, message, verb)));
+  const holding = holdings.get(row);
+  const canBeTaken = message.alert?.state === 'firing' || Boolean(holding?.takers);
+  const shown = [...reactionsTo(message)].filter(([emoji, given]) => given.length || (emoji === ACK && canBeTaken));
+  setChildren(row, shown.map(([value, given]) => {
+    const chip = before.find(each => each.value === value) ?? make('button', { name: 'toggle', value });
+    return value === ACK ? describeAck(chip, given, message, holding) : describe(chip, given, message);
+  }));
   if (hadFocus && !row.contains(document.activeElement)) row.closest('li')?.focus({ preventScroll: true });
 }
 
 /**
  * Returns what stands before "by ana". That is plain "Taken" only if no alert of the message may still need somebody.
  * @param {Message} message
- * @param {Element} row
+ * @param {Holding} [holding]
  */
-function takenWords({ firing }, row) {
-  if (!firing || row.matches('.taken')) return 'Taken';
+function takenWords({ firing }, holding) {
+  if (!firing || holding?.isWhole) return 'Taken';
   // A single alert that was taken is open again if it has gone on firing for hours.
   return firing.length > 1 ? 'Partly taken' : 'Was taken';
+}
+
+/**
+ * A reaction must not seem to approve of words that came later.
+ * @param {Message} reaction
+ * @param {Message} message
+ */
+const isOutdated = (reaction, message) => reaction.reply_to !== message.id;
+
+/**
+ * @param {Message[]} given
+ * @param {Message} message
+ */
+const authorsOf = (given, message) => list(given.map(each => authorOf(each) + (isOutdated(each, message) ? ' (before the edit)' : '')));
+
+/**
+ * @param {HTMLButtonElement} chip
+ * @param {Message[]} given
+ * @param {Message} message
+ */
+function describe(chip, given, message) {
+  const people = authorsOf(given, message);
+  chip.setAttribute('aria-pressed', String(given.some(isOwn)));
+  chip.classList.toggle('outdated', given.some(each => isOutdated(each, message)));
+  // A screen reader would read the same names again.
+  if (chip.title === people) return chip;
+  chip.title = people;
+  chip.textContent = `${chip.value} ${given.length}`;
+  chip.setAttribute('aria-label', `${chip.textContent}: ${people}`);
+  return chip;
 }
 
 /**
  * @param {HTMLButtonElement} chip
  * @param {Message[]} given
  * @param {Message} message
- * @param {string} verb
+ * @param {Holding} [holding]
  */
-function describe(chip, given, message, verb) {
-  /** @param {Message} reaction It must not seem to approve of words that came later. */
-  const isOutdated = reaction => reaction.reply_to !== message.id;
-  const people = list(given.map(each => authorOf(each) + (isOutdated(each) ? ' (before the edit)' : '')));
-  const title = people || 'Tell everybody that you have taken this';
-  chip.setAttribute('aria-pressed', String(given.some(isOwn)));
-  chip.classList.toggle('outdated', given.some(isOutdated));
+function describeAck(chip, given, message, holding) {
+  const { takers, isMine = false, offer = 'Take' } = holding ?? {};
+  // A reaction outlasts its effect, for example if its author is removed.
+  const valid = takers ? given.filter(({ from }) => takers.includes(from)) : given;
+  const people = takers ? list(takers) : authorsOf(given, message);
+  chip.setAttribute('aria-pressed', String(isMine || valid.some(isOwn)));
+  chip.classList.toggle('outdated', valid.some(each => isOutdated(each, message)));
   chip.classList.toggle('offer', !people);
+  chip.title = people || 'Tell everybody that you have taken this';
+  const words = people ? `${takenWords(message, holding)} by ${people} ` : offer;
+  const since = valid.at(0)?.sent_at;
   // A screen reader would read the same names again.
-  if (chip.title === title && chip.dataset.verb === verb) return chip;
-  chip.dataset.verb = verb;
-  chip.title = title;
-  if (chip.value === ACK) {
-    chip.replaceChildren(...(people ? [`${verb} by ${people} `, when(given[0].sent_at)] : ['Take']));
-  } else {
-    chip.textContent = `${chip.value} ${given.length}`;
-    chip.setAttribute('aria-label', `${chip.textContent}: ${people}`);
-  }
+  if (chip.dataset.shown === `${words}${since}`) return chip;
+  chip.dataset.shown = `${words}${since}`;
+  chip.replaceChildren(words, since ? when(since) : '');
   return chip;
 }

@@ -6,6 +6,7 @@ mod attention;
 mod balancing;
 mod belonging;
 mod browsing;
+mod cards;
 mod catching_up;
 mod chaos;
 mod crew;

@@ -50,7 +50,8 @@ fn a_message_with_an_untaken_alert_does_not_look_taken() {
     browser.shows("Partly taken by alice");
     fire(&hook, alice, &[("Disk", "@alice"), ("Lag", "@bob"), ("Load", "@bob")]);
     until_count(&browser, "2 open");
-    assert_eq!(browser.run("return document.querySelector('#log').innerText.includes('Taken')"), false);
+    until_all(&browser, "#log .reactions button", "firstChild.textContent", &["Partly taken by alice "; 2]);
+    until_all(&browser, "#log .outcome", "textContent.trim()", &["Taken by alice", "", "Taken by alice", "", ""]);
     click(&browser, "#open-alerts");
     click(&browser, "#board [name=take][aria-label*=Lag]");
     until_all(&browser, "#board .firing bdi", "textContent", &["Load"]);

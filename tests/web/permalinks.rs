@@ -4,10 +4,10 @@
 
 use std::fs;
 
-use mesh_tests::PATIENCE;
 use mesh_tests::browser::Browser;
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, eventually_within, place_of};
+use mesh_tests::{PATIENCE, Peer};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, open};
@@ -37,7 +37,7 @@ fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
     eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh).is_empty());
     let call = pages(&mesh).remove(0)["call"].take();
     let url = call["url"].as_str().unwrap();
-    assert_eq!(url, format!("{}?message={}", page_of(alice), call["id"].as_str().unwrap()));
+    assert_eq!(url, link_to_alert(alice, call["id"].as_str().unwrap()));
 
     phone.new_tab(url);
     until_in_sight(&phone, "#log .firing .summary");
@@ -61,7 +61,7 @@ fn the_link_of_a_bundle_leads_to_its_most_urgent_alert() {
     let has_critical = |page: &Value| page["call"]["brief"].to_string().contains("critical");
     eventually_within(9 * PATIENCE, "ana is paged", || pages(&mesh).iter().any(has_critical));
     let call = pages(&mesh).into_iter().find(has_critical).unwrap()["call"].take();
-    assert_eq!(call["url"], format!("{}?message={critical}", page_of(alice)), "{call}");
+    assert_eq!(call["url"], link_to_alert(alice, &critical), "{call}");
 }
 
 #[test]
@@ -100,6 +100,12 @@ fn a_link_to_a_deleted_or_unknown_message_gives_a_notice() {
         phone.shows("The link leads to a message that has been deleted");
         phone.shows("the latest");
     }
+}
+
+/// Returns the link to the only alert of a message.
+fn link_to_alert(peer: &Peer, message: &str) -> String {
+    let entry = peer.ask(json!({"do": "history", "message": message}))["entries"][0].clone();
+    format!("{}?message={message}&alert={}", page_of(peer), entry["firing"][0].as_str().unwrap())
 }
 
 /// Waits until an element is on the screen, with nothing in front of it.

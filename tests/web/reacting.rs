@@ -91,11 +91,11 @@ fn an_alert_stays_taken_through_its_repeats_until_it_is_resolved() {
             click(&browser, ".offer");
             browser.shows("Taken by alice");
         } else if number == 1 {
-            until_all(&browser, ".remark", "textContent", &["", " Taken earlier by alice"]);
+            until_all(&browser, ".reactions [aria-pressed=true]", "firstChild.textContent", &["Taken by alice "; 2]);
         }
     }
     until_all(&browser, ".state", "textContent", &["△ Ended", "△ Ended", "✓ Resolved", "▲ Firing"]);
-    until_all(&browser, ".remark", "textContent", &[""; 4]);
+    until_all(&browser, ".remark", "textContent", &[" Fires again further down", " Fires again further down", "", ""]);
 }
 
 #[test]

@@ -26,7 +26,8 @@ fn the_answers_and_quotes_about_an_alert_have_its_short_form_and_fit_a_phone() {
     phone.shows(&format!("[FIRING] {SHORT_FORM}"));
 
     answers(&phone, "/ack", &format!("you have taken: {SHORT_FORM}"));
-    answers(&phone, "/alerts", SHORT_FORM);
+    // A table would wrap into a jumble at this width.
+    answers(&phone, "/alerts", &format!("{SHORT_FORM}\nTaken by alice · 1 min · #main · prom · calls @alice · id "));
     post(alice, &hook, "", &[alert("resolved", "critical", "orders")]);
     answers(&phone, "/ack", &format!("your alert has ended: {SHORT_FORM}"));
     assert_eq!(phone.run("return document.body.innerText.includes('kubelet')"), false);

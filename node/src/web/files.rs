@@ -39,14 +39,14 @@ macro_rules! files {
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     files!(
         "messages" "narrow" "page";
-        "account" "alertlist" "alerts" "api" "attachment" "attention" "board" "calls" "clock" "complete" "compose"
-        "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis" "events" "files" "forms"
-        "gist" "group" "guess" "history" "hits" "identity" "lines" "links" "log" "lost" "markup" "message"
-        "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo" "picker" "picture"
-        "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts" "recipients" "refusal"
-        "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session" "signin" "signout" "sound"
-        "start" "stash" "storage" "structure" "syntax" "text" "ticker" "timeline" "topic" "unread" "unsent"
-        "whispers"
+        "account" "alertlist" "alertreply" "alerts" "api" "attachment" "attention" "board" "caller" "calls" "cards"
+        "clock" "complete" "compose" "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis"
+        "events" "files" "forms" "gist" "group" "guess" "history" "hits" "identity" "lines" "links" "log" "lost"
+        "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo" "picker"
+        "picture" "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts" "recipients"
+        "refusal" "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session" "signin" "signout"
+        "sound" "start" "stash" "storage" "structure" "syntax" "taking" "text" "ticker" "timeline" "topic" "unread"
+        "unsent" "whispers"
     )
 });
 
