@@ -126,25 +126,33 @@ impl Healing {
     }
 
     /// Takes the files of the groups with this group's name, or `None` if some could not be read.
-    pub(crate) fn handle_files(&mut self, found: Option<Vec<Found>>, group: &Group, outbox: &mut Outbox, now: Instant) {
+    pub(crate) fn handle_files(&mut self, found: Option<Vec<Found>>, group: &mut Group, outbox: &mut Outbox, now: Now) {
         let Stage::Reading { since } = self.stage else { return };
         let found = found.unwrap_or_default();
         let roll = self.check_files(&found, group);
         self.absent = absent_names(&roll, &found, group);
         match roll {
-            Roll::Unprovable => self.start_over(now + SLOW_READ_INTERVAL),
+            Roll::Unprovable => {
+                if self.is_needed(group)
+                    && group.believes_to_lead()
+                    && let Some(peer) = better_leader(&found, group)
+                {
+                    group.yield_to(peer, now);
+                }
+                self.start_over(now.instant + SLOW_READ_INTERVAL);
+            }
             Roll::Incomplete { to_dial, .. } => {
                 for (peer, address) in to_dial {
                     if group.believes_to_lead() && self.dialled.insert(peer) {
                         outbox.push_back(Output::Group(group::Output::Seek(peer, address)));
                     }
                 }
-                self.start_over(now + SLOW_READ_INTERVAL);
+                self.start_over(now.instant + SLOW_READ_INTERVAL);
             }
             Roll::Complete { present, .. } => {
                 let held_until = *self.complete_since.get_or_insert(since) + HOLD;
-                if now < held_until || !group.believes_to_lead() {
-                    self.stage = Stage::Pausing { until: now + READ_INTERVAL };
+                if now.instant < held_until || !group.believes_to_lead() {
+                    self.stage = Stage::Pausing { until: now.instant + READ_INTERVAL };
                     return;
                 }
                 // A member that was paused a moment ago still counts as reachable, so each has to answer.
@@ -300,6 +308,17 @@ pub fn fuzz(bytes: &[u8]) {
 fn answer_of(group: &Group) -> Answer {
     let log = group.history().log();
     Answer { leader: group.leader().map(|leader| leader.id), lineage: log.lineage().clone(), decided: log.decided() }
+}
+
+/// Returns the member to which this leader should yield. Only those with presence files can heal the group.
+fn better_leader(found: &[Found], group: &Group) -> Option<PeerId> {
+    let mut others = Vec::new();
+    for peer in found.iter().map(|it| it.file.id) {
+        if let Some(theirs) = group.history().log().standing_of(peer) {
+            others.push((peer, Answer { leader: None, lineage: theirs.lineage.clone(), decided: theirs.decided }));
+        }
+    }
+    roll_call::better_leader(&answer_of(group), &others)
 }
 
 /// Returns the names of those for whom a takeover waits. This member may know some of them only from their files.

@@ -74,7 +74,10 @@ pub(super) fn check_files(view: &View<'_>, found: &[Found]) -> Roll {
     let mut gone = Vec::new();
     let mut absent_voters = Vec::new();
     for voter in &view.missing_voters {
-        let Some(it) = kin.iter().find(|it| it.file.id == *voter) else { return Roll::Unprovable };
+        // A voter may have gone over to a rival history before it ended. Its vote is lost all the same.
+        let has_ended_in_rival = |it: &&Found| it.is_gone() && is_rival(&it.file, own);
+        let mut files = kin.iter().copied().chain(found.iter().filter(has_ended_in_rival));
+        let Some(it) = files.find(|it| it.file.id == *voter) else { return Roll::Unprovable };
         if it.is_gone() {
             gone.push(*voter);
         } else if !view.reachable.contains(voter) {
@@ -110,6 +113,11 @@ pub(super) fn check_files(view: &View<'_>, found: &[Found]) -> Roll {
     }
 }
 
+/// Returns true if two members are in histories that were founded apart. A restored backup is no rival of its original.
+fn is_rival(one: &PresenceFile, other: &PresenceFile) -> bool {
+    one.family.map(|family| family.founder) != other.family.map(|family| family.founder)
+}
+
 /// Compares the answers of all present members with the leader's `own`.
 pub(super) fn check_answers(own: &Answer, answers: &[(PeerId, Answer)]) -> Decision {
     let mut decision = Decision::TakeOver;
@@ -134,6 +142,21 @@ pub(super) fn check_answers(own: &Answer, answers: &[(PeerId, Answer)]) -> Decis
         }
     }
     decision
+}
+
+/// Returns the member that should lead in place of one whose files prove nothing.
+///
+/// Only a leader takes over, and only in its own history. Its disk may end with voters of long ago, or it may be in a
+/// rival history that lasted a moment. The members with the longer history could then heal it, but never get to.
+pub(super) fn better_leader(own: &Answer, others: &[(PeerId, Answer)]) -> Option<PeerId> {
+    let is_better = |theirs: &Answer| {
+        let is_rival = theirs.lineage.founder() != own.lineage.founder();
+        // Within its own history, the leader catches up by itself.
+        let is_elsewhere = theirs.lineage.regime() != own.lineage.regime();
+        own.decided < theirs.decided && is_elsewhere && (is_rival || continues(theirs, own))
+    };
+    let better = others.iter().filter(|(_, theirs)| is_better(theirs));
+    better.max_by_key(|(_, theirs)| theirs.decided).map(|(peer, _)| *peer)
 }
 
 /// Returns true if the `longer` log has every decided entry of the `shorter` one.

@@ -1,11 +1,13 @@
 //! The decisions of healing, case by case. The simulator tests how they work together.
 
+use std::cmp::Reverse;
+
 use group::Timestamp;
 use history::{Lineage, Regime};
 use overlay::{Address, Incarnation, PeerId, PeerInfo};
 use uuid::Uuid;
 
-use super::roll_call::{Answer, Decision, Roll, View, check_answers, check_files};
+use super::roll_call::{Answer, Decision, Roll, View, better_leader, check_answers, check_files};
 use super::{ConfigPosition, Family, Found, PresenceFile, fallbacks, is_port_reserved, unneeded};
 
 const ADA: u16 = 1;
@@ -66,6 +68,32 @@ fn only_an_unlocked_file_without_a_disk_proves_that_a_voter_is_gone() {
     assert_eq!(roll(&[ended(ADA), with(ended(BOB), |file| file.has_disk = true)], &[]), waits_for_bob);
     assert_eq!(roll(&[ended(ADA)], &[]), Roll::Unprovable);
     assert_eq!(roll(&[ended(ADA), with(ended(BOB), |file| file.is_networked = true)], &[]), Roll::Unprovable);
+}
+
+#[test]
+fn a_voter_that_has_ended_in_a_rival_history_is_gone_but_not_one_beside_a_restored_backup() {
+    let in_rival = |found| with(found, |file| file.family = family(DEE));
+    assert_eq!(roll(&[ended(ADA), in_rival(ended(BOB))], &[]), complete(&[]));
+    assert_eq!(roll(&[ended(ADA), in_rival(running(BOB))], &[]), Roll::Unprovable);
+    let restored = Some(Family { founder: id(ADA), restored_at: Some(Timestamp::from_millis(5)) });
+    assert_eq!(roll(&[ended(ADA), with(ended(BOB), |file| file.family = restored)], &[]), Roll::Unprovable);
+}
+
+#[test]
+fn a_leader_without_proof_yields_only_to_a_longer_history_that_it_cannot_learn() {
+    let founded_by = |founder| Lineage::known_from(1, Regime::founded(id(founder)));
+    let taken_over_at = |index| founded_by(ADA).then(&[(index, Regime { number: 1, by: Reverse(id(DEE)) })]);
+    let own = Answer { leader: None, lineage: founded_by(ADA), decided: 10 };
+    for (lineage, decided, yields) in [
+        (founded_by(DEE), 11, true),
+        (founded_by(DEE), 10, false),
+        (taken_over_at(15), 20, true),
+        (taken_over_at(5), 20, false),
+        (founded_by(ADA), 20, false),
+    ] {
+        let theirs = Answer { leader: None, lineage, decided };
+        assert_eq!(better_leader(&own, &[(id(DEE), theirs.clone())]).is_some(), yields, "{theirs:?}");
+    }
 }
 
 #[test]

@@ -32,7 +32,7 @@ impl Member {
     /// Takes the answer to [`Output::ReadPresence`](crate::Output::ReadPresence): the presence files of all members
     /// with this group's name, or `None` if any could not be read.
     pub fn handle_presence(&mut self, found: Option<Vec<Found>>, now: Now) {
-        self.healing.handle_files(found, &self.group, &mut self.outbox, now.instant);
+        self.healing.handle_files(found, &mut self.group, &mut self.outbox, now);
     }
 
     /// Returns true if the group has given up the voters of all these names by itself, and has a quorum.

@@ -98,6 +98,14 @@ fn a_voter_that_returns_among_newcomers_knows_that_it_has_no_quorum() {
     assert_eq!(failure_of(1_799_369_842_366, |seed| Mesh::random(seed, 0.15).play_rough_story()), None);
 }
 
+/// The leader is in a rival history, has only the beginning of the history, or misses a voter that ended in a rival.
+#[test]
+fn two_histories_that_meet_without_a_quorum_heal() {
+    for seed in [1_799_400_317_477, 1_799_405_274_134, 1_799_405_274_264] {
+        assert_eq!(failure_of(seed, |seed| Mesh::random(seed, 0.15).play_rough_story()), None);
+    }
+}
+
 #[test]
 fn nothing_but_a_proven_end_without_a_disk_causes_a_takeover() {
     type Fault = fn(&mut World, HostId);
