@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::bell::{Bell, PATIENCE};
+use crate::bell::Bell;
 use crate::http::{attempt, exchange};
 use crate::ports;
 use crate::process::Process;
@@ -28,6 +28,10 @@ const START: Duration = Duration::from_secs(30);
 /// Held while a browser starts. Several that start at once, and read hundreds of megabytes for the first time, would
 /// each take very long.
 static STARTING: Mutex<()> = Mutex::new(());
+
+/// The longest wait for a page. Four browsers and their unoptimised members share two cores, so a step that takes two
+/// seconds alone can take over ten. It stays below the half minute after which the page asks again by itself.
+const PATIENCE: Duration = Duration::from_secs(25);
 
 /// The time between looks at a page, which reports nothing by itself.
 const POLL: Duration = Duration::from_millis(20);
