@@ -13,6 +13,7 @@ The first folder holds the release's `node` and `kv`. The second gets the named 
     keyspace/   keys, sessions, locks and runs, half of them only in a snapshot
     saved/      two members of `folkmoot open`, with a closed guest URL, a lapsed account and a renewed one
     on-call/    from 0.1.4 on: open and taken alerts, some with labels, missed runs, and unread private messages
+    senders/    from 0.1.6 on: alerts of an Alertmanager that gives its address, and of Uptime Kuma
     restored/   from 0.1.4 on: a sole voter that was restored from a backup, and the directory of the `old` one
 
 Each has the release's own account in expected.json, and most have a backup. Private messages and once-keys expire, so
@@ -263,6 +264,16 @@ def record_crew_on_call(site: Site, programs: Path) -> Json:
     return expected
 
 
+def record_senders(site: Site, programs: Path) -> Json:
+    group = Group(site, programs, LATEST_LEVEL)
+    with group.alice() as alice:
+        token = on_call.raise_alerts(alice)
+        on_call.raise_alerts_of_named_senders(alice, token)
+        expected = {"hook_token": token, "alerts": alice.ask("alerts")["alerts"], "history": confirmed_history(alice)}
+        group.back_up()
+    return expected
+
+
 def record_restored(site: Site, programs: Path) -> Json:
     group = Group(site, programs, LATEST_LEVEL)
     with group.alice() as alice:
@@ -345,6 +356,7 @@ def main(programs: Path, folder: Path, names: list[str]) -> None:
         "keyspace": record_keyspace_snapshot,
         "saved": record_saved,
         "on-call": record_crew_on_call,
+        "senders": record_senders,
         "restored": record_restored,
     }
     for level in [*PREDECESSORS, LATEST_LEVEL]:

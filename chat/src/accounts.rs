@@ -100,6 +100,8 @@ pub(crate) struct Accounts {
     predecessors: BTreeMap<Person, BTreeSet<Person>>,
     pub(crate) restored: BTreeSet<Person>,
     pub(crate) last_restore: Option<Timestamp>,
+    /// True if any account has ever been paged.
+    pub(crate) has_paged: bool,
     /// The accounts that got their links after a restore, with its time.
     pub(crate) issued_after: BTreeSet<(Person, Timestamp)>,
     /// The secrets from and to which links were confirmed.

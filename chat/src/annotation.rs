@@ -29,6 +29,31 @@ pub struct Annotation {
     #[doc(hidden)]
     #[serde(skip)]
     pub untaken: Vec<AlertId>,
+    /// If it is a reply that takes or closes one alert, what this member knows of that alert.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub alert_reply: Option<Box<AlertReply>>,
+}
+
+/// The meaning of a reply such as `[TAKEN] alert ID`. Its text does not quote the alert, which may yet be retracted.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AlertReply {
+    /// What its author does with the alert.
+    pub action: AlertAction,
+    /// The alert's id.
+    pub id: AlertId,
+    /// The alert's short form, unless its text is retracted or the member has forgotten it.
+    pub name: Option<String>,
+}
+
+/// What a person does with one alert.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AlertAction {
+    /// They work on it.
+    Take,
+    /// They end it by hand.
+    Close,
 }
 
 impl Annotation {

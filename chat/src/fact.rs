@@ -113,6 +113,8 @@ pub(crate) enum Later {
     RestoredAt(Timestamp),
     /// This account got its link after the restore of this time. Its date cannot show that, since a renewal keeps it.
     IssuedAfter(Person, Timestamp),
+    /// An account has been paged, so people rely on there being a pager.
+    HasPaged,
 }
 
 /// A file with the message that brings it.

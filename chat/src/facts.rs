@@ -406,6 +406,7 @@ impl Facts {
                 self.change_accounts().note_restore_time(time);
             }
             Later::IssuedAfter(person, time) => _ = self.change_accounts().issued_after.insert((person, time)),
+            Later::HasPaged => self.change_accounts().has_paged = true,
             Later::TakenOver(time) => self.hooks.note_takeover(time),
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
             Later::Account(account) => self.change_account(account.person()).add(account),

@@ -110,9 +110,11 @@ pub use crate::uploads::FileLimits;
 
 /// The alerts in hooks' messages, for the other crates of this workspace.
 pub mod alerting {
+    pub use crate::annotation::{AlertAction, AlertReply};
     pub use crate::id::AlertId;
     pub use crate::label::strip as strip_label;
     pub use crate::syntax::{
-        Calls, Description, Gist, Identity, Neighbours, Report, Reported, ShownAlert, Urgency, layout, spell_out_ok,
+        Calls, Description, Gist, Identity, Neighbours, Report, Reported, ShownAlert, Source, Urgency, layout,
+        spell_out_ok,
     };
 }

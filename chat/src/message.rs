@@ -85,7 +85,7 @@ pub(crate) mod tests {
                 file: Some(attachment),
                 key: Some(key),
                 replaces: vec![id],
-                untaken: Vec::new(),
+                ..Annotation::default()
             }
             .encode(),
             encode(&requests),
@@ -129,6 +129,7 @@ pub(crate) mod tests {
         assert_eq!(encode(&Later::TakenOver(time)), encode(&(22_u32, 7_u64)));
         assert_eq!(encode(&Later::RestoredAt(time)), encode(&(24_u32, 7_u64)));
         assert_eq!(encode(&Later::IssuedAfter(Person([3; 6]), time)), encode(&(25_u32, [3_u8; 6], 7_u64)));
+        assert_eq!(encode(&Later::HasPaged), encode(&26_u32));
     }
 
     #[test]

@@ -30,8 +30,10 @@ impl Record {
     pub const WITHDRAWAL: &str = "withdrawal";
     /// The table of alerts, and the position in the log that it covers.
     pub const ALERT: &str = "alert";
-    /// What is known about an alert beyond that. Version 0.1.4 ignores it.
+    /// The parts and start times of an alert in that table.
     pub const ALERT_EXTRA: &str = "alert extra";
+    /// The senders that have listed an alert in that table. Version 0.1.6 ignores it.
+    pub const ALERT_SOURCES: &str = "alert sources";
     /// The calls for the person who runs the member. Version 0.1.3 ignores them, and so shows no pager their private text.
     pub const OWN_CALL: &str = "own call";
     /// Facts about guests and their URL.
@@ -47,7 +49,8 @@ impl Record {
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
-        ![Self::PERSON, Self::MARKS, Self::CLAIM, Self::ALERT, Self::ALERT_EXTRA].contains(&&*self.kind)
+        ![Self::PERSON, Self::MARKS, Self::CLAIM, Self::ALERT, Self::ALERT_EXTRA, Self::ALERT_SOURCES]
+            .contains(&&*self.kind)
     }
 
     /// Returns true for a row that a leaving member waits for, even on a slow disk. Without it, a once-key could be used

@@ -5,7 +5,7 @@
 
 pub use chat::MessageHandle;
 
-pub use crate::admission::{input, private_file};
+pub use crate::admission::{charset, input, private_file};
 pub use crate::clients::budget::Budget;
 pub use crate::clients::descriptors;
 pub use crate::node::devices::Connected;

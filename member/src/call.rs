@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chat::alerting::AlertId;
-use chat::{Annotation, Person};
+use chat::{Annotation, Chat, Person};
 use group::{Message, Name, Private, Timestamp};
 use history::{MessageId, Session};
 use overlay::PeerId;
@@ -65,9 +65,9 @@ pub struct PageDetails {
     pub summary: Option<String>,
     /// The same for a phone, with the meaning of each alert first. It is absent if no alert has a header.
     pub brief: Option<String>,
-    /// The message of its most urgent alert, to which its link leads.
-    pub opens: Option<MessageId>,
-    /// True if all the alerts that it is about are resolved.
+    /// Its most urgent alert and the message of that, to which its link leads.
+    pub opens: Option<(MessageId, AlertId)>,
+    /// True if it has only the recoveries of alerts, and so need not wake anybody.
     pub is_resolved: bool,
     /// True if a later call was paged first.
     pub is_late: bool,
@@ -122,6 +122,12 @@ impl CallId {
         Self::of_round(alert, episode, u64::MAX, person)
     }
 
+    /// Returns the receipt that is closed once a person has been told that an outage is over.
+    pub(crate) fn recovery_receipt(alert: AlertId, episode: Timestamp, person: Person) -> Self {
+        // No outage begins at such a time.
+        Self::receipt(alert, Timestamp::from_millis(!episode.as_millis()), person)
+    }
+
     pub(crate) fn is_derived(self) -> bool {
         self.message.number >= FIRST_DERIVED
     }
@@ -166,6 +172,10 @@ impl Call {
 
     pub(crate) fn annotation(&self) -> Annotation {
         self.content.as_ref().map(|content| content.annotation.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn is_retracted(&self, chat: &Chat) -> bool {
+        chat.is_retracted(self.id.message, &self.annotation())
     }
 
     pub(crate) fn sent_at(&self) -> Option<Timestamp> {

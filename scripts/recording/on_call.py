@@ -57,3 +57,16 @@ def write_privately(sender: Member) -> None:
     until(lambda: any(person["name"] == "ana" for person in sender.ask("person")["people"]))
     sender.ask("msg", to="ana", text="kept for ana", keep=True)
     until(lambda: sender.ask("msg", to="alice", text="unread by alice", key="f" * 32)["delivered"])
+
+
+def raise_alerts_of_named_senders(member: Member, token: str) -> None:
+    """Leaves HostDown taken, from an Alertmanager that gives its address, and a monitor API of Uptime Kuma open."""
+    url = member.ask("web")["link"].split("#")[0] + f"hooks/{token}"
+    alert = {"labels": {"alertname": "HostDown"}, "startsAt": "2020-01-01T00:00:00Z"}
+    group = {"status": "firing", "groupKey": "hosts", "externalURL": "http://eu.example:9093", "alerts": [alert]}
+    build_opener(ProxyHandler({})).open(url, json.dumps(group).encode()).close()
+    host_down = next(alert for alert in member.ask("alerts")["alerts"] if alert["headline"] == "HostDown")
+    member.ask("alerts", take=host_down["id"])
+    monitor = {"text": "_Production_\nAPI\n[API] [🔴 Down] no answer", "attachments": []}
+    build_opener(ProxyHandler({})).open(url, json.dumps(monitor).encode()).close()
+    until(lambda: member.ask("status")["unconfirmed"] == 0)

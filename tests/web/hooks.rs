@@ -114,6 +114,30 @@ fn titles_and_forms_in_windows_1252_keep_their_accents() {
 }
 
 #[test]
+fn a_declared_charset_is_used_and_an_unknown_one_is_ignored() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let hook = Hook::create(alice, "cron");
+    assert_ok(&hook.post_as(alice, r#"application/x-www-form-urlencoded; Charset="windows-1251""#, "text=%C4%E0"));
+    assert_ok(&hook.post_as(alice, "text/plain;charset=utf-16le", "o\0k\0"));
+    for charset in ["us-ascii", "klingon", "a b"] {
+        assert_ok(&hook.post_as(alice, &format!("text/plain; charset={charset}"), &format!("Jörg {charset}")));
+    }
+    place_of(alice, &alice.say("end"));
+    assert_eq!(texts(alice), ["Да", "ok", "Jörg us-ascii", "Jörg klingon", "Jörg a b", "end"]);
+}
+
+#[test]
+fn a_post_in_slacks_format_gets_a_plain_ok_and_its_mistake_is_logged() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let route = format!("POST /hooks/{}?mention=bne", Hook::create(alice, "cron").token());
+    let answer = Visitor::owner(alice).request(&route, &[], r#"{"text":"[FIRING] Disk"}"#);
+    assert_eq!((answer.status, answer.body.as_str()), (200, "ok"));
+    alice.process().complaint("about the name", |line| line.contains("nobody in the chat has the name `bne`"));
+}
+
+#[test]
 fn any_member_takes_an_alert_down() {
     let mesh = mesh(&["alice", "bob"]);
     let hook = Hook::create(mesh.peer("alice"), "prom");

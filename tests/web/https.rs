@@ -114,8 +114,10 @@ fn the_whole_chain_is_served_however_its_files_were_saved_and_joined() {
         |pem| pem.replace("CERTIFICATE", "X509 CERTIFICATE").into(),
         |pem| format!("# {}\nsubject=CN = Zoë\n{pem}", pem.replace('\n', "\n# ")).into(),
     ];
-    for (number, form) in forms.into_iter().enumerate() {
-        let joined: Vec<u8> = parts.iter().flat_map(|part| form(part)).collect();
+    let mut files: Vec<Vec<u8>> = forms.iter().map(|form| parts.iter().flat_map(|part| form(part)).collect()).collect();
+    // Each of the joined files may have another encoding.
+    files.push([forms[1](&parts[0]), forms[2](&parts[1]), forms[1](&parts[2])].concat());
+    for (number, joined) in files.into_iter().enumerate() {
         fs::write(own.chain(), &joined).unwrap();
         fs::write(own.key(), &joined).unwrap();
         let mut mesh = Cluster::empty();

@@ -163,6 +163,18 @@ impl Chat {
         }
     }
 
+    /// Returns true if any member has ever paged an account.
+    pub fn has_paged(&self) -> bool {
+        self.guests().accounts.has_paged
+    }
+
+    /// Tells all members that an account has been paged, unless they know. It is a fact, so that it outlives the hosts.
+    pub fn handle_paged(&mut self, now: Instant) {
+        if !self.has_paged() {
+            self.publish_later(&Later::HasPaged, now);
+        }
+    }
+
     /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
     pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {
         self.facts.hooks().has_had_any().then(|| LaterFact::new(&Later::RestoredTo(time)).record(true))

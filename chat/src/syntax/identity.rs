@@ -33,7 +33,27 @@ pub struct Identity {
     traits: Vec<u64>,
 }
 
+/// Tells apart the senders that post groups of alerts to one hook. It is the hash of their `externalURL`, if any.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Source(Option<u64>);
+
+impl Source {
+    pub(super) fn new(address: Option<&str>) -> Self {
+        Self(address.map(|address| hash(&[address.as_bytes()])))
+    }
+
+    /// Returns true if the sender gives its address. Those that do not may be any number of different ones.
+    pub fn is_named(self) -> bool {
+        self.0.is_some()
+    }
+}
+
 impl Identity {
+    /// Returns the identity that stands for all alerts of a scope.
+    pub fn of_scope(scope: u64) -> Self {
+        Self::new(scope, [])
+    }
+
     /// Creates an identity. The order of the traits does not matter, and neither do repeats among them.
     pub(super) fn new<'a>(scope: u64, traits: impl IntoIterator<Item = &'a str>) -> Self {
         let mut trait_hashes = Vec::new();
@@ -56,6 +76,12 @@ impl Identity {
     pub(super) fn variant(&self, name: &str) -> Self {
         let id = hash(&[&self.id.0.to_be_bytes(), name.as_bytes()]);
         Self { id: AlertId(id), ..self.clone() }
+    }
+
+    /// Returns its trait, if it has exactly one. For an alert in a group that is the hash of its name and labels, which
+    /// is the same in every group.
+    pub fn sole_trait(&self) -> Option<u64> {
+        if let [only] = self.traits[..] { Some(only) } else { None }
     }
 
     /// Returns true if the resolution of either ends the other.

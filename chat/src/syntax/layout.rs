@@ -11,6 +11,7 @@
 //! @ana db1 has 2% left                       the sender's own text
 //! [firing: since 2027-01-03T05:20:00.000Z]   when the outage began, by the sender's clock
 //! **[RESOLVED] DiskFull** (instance=db2)     the header of the next alert
+//! http://alertmanager.example:9093           the sender's own address
 //! ```
 //!
 //! If the sender's own text has a line that looks like one of these, the writer puts [`QUOTE`] in front of it. Stored
@@ -25,6 +26,9 @@ pub const LEFT_OUT: &str = "The sender has left out";
 
 /// Begins the line which says that each header has the alert's text behind it, on the same line.
 pub const SHORTENED: &str = "Shortened to the first line of each alert.";
+
+/// The label of the sender's address in a shortened post, which has it above the alerts.
+pub const DETAILS: &str = "Details";
 
 /// Begins each line that the hook adds at the end of a message, to say what was wrong with the post.
 pub const NOTE: &str = "Note: ";
@@ -69,6 +73,13 @@ pub fn start_in(line: &str) -> Option<Timestamp> {
     let rest = line.strip_prefix("[firing: since ").or_else(|| line.strip_prefix("[resolved: since "))?;
     let time = rest.strip_suffix(']')?;
     Timestamp::parse(time)
+}
+
+/// Returns the URL in a line that has nothing else, apart from the label [`DETAILS`] if the post `is_shortened`.
+pub(super) fn address_in(line: &str, is_shortened: bool) -> Option<&str> {
+    let url = if is_shortened { line.strip_prefix(DETAILS)?.strip_prefix(": ")? } else { line };
+    let is_url = url.starts_with("http://") || url.starts_with("https://");
+    if is_url && !url.contains(' ') { Some(url) } else { None }
 }
 
 /// Returns true for the link that Alertmanager's Slack receiver adds, either alone or as `TITLE | LINK`.

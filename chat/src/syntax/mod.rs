@@ -40,7 +40,7 @@ use group::Message;
 pub use self::callees::Callees;
 pub use self::gist::{Gist, Neighbours, Urgency};
 pub use self::headline::{Headline, ShownAlert};
-pub use self::identity::Identity;
+pub use self::identity::{Identity, Source};
 pub use self::mark::{AlertState, spell_out_ok};
 pub use self::reaction::{Reaction, ReactionError};
 pub use self::report::{Calls, Description, Report, Reported};

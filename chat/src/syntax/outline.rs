@@ -26,7 +26,7 @@
 
 use group::{Name, Timestamp};
 
-use super::identity::{Identity, hash};
+use super::identity::{Identity, Source, hash};
 use super::instance::identifying_words;
 use super::layout;
 use super::mark::{self, AlertState, Line};
@@ -42,6 +42,8 @@ pub(super) struct Outline<'a> {
     pub(super) alerts: Vec<ParsedAlert>,
     /// The earlier alerts that this post replaces. They end unless it says that they still fire.
     pub(super) superseded: Vec<Identity>,
+    /// The sender, if the message is a group with headers.
+    pub(super) source: Option<Source>,
     /// The name of the hook that has posted the message.
     hook: &'a Name,
     /// The hash of the series, if the sender has named one.
@@ -68,7 +70,8 @@ struct CountLine {
 impl<'a> Outline<'a> {
     /// Parses the text of a message, without the label of its room.
     pub(super) fn parse(body: &'a str, hook: &'a Name, series: Option<&'a [u8]>) -> Self {
-        let mut outline = Self { lines: mark::lines(body), alerts: Vec::new(), superseded: Vec::new(), hook, series };
+        let lines = mark::lines(body);
+        let mut outline = Self { lines, alerts: Vec::new(), superseded: Vec::new(), source: None, hook, series };
         if series.is_none() {
             outline.parse_without_series();
         } else if outline.has_line(layout::is_receiver_link) {
@@ -124,6 +127,10 @@ impl<'a> Outline<'a> {
 
         let scope = self.series_scope();
         let is_shortened = self.has_line(|line| line.starts_with(layout::SHORTENED));
+        // An annotation may be a bare URL too, but the sender's address comes after all of those.
+        let address = self.lines.iter().rev().find_map(|line| layout::address_in(line.raw, is_shortened));
+        self.source = Some(Source::new(address));
+
         let mut firing_headers = 0;
         for index in headers {
             let header = &self.lines[index];
@@ -140,8 +147,7 @@ impl<'a> Outline<'a> {
         let is_cut = count_line.is_some_and(|count| firing_headers < count.firing);
         let has_left_out = self.has_line(|line| line.starts_with(layout::LEFT_OUT));
         if !is_cut && !has_left_out {
-            let whole_series = Identity::new(scope, []);
-            self.superseded.push(whole_series);
+            self.superseded.push(Identity::of_scope(scope));
         }
     }
 

@@ -14,6 +14,7 @@
 //! A message with a single alert, or without any state, is described as a whole.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use group::{Message, Name, Timestamp};
 use overlay::PeerId;
@@ -21,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gist::Gist;
 use super::headline::{MAX_CHARS, text_of};
-use super::identity::Identity;
+use super::identity::{Identity, Source};
 use super::mark::{AlertState, Line};
 use super::outline::Outline;
 use super::shorten::shorten;
@@ -44,6 +45,8 @@ pub struct Report {
     pub alerts: Vec<Reported>,
     /// The earlier alerts that this message replaces. They end unless it says that they still fire.
     pub superseded: Vec<Identity>,
+    /// Its sender, if it is a group of Alertmanager or Grafana in their own format.
+    pub source: Option<Source>,
 }
 
 /// One alert in a message.
@@ -97,7 +100,7 @@ impl Report {
         } else {
             vec![describe_whole_message(&outline, text)]
         };
-        Self { alerts, superseded: outline.superseded }
+        Self { alerts, superseded: outline.superseded, source: outline.source }
     }
 }
 
@@ -159,6 +162,13 @@ fn describe_each_alert(outline: &Outline<'_>) -> Vec<Reported> {
 }
 
 impl Description {
+    /// Returns what is shown of an alert whose text is retracted.
+    pub fn retracted() -> &'static Self {
+        static RETRACTED: LazyLock<Description> =
+            LazyLock::new(|| Description { headline: "(retracted)".into(), ..Description::default() });
+        &RETRACTED
+    }
+
     fn new(headline: String, lines: &[Line<'_>], calls: Calls, gist: Option<Gist>) -> Self {
         let detail = match &gist {
             // The headline was cut within the labels. The ordinary detail would only be the rest of them.

@@ -4,49 +4,24 @@
 
 use secure::Zeroizing;
 
+use super::charset::{self, Source};
+
 /// The byte order mark.
 pub const BOM: &str = "\u{feff}";
 
-/// The byte order of UTF-16.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Utf16 {
-    /// The low byte comes first.
-    Little,
-    /// The high byte comes first.
-    Big,
-}
-
-impl Utf16 {
-    /// Recognises UTF-16 by its byte order mark, or by two leading ASCII characters.
-    pub fn detect(start: &[u8]) -> Option<Self> {
-        match start {
-            [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Some(Self::Little),
-            [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Some(Self::Big),
-            _ => None,
-        }
-    }
-
-    /// Decodes one code unit.
-    pub fn unit(self, bytes: [u8; 2]) -> u16 {
-        if self == Self::Little { u16::from_le_bytes(bytes) } else { u16::from_be_bytes(bytes) }
-    }
-}
-
-/// Decodes UTF-8 or UTF-16, and drops byte order marks, of which joined files have several. A lone CR ends a line.
+/// Returns the [tidy] text of a file or a pipe, unless that is neither UTF-8 nor UTF-16.
 pub fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
-    let mut raw = Zeroizing::new(String::with_capacity(2 * bytes.len()));
-    if let Some(order) = Utf16::detect(bytes) {
-        let (units, []) = bytes.as_chunks() else { return None };
-        for c in char::decode_utf16(units.iter().map(|unit| order.unit(*unit))) {
-            raw.push(c.ok()?);
-        }
-    } else {
-        raw.push_str(str::from_utf8(bytes).ok()?);
-    }
+    let decoded = charset::decode(bytes, Source::Local);
+    let raw = Zeroizing::new(decoded.text.into_owned());
+    if decoded.is_damaged { None } else { Some(tidy(&raw)) }
+}
+
+/// Drops byte order marks, of which joined files have several. In a text without LF, each CR ends a line.
+pub fn tidy(raw: &str) -> Zeroizing<String> {
     let mut text = Zeroizing::new(String::with_capacity(raw.len()));
     let has_lf = raw.contains('\n');
     text.extend(raw.split(BOM).flat_map(str::chars).map(|c| if c == '\r' && !has_lf { '\n' } else { c }));
-    Some(text)
+    text
 }
 
 /// Returns an invitation or the words of a secret in lower case, with blanks for the quotes and punctuation around them.

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod allow_file;
+pub mod charset;
 pub(crate) mod followed;
 pub(crate) mod gateway_token;
 pub mod input;

@@ -439,7 +439,7 @@ impl Archive<'_> {
                 let why = if chat.is_retracted(id, &annotation) { Hidden::Retracted } else { Hidden::Repeat };
                 let hidden = chat.hides(id, &annotation).then_some(why);
                 annotation.replaces = chat.replaced_by(id);
-                annotation.untaken = cx.member.open_alerts(cx.now).untaken_in(&line.message, &annotation);
+                cx.member.open_alerts(cx.now).annotate(&line.message, &mut annotation);
                 let room = chat.rooms().room_of(&line.message.text).map(|room| room.name.clone());
                 (Post { line, annotation, room, original: None }, hidden)
             };

@@ -112,8 +112,8 @@ impl Doctor<'_> {
         let (mut findings, (me, answers), offsets) =
             futures::try_join!(self.node.diagnose(), self.node.ask_hosts(), clocks)?;
         findings.extend(setup::clocks(&offsets));
-        let possible_hosts = self.node.call(|cx| coverage::possible_hosts(cx.member)).await?;
-        findings.extend(coverage::diagnose(&answers, possible_hosts));
+        let needs = self.node.call(|cx| coverage::Needs::of(cx.member)).await?;
+        findings.extend(coverage::diagnose(&answers, needs));
         Ok(Diagnosis::new(&me, findings, &answers))
     }
 

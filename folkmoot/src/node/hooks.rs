@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
+use history::MessageId;
 use member::Member;
 use member::board::{Choice, OpenAlert, View};
 use overlay::PeerId;
@@ -144,6 +145,12 @@ impl Hooks<'_> {
     #[doc(hidden)]
     pub async fn has_untaken_alert(self) -> Result<bool, Ended> {
         self.0.call(|cx| cx.member.open_alerts(cx.now).has_untaken()).await
+    }
+
+    /// Returns true if an alert that fired in a message is still listed, as far as the member has read its history.
+    #[doc(hidden)]
+    pub async fn has_open_alert_in(self, message: MessageId) -> Result<bool, Ended> {
+        self.0.call(move |cx| cx.member.open_alerts(cx.now).has_open_in(message)).await
     }
 
     /// Returns those of the names whose mention would call nobody.

@@ -10,15 +10,29 @@ use super::finding::{Finding, FindingKind, list};
 
 type Reports<'a> = [(&'a Name, &'a HostReport)];
 
-/// Counts the fixed voters and spares that could serve accounts. It is zero if there are no accounts.
-pub(crate) fn possible_hosts(member: &Member) -> usize {
-    let group = member.group();
-    let hosts = group.voters() + group.history().log().spares().len();
-    let has_accounts = member.chat().guests().all_accounts().next().is_some();
-    if group.charter().is_some() && has_accounts { hosts } else { 0 }
+/// What the group's accounts expect of its hosts.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Needs {
+    /// The number of fixed voters and spares that could serve accounts. It is zero if there are no accounts.
+    possible_hosts: usize,
+    /// True if there are accounts, and the group has paged before.
+    expects_pages: bool,
 }
 
-pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, possible_hosts: usize) -> Vec<Finding> {
+impl Needs {
+    pub(crate) fn of(member: &Member) -> Self {
+        let group = member.group();
+        if member.chat().guests().all_accounts().next().is_none() {
+            return Self::default();
+        }
+        let hosts = group.voters() + group.history().log().spares().len();
+        let possible_hosts = if group.charter().is_some() { hosts } else { 0 };
+        Self { possible_hosts, expects_pages: member.chat().has_paged() }
+    }
+}
+
+pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs: Needs) -> Vec<Finding> {
+    let Needs { possible_hosts, expects_pages } = needs;
     let mut reports = Vec::new();
     for (host, answer) in answers {
         if let HostAnswer::Report(report) = answer {
@@ -31,6 +45,10 @@ pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, possible_hosts: usi
     if is_complete && possible_hosts > 0 && !reports.iter().any(|(_, report)| report.is_keeper) {
         let problem = "there are accounts, but no host is set up to keep their private messages";
         findings.push(Finding::new(FindingKind::NoKeeper, Vec::new(), problem.into()));
+    }
+    if is_complete && expects_pages && reports.iter().all(|(_, report)| report.pager.is_none()) {
+        let problem = "the group has paged people before, but no host pages them now";
+        findings.push(Finding::new(FindingKind::NoPager, Vec::new(), problem.into()));
     }
     if is_complete && possible_hosts > 1 {
         findings.extend(sole(&reports, |it| it.pager.is_some(), FindingKind::SolePager, "pages people"));
@@ -98,6 +116,18 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_group_without_any_pager_fails_only_if_it_has_paged_before() {
+        let bare = || HostAnswer::Report(HostReport::default());
+        let kinds = |other: HostAnswer, expects_pages| {
+            let answers = [("a".parse().unwrap(), bare()), ("b".parse().unwrap(), other)].into();
+            Vec::from_iter(diagnose(&answers, Needs { possible_hosts: 0, expects_pages }).into_iter().map(|it| it.kind))
+        };
+        assert_eq!(kinds(bare(), true), [FindingKind::NoPager]);
+        assert!(FindingKind::NoPager.fails_cluster());
+        assert_eq!([kinds(bare(), false), kinds(serving(None), true)], [[], []]);
+    }
+
     fn serving(fallback: Option<&str>) -> HostAnswer {
         let pager = Some(PagerOptions { repeat: None, fallback: fallback.map(|name| name.parse().unwrap()) });
         HostAnswer::Report(HostReport { is_keeper: true, pager, ..HostReport::default() })
@@ -105,7 +135,8 @@ mod tests {
 
     fn problems(answers: [HostAnswer; 2], possible_hosts: usize) -> Vec<String> {
         let names: [Name; 2] = ["a", "b"].map(|name| name.parse().unwrap());
-        let findings = diagnose(&names.into_iter().zip(answers).collect(), possible_hosts);
+        let findings =
+            diagnose(&names.into_iter().zip(answers).collect(), Needs { possible_hosts, expects_pages: false });
         assert!(findings.iter().all(|finding| finding.kind.is_advice()));
         findings.into_iter().map(|finding| finding.problem).collect()
     }

@@ -147,6 +147,8 @@ pub enum FindingKind {
     FailedRuns,
     /// This member was started as an observer, but is still a voter.
     SeatedObserver,
+    /// The group has paged its accounts before, but no host in reach does so any more.
+    NoPager,
 }
 
 impl Finding {

@@ -9,10 +9,11 @@
 //! | from a hook, such as `[FIRING] Disk full` | [`Action::Post`] |
 //! | the reaction `[+] ack` | [`Action::Take`] |
 //! | the reaction `[-] ack` | [`Action::GiveBack`] |
-//! | the reply `[TAKEN] alert 0123456789abcdef …` | [`Action::TakeOne`] |
-//! | the reply `[RESOLVED]`, or `[RESOLVED] alert 0123456789abcdef …` | [`Action::Close`] |
+//! | the reply `[TAKEN] alert 0123456789abcdef` | [`Action::TakeOne`] |
+//! | the reply `[RESOLVED]`, or `[RESOLVED] alert 0123456789abcdef` | [`Action::Close`] |
 //!
-//! This file also writes the replies that name an alert, so that their format is in one place.
+//! This file also writes the replies that name an alert, so that their format is in one place. They do not quote
+//! the alert, or its text would outlive a retraction. Stored replies may have a quote behind the id, which is ignored.
 
 use chat::alerting::{AlertId, Report, strip_label};
 use chat::{AlertState, Annotation, Chat, Person, Reaction, RoomName};
@@ -85,19 +86,13 @@ impl Action {
 }
 
 /// Returns the reply that closes one alert.
-pub fn closing_text(id: AlertId, headline: &str) -> String {
-    marked_reply(AlertState::Resolved.mark(), id, headline)
+pub fn closing_text(id: AlertId) -> String {
+    format!("{} alert {id}", AlertState::Resolved.mark())
 }
 
 /// Returns the reply that takes one alert.
-pub fn taking_text(id: AlertId, headline: &str) -> String {
-    marked_reply(TAKEN, id, headline)
-}
-
-fn marked_reply(mark: &str, id: AlertId, headline: &str) -> String {
-    // The headline is quoted as code, so that a mention in it calls nobody. A backtick would end that quote.
-    let headline = headline.replace('`', "'");
-    format!("{mark} alert {id} `{headline}`")
+pub fn taking_text(id: AlertId) -> String {
+    format!("{TAKEN} alert {id}")
 }
 
 /// Reads the alert's id from the text that follows `[TAKEN]` or `[RESOLVED]`.

@@ -4,8 +4,8 @@
 //! wakes Ben, and recovers while he opens his laptop. His `ack` must then take nothing, rather than the alert that is
 //! paging Cy.
 //!
-//! The four rules in [`Chooser::choose`] are tried in order. They also make `ack` safe to repeat: a second one, or one
-//! from a second host, takes an older alert only if that calls its author.
+//! The four rules in [`Chooser::choose`] are tried in order. They also make `ack` safe to repeat: while somebody
+//! holds an alert, their `ack` takes only alerts that are meant for them.
 //!
 //! An alert *has a state* if its sender has marked it as firing. One without a state is a plain notice, and matters
 //! less. The *fallback* is the person who is paged for alerts that the people whom they call do not take.
@@ -13,14 +13,14 @@
 use std::time::Duration;
 
 use chat::mention::Audience;
-use chat::{Chat, RoomName};
+use chat::{Chat, Person, RoomName};
 use group::Timestamp;
 use history::MessageId;
 use overlay::PeerId;
 
 use super::fold::taken_by_ack;
 use super::open_alert::{Describer, OpenAlert};
-use super::row::Row;
+use super::row::{Key, Row};
 use super::table::Table;
 use super::view::View;
 
@@ -47,6 +47,8 @@ pub(crate) struct Chooser<'a> {
     pub(super) table: &'a Table,
     pub(super) chat: &'a Chat,
     pub(super) names: Audience,
+    /// The identities under which the taker may hold alerts.
+    pub(super) identities: &'a [Person],
     pub(super) now: Timestamp,
 }
 
@@ -57,9 +59,7 @@ enum Addressee {
     Taker,
     /// It does not call them, but has paged them as the fallback.
     TakerAsFallback,
-    /// It calls nobody, or it is an announcement to everybody.
-    Anybody,
-    /// It calls only other people.
+    /// It calls only other people, or nobody, or it is an announcement to everybody.
     Others,
 }
 
@@ -72,6 +72,8 @@ struct Candidate<'a> {
     /// True if it is on the list of open alerts, and is meant for the taker.
     is_for_taker: bool,
     is_taken: bool,
+    /// True if it is on the list of open alerts, and the taker has it.
+    is_held: bool,
 }
 
 /// What makes one alert later than another. The fields are compared in this order.
@@ -93,8 +95,8 @@ struct Priority {
 
 impl<'a> View<'a> {
     /// Returns what decides the meaning of somebody's plain `ack`.
-    pub(crate) fn chooser(self, taker: PeerId) -> Chooser<'a> {
-        Chooser { table: self.table, chat: self.chat, names: self.names_of(taker), now: self.now }
+    pub(crate) fn chooser(self, taker: PeerId, identities: &'a [Person]) -> Chooser<'a> {
+        Chooser { table: self.table, chat: self.chat, names: self.names_of(taker), identities, now: self.now }
     }
 }
 
@@ -112,9 +114,10 @@ impl Chooser<'_> {
             candidates.push(Candidate {
                 row,
                 addressee,
-                is_open: row.is_open(self.chat),
-                is_for_taker: addressee.is_taker() && row.is_listed(self.chat, self.now),
+                is_open: row.is_open(),
+                is_for_taker: addressee.is_taker() && row.is_listed(self.now),
                 is_taken: row.is_taken(self.chat),
+                is_held: self.is_held(row),
             });
         }
 
@@ -122,9 +125,9 @@ impl Chooser<'_> {
             untaken
         } else if let Some(ended) = own_just_ended(&candidates, self.now) {
             return self.after_own_end(ended, &candidates);
-        } else if let Some(taken_or_newer) = own_taken_or_newer(&candidates) {
-            taken_or_newer
-        } else if let Some(latest) = latest_open(&candidates) {
+        } else if let Some(own) = own_or_held(&candidates) {
+            own
+        } else if let Some(latest) = self.latest_open(&candidates) {
             latest
         } else {
             return Choice::Nothing;
@@ -134,7 +137,9 @@ impl Chooser<'_> {
 
     /// Returns the choice of rule 2, which never goes on to the later rules: they might take a colleague's alert.
     fn after_own_end(&self, ended: Candidate<'_>, candidates: &[Candidate<'_>]) -> Choice {
-        if let Some(next) = begun_after(ended, candidates) {
+        if let Some(next) = begun_after(ended, candidates)
+            && !self.holds_any()
+        {
             let message = next.row.latest().stamp.id;
             let ack_takes_exactly_that = taken_by_ack(self.table, message, &self.names) == [next.row.key()];
             if ack_takes_exactly_that {
@@ -156,7 +161,10 @@ impl Chooser<'_> {
         let message = chosen.row.latest().stamp.id;
         let covered = taken_by_ack(self.table, message, &self.names);
         if chosen.addressee != Addressee::TakerAsFallback {
-            if covered.contains(&chosen.row.key()) {
+            // An alert that mentions nobody may have joined the message since the taker has seen it.
+            let is_known =
+                |key: &Key| candidates.iter().any(|it| it.row.key() == *key && (it.is_for_taker || it.is_held));
+            if covered.contains(&chosen.row.key()) && (!self.holds_any() || covered.iter().all(is_known)) {
                 return Choice::Message(message);
             }
             return Choice::Alerts(vec![self.describer().describe(chosen.row)]);
@@ -177,6 +185,26 @@ impl Chooser<'_> {
             let describer = self.describer();
             Choice::Alerts(paged.into_iter().map(|row| describer.describe(row)).collect())
         }
+    }
+
+    /// Rule 4: the latest open alert, even if somebody has it. A firing one goes before one without a state.
+    fn latest_open<'a>(&self, candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+        if self.holds_any() {
+            return None;
+        }
+        // A retracted notice is neither in the chat nor on the list, so nobody can mean it.
+        let is_in_sight = |row: &Row| row.is_listed(self.now) || row.has_visible_text(self.chat);
+        let open = candidates.iter().filter(|alert| alert.is_open && is_in_sight(alert.row));
+        open.max_by_key(|alert| alert.priority()).copied()
+    }
+
+    /// Returns true if the taker has an alert, in any room. Their `ack` may then be a repeat of the one that took it.
+    fn holds_any(&self) -> bool {
+        self.table.iter().any(|row| self.is_held(row))
+    }
+
+    fn is_held(&self, row: &Row) -> bool {
+        row.is_listed(self.now) && row.is_held_by(self.identities, self.chat)
     }
 
     fn describer(&self) -> Describer<'_> {
@@ -201,7 +229,7 @@ fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Ca
     if now.saturating_since(ended_at) < LATE_ANSWER { Some(*latest) } else { None }
 }
 
-/// The exception to rule 2: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
+/// What rule 2 takes for somebody who holds no alert: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
 /// the taker's own. Taking it silences no page, because it pages nobody.
 fn begun_after<'a>(ended: Candidate<'a>, candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let firing = candidates.iter().filter(|alert| alert.is_open && alert.row.has_state);
@@ -212,21 +240,10 @@ fn begun_after<'a>(ended: Candidate<'a>, candidates: &[Candidate<'a>]) -> Option
     if !newest.is_taken && ended.row.ended_at()? < began_at { Some(*newest) } else { None }
 }
 
-/// Rule 3: the taker's latest alert, which somebody has by now, or else a newer untaken one that anybody may take.
-fn own_taken_or_newer<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
-    let own = candidates.iter().filter(|alert| alert.is_for_taker).max_by_key(|alert| alert.recency())?;
-    let for_anybody = candidates.iter().filter(|alert| alert.is_open && alert.addressee == Addressee::Anybody);
-    // Only the newest counts. Otherwise each repeat of the `ack` would work its way back to an older one.
-    match for_anybody.max_by_key(|alert| alert.recency()) {
-        Some(newest) if !newest.is_taken && newest.recency() > own.recency() => Some(*newest),
-        _ => Some(*own),
-    }
-}
-
-/// Rule 4: the latest open alert, even if somebody has it. A firing one goes before one without a state.
-fn latest_open<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
-    let open = candidates.iter().filter(|alert| alert.is_open);
-    open.max_by_key(|alert| alert.priority()).copied()
+/// Rule 3: the taker's latest alert, which somebody has by now, or else the latest that they hold.
+fn own_or_held<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let own = candidates.iter().filter(|alert| alert.is_for_taker || alert.is_held);
+    own.max_by_key(|alert| (alert.is_for_taker, alert.recency())).copied()
 }
 
 fn addressee_of(row: &Row, names: &Audience, has_paged_taker: bool) -> Addressee {
@@ -237,7 +254,7 @@ fn addressee_of(row: &Row, names: &Audience, has_paged_taker: bool) -> Addressee
         Addressee::Taker
     } else if calls_everybody || row.description.calls.is_empty() {
         // Without a state, a call to everybody is usually an announcement.
-        Addressee::Anybody
+        Addressee::Others
     } else if has_paged_taker {
         Addressee::TakerAsFallback
     } else {

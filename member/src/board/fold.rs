@@ -9,20 +9,22 @@
 //! is sent at 10:00 and `[RESOLVED] Disk` at 10:05, but the log has the resolution first. The firing goes in front of
 //! it, and the alert stays closed.
 //!
-//! A resolution can end more than its own row. Each alert has an *identity* within a *scope*, such as one group of
-//! Alertmanager, and a resolution ends every alert whose identity *overlaps* its own. `[RESOLVED] Disk`, which names no
-//! host, ends both `Disk (db1)` and `Disk (db2)`.
+//! A resolution can end more than its own row. Each alert has an *identity* within a *scope*, such as its name, and a
+//! resolution ends every alert whose identity *overlaps* its own. `[RESOLVED] Disk`, which names no host, ends both
+//! `Disk (db1)` and `Disk (db2)`. The groups of Alertmanager and Grafana say more, and have [rules of their
+//! own](super::routes).
 
 use std::collections::BTreeSet;
 
-use chat::alerting::{Identity, Report, Reported};
+use chat::alerting::{Identity, Report, Reported, Source};
 use chat::mention::Audience;
 use chat::{Annotation, Chat, Person, RoomName};
-use group::{Message, Name, Timestamp};
+use group::{Message, Name};
 use history::MessageId;
 
 use super::action::Action;
 use super::post::{Effect, Stamp};
+use super::routes::GroupPost;
 use super::row::{Key, Row, Taker};
 use super::table::Table;
 
@@ -65,7 +67,7 @@ impl Input {
     /// late one cannot silence the next outage.
     pub(super) fn apply(&self, table: &mut Table, chat: &Chat) {
         match self.action {
-            Action::Post { ref report, ref room } => self.post(report, room.as_ref(), table, chat),
+            Action::Post { ref report, ref room } => self.post(report, room.as_ref(), table),
             Action::Take { target } => {
                 let names = names_of(self.author, &self.name, chat);
                 let keys = taken_by_ack(table, target, &names);
@@ -108,73 +110,95 @@ impl Input {
         let after_target = row.position_of(target).map_or(0, |at| at + 1);
         let at = row.position_for(&self.stamp).max(after_target);
         row.insert(at, self.stamp, Effect::Ends);
+        if let Some(end) = row.post_mut(self.stamp.id) {
+            end.was_attended = true;
+        }
     }
 
-    /// Applies a hook's message: first the alerts that fire, then those that it resolves, then those that it omits.
-    fn post(&self, report: &Report, room: Option<&RoomName>, table: &mut Table, chat: &Chat) {
+    /// Applies a hook's message: first the alerts that fire, then those that it resolves, then those that it omits. A row
+    /// holds each message only once, so the later steps cannot end an alert that the first has fired.
+    fn post(&self, report: &Report, room: Option<&RoomName>, table: &mut Table) {
         let originals = self.find_originals(report, table);
         if !originals.is_empty() {
             for (key, at) in originals {
                 table.change(key, |row| self.add_copy(row, at));
             }
-            return;
+        } else if let Some(source) = report.source {
+            self.post_group(report, source, room, table);
+        } else {
+            self.post_text(report, room, table);
         }
+    }
 
+    fn post_group(&self, report: &Report, source: Source, room: Option<&RoomName>, table: &mut Table) {
+        let group = Identity::of_scope(report.alerts[0].identities[0].scope);
+        let post = GroupPost { stamp: self.stamp, hook: &self.name, source, group };
+        let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
+        let mut may_be_outdated = false;
+        for alert in firing {
+            let mut row = self.row_for(&alert.identities[0], table);
+            may_be_outdated |= row.may_be_late_retry(&self.stamp, alert.started_at);
+            // Even a possible retry opens the alert. If the alert has really come back, the sender will not mention it
+            // again for hours, so one page too many is the safer mistake.
+            self.fire(alert, source, room, &mut row);
+            post.apply_newer_ends(&mut row, table);
+            table.put(row);
+        }
+        for alert in resolved {
+            let row = self.row_for(&alert.identities[0], table);
+            let is_current = post.resolve(row, alert.started_at, table);
+            may_be_outdated |= !is_current;
+        }
+        // An outdated post also omits the alerts that have begun since, which says nothing about them.
+        let is_complete = !report.superseded.is_empty();
+        if is_complete && !may_be_outdated {
+            post.end_omitted(self.row_for(&post.group, table), table);
+        }
+    }
+
+    fn post_text(&self, report: &Report, room: Option<&RoomName>, table: &mut Table) {
         let (firing, resolved): (Vec<_>, Vec<_>) = report.alerts.iter().partition(|alert| alert.is_open());
         let newer_resolutions = self.newer_resolutions(&firing, table);
-        let mut may_be_outdated = false;
         for alert in firing {
             // Only a resolution can have more than one identity.
             let identity = &alert.identities[0];
             let mut row = self.row_for(identity, table);
-            if row.may_be_late_retry(&self.stamp, alert.started_at) {
-                may_be_outdated = true;
-            }
-            // Even a possible retry opens the alert. If the alert has really come back, the sender will not mention it
-            // again for hours, so one page too many is the safer mistake.
-            self.fire(alert, room, &mut row);
+            self.fire(alert, Source::default(), room, &mut row);
             // These would have ended the alert if this message had come in time.
             for resolution in &newer_resolutions {
                 if resolution.identity.overlaps(identity) {
                     row.insert_in_order(resolution.stamp, Effect::Ends);
                 }
             }
-            table.put(row, chat);
+            table.put(row);
         }
-
-        // A row holds each message only once, so nothing below can end an alert that this message has just fired.
-        for alert in resolved {
-            for identity in &alert.identities {
-                self.resolve(identity, alert.started_at, table, chat);
-            }
-        }
-        // Some messages list all that fires in their scope, and so end the alerts that they omit. An outdated one also
-        // omits the alerts that have begun since, which says nothing about them.
-        if !may_be_outdated {
-            for identity in &report.superseded {
-                self.resolve(identity, None, table, chat);
-            }
+        let resolved_identities = resolved.iter().flat_map(|alert| &alert.identities);
+        for identity in resolved_identities.chain(&report.superseded) {
+            self.resolve(identity, table);
         }
     }
 
     /// Adds this message to the row of one of its firing alerts.
-    fn fire(&self, alert: &Reported, room: Option<&RoomName>, row: &mut Row) {
+    fn fire(&self, alert: &Reported, source: Source, room: Option<&RoomName>, row: &mut Row) {
         let at = row.position_for(&self.stamp);
         // The row shows the text of its newest firing, which a late message must not replace.
         let has_newer_firing = row.posts[at..].iter().any(|later| later.fires());
+        let is_latest = at == row.posts.len();
+        if is_latest {
+            row.undo_omission(alert.started_at);
+        }
         if !has_newer_firing {
             update_description(row, alert, room);
         }
-        let is_latest = at == row.posts.len();
         if is_latest && row.is_new_outage(alert.started_at) {
             row.forget_outage();
         }
         row.insert_in_order(self.stamp, Effect::Fires);
-        row.note_start(self.stamp.id, alert.started_at);
+        row.note_origin(self.stamp.id, alert.started_at, source);
     }
 
     /// Ends the alert with an identity, and all that overlap it.
-    fn resolve(&self, identity: &Identity, started_at: Option<Timestamp>, table: &mut Table, chat: &Chat) {
+    fn resolve(&self, identity: &Identity, table: &mut Table) {
         let mut others = Vec::new();
         for row in table.overlapping(identity) {
             let earlier = &row.posts[..row.position_for(&self.stamp)];
@@ -190,8 +214,7 @@ impl Input {
         // The resolution gets a row even if nothing has fired, because the firing may still be on its way.
         let mut row = self.row_for(identity, table);
         row.insert_in_order(self.stamp, Effect::Resolves);
-        row.note_start(self.stamp.id, started_at);
-        table.put(row, chat);
+        table.put(row);
     }
 
     /// Returns the rows that have a post with this message's key, each with the position of that post. If there are

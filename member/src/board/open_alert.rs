@@ -34,6 +34,8 @@ pub struct OpenAlert {
     pub detail: String,
     /// Its meaning, if it has a header. It has only the labels that tell it from the other open alerts.
     pub gist: Option<Gist>,
+    /// True if its latest message is retracted. The headline then says only that.
+    pub is_retracted: bool,
     /// Its latest message.
     pub message: MessageId,
     /// When it began to fire.
@@ -65,25 +67,27 @@ impl OpenAlert {
 
 impl<'a> Describer<'a> {
     pub(super) fn new(table: &'a Table, chat: &'a Chat, audience: &'a Audience, now: Timestamp) -> Self {
-        let listed = table.iter().filter(|row| row.is_listed(chat, now));
+        let listed = table.iter().filter(|row| row.is_listed(now));
         let neighbours = Neighbours::new(listed.filter_map(|row| row.description.gist.as_ref()));
         Self { chat, audience, neighbours }
     }
 
-    /// Describes a row. The caller must know that its text is not retracted.
+    /// Describes a row, without its text if that is retracted.
     pub(super) fn describe(&self, row: &Row) -> OpenAlert {
         // An alert with a state dates from its first firing. For a plain notice, the latest message stands in for that.
         let first = match row.firings().first() {
             Some(first) if row.has_state => first,
             _ => row.latest(),
         };
+        let text = row.visible_text(self.chat);
         OpenAlert {
             id: row.identity.id,
             hook: row.hook.clone(),
             room: row.room.clone(),
-            headline: row.description.headline.clone(),
-            detail: row.description.detail.clone(),
-            gist: row.description.gist.as_ref().map(|gist| self.neighbours.tell_apart(gist)),
+            headline: text.headline.clone(),
+            detail: text.detail.clone(),
+            gist: text.gist.as_ref().map(|gist| self.neighbours.tell_apart(gist)),
+            is_retracted: !row.has_visible_text(self.chat),
             message: row.latest().stamp.id,
             // The outage may have begun with a message that the row has forgotten.
             since: first.stamp.sent_at.min(first.episode),

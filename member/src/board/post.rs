@@ -12,6 +12,7 @@
 //!
 //! These types are stored, so the order of their fields and variants must not change.
 
+use chat::alerting::Source;
 use chat::{Annotation, Chat, MessageKey, Person};
 use group::Timestamp;
 use history::MessageId;
@@ -26,9 +27,16 @@ pub(crate) struct Post {
     /// serves as the outage's id.
     pub(crate) episode: Timestamp,
     /// When the outage began by the clock of the monitoring system, if the message says. It must never be compared with
-    /// a member's time. Version 0.1.4 does not know this field, so it is stored in a record of its own.
+    /// a member's time. It is stored [apart](super::extra).
     #[serde(skip)]
     pub(super) started_at: Option<Timestamp>,
+    /// The sender, which is named only in a group. It is stored apart too, so the posts that 0.1.6 has stored name none.
+    #[serde(skip)]
+    pub(super) source: Source,
+    /// True if it ends an outage that somebody had taken, or closes it by hand. This is not stored, so a restart may
+    /// cost a needless page.
+    #[serde(skip)]
+    pub(crate) was_attended: bool,
 }
 
 /// What a message does to the alert in whose row it is.
@@ -59,6 +67,11 @@ pub(crate) struct Stamp {
 impl Post {
     pub(crate) fn fires(&self) -> bool {
         self.effect == Effect::Fires
+    }
+
+    /// Returns true if it is the sender's own word that the alert is over, as opposed to an omission or a closing.
+    pub(crate) fn resolves(&self) -> bool {
+        self.effect == Effect::Resolves
     }
 }
 

@@ -13,17 +13,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat::Record;
 use chat::alerting::{AlertId, Identity, Report};
-use chat::{Chat, Record};
-use group::Timestamp;
+use group::{Name, Timestamp};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
-use super::extra::Extra;
+use super::extra;
 use super::row::{FRESH_FOR, Key, Row};
 
 /// The most rows.
 pub const MAX_ALERTS: usize = 4_096;
+
+const FIRST_KEY: Key = (0, AlertId(0));
+const LAST_KEY: Key = (u64::MAX, AlertId(u64::MAX));
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
@@ -31,6 +34,8 @@ pub(crate) struct Table {
     rows: BTreeMap<Key, Row>,
     /// The candidates for eviction, ordered by the time at which each leaves, or has left, the list of open alerts.
     eviction_order: BTreeSet<(Timestamp, Key)>,
+    /// The rows by their [sole trait](Identity::sole_trait), which finds one alert in all its groups.
+    by_trait: BTreeSet<(u64, Key)>,
     /// The confirmed state of each row with tentative changes. It is `None` if the row itself is tentative.
     undo: BTreeMap<Key, Option<Row>>,
     /// Whether the changes that are made at the moment are tentative.
@@ -74,14 +79,14 @@ impl Table {
     }
 
     /// Adds or replaces a row. If the table is full of listed alerts, a further row is dropped.
-    pub(super) fn put(&mut self, row: Row, chat: &Chat) {
+    pub(super) fn put(&mut self, row: Row) {
         let needs_room = self.rows.len() >= MAX_ALERTS && !self.rows.contains_key(&row.key());
         if needs_room {
             // The message's time stands in for the clock, so that all members evict the same row.
             let now = row.latest().stamp.sent_at;
-            let Some(evicted) = self.find_unlisted(chat, now) else {
+            let Some(evicted) = self.find_unlisted(now) else {
                 // Dropping a row is a loss only if people would have seen it on the list.
-                if row.is_listed(chat, now) {
+                if row.is_listed(now) {
                     self.losses.overflowed_at = self.losses.overflowed_at.max(Some(now));
                 }
                 return;
@@ -111,7 +116,7 @@ impl Table {
         }
     }
 
-    /// Returns the records that store the lasting changes since the last call. Each row has two: see [`Extra`].
+    /// Returns the records that store the lasting changes since the last call. Each row has several: see [`extra`].
     pub(super) fn take_records(&mut self) -> Vec<Record> {
         let mut records = Vec::new();
         for key in std::mem::take(&mut self.unsaved) {
@@ -120,10 +125,7 @@ impl Table {
                 Some(row) => Record::put(Record::ALERT, &Some(key), row),
                 None => Record::delete(Record::ALERT, &Some(key)),
             });
-            records.push(match confirmed.and_then(Extra::of) {
-                Some(extra) => Record::put(Record::ALERT_EXTRA, &key, &extra),
-                None => Record::delete(Record::ALERT_EXTRA, &key),
-            });
+            records.extend(extra::records(key, confirmed));
         }
         records
     }
@@ -143,6 +145,13 @@ impl Table {
     /// Returns the rows that a resolution with this identity would end.
     pub(crate) fn overlapping(&self, identity: &Identity) -> impl Iterator<Item = &Row> {
         self.in_scope(identity.scope).filter(|row| row.identity.overlaps(identity))
+    }
+
+    /// Returns the rows that a hook's other groups have for an alert with the same name and labels.
+    pub(crate) fn on_other_routes(&self, hook: &Name, identity: &Identity) -> Vec<&Row> {
+        let Some(labels) = identity.sole_trait() else { return Vec::new() };
+        let rows = self.by_trait.range((labels, FIRST_KEY)..=(labels, LAST_KEY)).map(|(_, key)| &self.rows[key]);
+        rows.filter(|row| row.hook == *hook && row.identity.scope != identity.scope).collect()
     }
 
     /// Returns a message that would make a report look late if it were posted `now`, because the clock of that
@@ -180,14 +189,9 @@ impl Table {
     }
 
     /// Returns a row that can be evicted, because it is not on the list of open alerts.
-    fn find_unlisted(&self, chat: &Chat, now: Timestamp) -> Option<Key> {
-        if let Some((_, key)) = self.eviction_order.first()
-            && !self.rows[key].is_listed(chat, now)
-        {
-            return Some(*key);
-        }
-        // A retraction takes an alert off the list without changing its row, so only a search finds such a row.
-        self.iter().find(|row| !row.is_listed(chat, now)).map(Row::key)
+    fn find_unlisted(&self, now: Timestamp) -> Option<Key> {
+        let (_, key) = self.eviction_order.first()?;
+        if self.rows[key].is_listed(now) { None } else { Some(*key) }
     }
 
     /// Sets or removes a row, and notes that the change must be undone or stored.
@@ -201,13 +205,19 @@ impl Table {
         }
     }
 
-    /// Sets or removes a row, and keeps the order of eviction up to date. Returns the previous row.
+    /// Sets or removes a row, and keeps both indexes up to date. Returns the previous row.
     fn replace(&mut self, key: Key, row: Option<Row>) -> Option<Row> {
         let before = self.rows.remove(&key);
         if let Some(time) = before.as_ref().and_then(unlisted_from) {
             self.eviction_order.remove(&(time, key));
         }
+        if let Some(labels) = before.as_ref().and_then(|row| row.identity.sole_trait()) {
+            self.by_trait.remove(&(labels, key));
+        }
         if let Some(row) = row {
+            if let Some(labels) = row.identity.sole_trait() {
+                self.by_trait.insert((labels, key));
+            }
             if let Some(time) = unlisted_from(&row) {
                 self.eviction_order.insert((time, key));
             }

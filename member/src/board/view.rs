@@ -10,13 +10,14 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use chat::alerting::{AlertId, Calls, Gist};
+use chat::alerting::{AlertAction, AlertId, AlertReply, Calls, Gist, Neighbours, Report};
 use chat::mention::Audience;
 use chat::{Annotation, Chat, Person};
 use group::{Group, Message, Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
+use super::action::Action;
 use super::fold::{names_of, taken_by_ack};
 use super::open_alert::{Describer, OpenAlert};
 use super::row::{FRESH_FOR, Row};
@@ -52,13 +53,23 @@ impl<'a> View<'a> {
         let mut alerts = Vec::new();
         for key in taken_by_ack(self.table, message, &names) {
             if let Some(row) = self.table.get(key)
-                && row.is_open(self.chat)
+                && row.is_open()
             {
                 alerts.push(describer.describe(row));
             }
         }
         alerts.sort_by_key(|alert| Reverse(alert.since));
         alerts
+    }
+
+    /// Returns the alerts that somebody gives back by withdrawing their acknowledgement of a message.
+    pub fn given_back_with(self, message: MessageId, taker: PeerId) -> Vec<OpenAlert> {
+        let identities = self.chat.guests().identities(Person::of(taker));
+        let names = self.names_of(taker);
+        let describer = self.describer(&names);
+        let held =
+            self.table.iter().filter(|row| row.is_firing_since(message) && row.is_held_by(&identities, self.chat));
+        held.map(|row| describer.describe(row)).collect()
     }
 
     /// Returns the untaken alerts that somebody means by acknowledging a message, but that the acknowledgement does not
@@ -77,7 +88,7 @@ impl<'a> View<'a> {
         let mut missed = Vec::new();
         for alert in meant {
             let Some(row) = self.table.find(&alert.identities[0]) else { continue };
-            let needs_taker = row.is_listed(self.chat, self.now) && !row.is_taken(self.chat);
+            let needs_taker = row.is_listed(self.now) && !row.is_taken(self.chat);
             if needs_taker && !row.is_firing_since(message.id) {
                 missed.push(describer.describe(row));
             }
@@ -85,8 +96,46 @@ impl<'a> View<'a> {
         missed
     }
 
+    /// Adds what the board knows about a message to its annotation.
+    pub fn annotate(self, message: &Message, annotation: &mut Annotation) {
+        annotation.untaken = self.untaken_in(message, annotation);
+        annotation.alert_reply = self.alert_reply(message, annotation).map(Box::new);
+    }
+
+    /// Returns true if a hook's text would end an open alert that has some words, if it were posted without a series.
+    pub fn would_end_alert_with(self, text: &str, words: &str) -> bool {
+        let has_words = |row: &&Row| row.description.headline.contains(words) || row.description.detail.contains(words);
+        self.listed().filter(has_words).any(|row| {
+            let report = Report::parse(text, &row.hook, None);
+            report.alerts.iter().flat_map(|alert| &alert.identities).any(|identity| identity.overlaps(&row.identity))
+        })
+    }
+
+    /// Returns the meaning of a reply that names one alert.
+    fn alert_reply(self, message: &Message, annotation: &Annotation) -> Option<AlertReply> {
+        if Person::of(message.from_id) == Person::HOOK {
+            return None;
+        }
+        let is_by_user = || self.chat.guests().get(Person::of(message.from_id)).is_some();
+        let (action, target, id) = match Action::read(message, annotation, is_by_user, self.chat)? {
+            Action::TakeOne { target, alert } => (AlertAction::Take, target, alert),
+            Action::Close { target, alert: Some(alert) } => (AlertAction::Close, target, alert),
+            _ => return None,
+        };
+        let row = self.table.iter().find(|row| row.identity.id == id);
+        let name = row.filter(|row| row.has_visible_text(self.chat)).map(|row| self.short_form(row, target));
+        Some(AlertReply { action, id, name })
+    }
+
+    /// Returns the name of an alert for people, with the labels that tell it from the others in one of its messages.
+    fn short_form(self, row: &Row, message: MessageId) -> String {
+        let Some(gist) = &row.description.gist else { return row.description.headline.clone() };
+        let in_message = self.table.in_scope(row.identity.scope).filter(|other| other.position_of(message).is_some());
+        Neighbours::new(in_message.filter_map(|other| other.description.gist.as_ref())).tell_apart(gist).to_string()
+    }
+
     /// Returns the newest untaken alerts of a message that reports several, and nothing for any other message.
-    pub fn untaken_in(self, message: &Message, annotation: &Annotation) -> Vec<AlertId> {
+    fn untaken_in(self, message: &Message, annotation: &Annotation) -> Vec<AlertId> {
         // This runs for every annotated message, so it parses only those that can have several alerts.
         if Person::of(message.from_id) != Person::HOOK || !message.text.contains('\n') {
             return Vec::new();
@@ -110,6 +159,11 @@ impl<'a> View<'a> {
     /// Returns true if the list has an alert that nobody has taken.
     pub fn has_untaken(self) -> bool {
         self.listed().any(|row| !row.is_taken(self.chat))
+    }
+
+    /// Returns true if the list has an alert that has been firing since a message.
+    pub fn has_open_in(self, message: MessageId) -> bool {
+        self.listed().any(|row| row.is_firing_since(message))
     }
 
     /// Returns the untaken alerts whose mentions all match nobody.
@@ -188,7 +242,7 @@ impl<'a> View<'a> {
     }
 
     fn listed(self) -> impl Iterator<Item = &'a Row> {
-        self.table.iter().filter(move |row| row.is_listed(self.chat, self.now))
+        self.table.iter().filter(move |row| row.is_listed(self.now))
     }
 
     fn is_within_last_day(self, time: Timestamp) -> bool {

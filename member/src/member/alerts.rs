@@ -53,7 +53,7 @@ impl Member {
             identities.extend(guests.identities(account.person()));
         }
         let has_paged_taker = |row: &Row| identities.iter().any(|person| self.people.has_paged(*person, row));
-        self.open_alerts(now).chooser(taker).choose(is_wanted, has_paged_taker)
+        self.open_alerts(now).chooser(taker, &identities).choose(is_wanted, has_paged_taker)
     }
 
     /// Returns false while the member is still reading its history for alerts.
@@ -67,7 +67,7 @@ impl Member {
         match output {
             Output::Annotated(message, annotation) => {
                 self.board.handle_message(message, annotation, chat, &self.group);
-                annotation.untaken = self.open_alerts(now).untaken_in(message, annotation);
+                self.open_alerts(now).annotate(message, annotation);
             }
             Output::Hidden(Event::Message(message)) => {
                 if let Some(annotation) = chat.annotation(message.id) {

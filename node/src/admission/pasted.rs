@@ -2,7 +2,8 @@
 
 use std::io::{self, IsTerminal as _};
 
-use folkmoot::internal::input::{self, Utf16};
+use folkmoot::internal::charset::{UTF_16LE, utf16_of};
+use folkmoot::internal::input;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use secure::Zeroizing;
@@ -72,7 +73,7 @@ fn read_line(text: &mut Vec<u8>) -> io::Result<bool> {
     while text.len() < MAX_BYTES {
         let Some(byte) = terminal::read_byte()? else { return Ok(false) };
         text.push(byte);
-        let end: &[u8] = if Utf16::detect(text) == Some(Utf16::Little) { b"\n\0" } else { b"\n" };
+        let end: &[u8] = if utf16_of(text) == Some(UTF_16LE) { b"\n\0" } else { b"\n" };
         if text.ends_with(end) {
             return Ok(true);
         }

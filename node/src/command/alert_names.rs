@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::wording::Wording;
 
 /// The digits of an id that people see.
-const SHOWN_DIGITS: usize = 8;
+pub(super) const SHOWN_DIGITS: usize = 8;
 
 /// The most alerts that one sentence names. It counts any others.
 const MAX_NAMED: usize = 5;
@@ -40,6 +40,7 @@ pub(crate) struct NothingToTake {
 #[derive(Debug)]
 pub(crate) enum OwnAlert {
     Ended(AlertName),
+    /// It has ended too, but its text is retracted.
     Retracted,
 }
 
@@ -67,7 +68,7 @@ impl NothingToTake {
         };
         match (&self.own, wording) {
             (None, _) => remedy,
-            (Some(OwnAlert::Retracted), _) => format!("nothing was taken, because your alert was retracted; {remedy}"),
+            (Some(OwnAlert::Retracted), _) => format!("nothing was taken, because your alert has ended; {remedy}"),
             (Some(OwnAlert::Ended(name)), Wording::ForPeople) => {
                 format!("nothing was taken, because your alert has ended: {}\n{remedy}", name.text(wording))
             }

@@ -30,7 +30,7 @@ pub(super) async fn close(node: &Node, user: Option<&User>, given: &str) -> Outc
         return Err(CommandError::Invalid("only members and people with accounts can close an alert".into()));
     }
     let alert = find(node, given).await?;
-    speaker(node, user).answer_alert(&alert, &closing_text(alert.id, &alert.headline)).await?;
+    speaker(node, user).answer_alert(&alert, &closing_text(alert.id)).await?;
     Ok(Reply::Alerts(AlertReply::Closed { closed: alert.id.to_string(), name: AlertName::of(&alert) }))
 }
 
@@ -40,13 +40,31 @@ pub(super) async fn take(node: &Node, user: Option<&User>, given: &str) -> Outco
     Ok(Reply::Alerts(AlertReply::Taken { taken: alert.id.to_string(), name: AlertName::of(&alert) }))
 }
 
+pub(super) async fn give_back(node: &Node, user: Option<&User>, given: &str) -> Outcome {
+    let alert = find(node, given).await?;
+    let speaker = speaker(node, user);
+    let message = alert.message;
+    let taker = speaker.id();
+    let held = node.hooks().alerts(move |alerts| alerts.given_back_with(message, taker)).await?;
+    if held.iter().all(|other| other.id != alert.id) {
+        return Err(CommandError::NoAlert(format!("you have not taken the alert `{given}`")));
+    }
+    // Pagers understand only the withdrawal for a whole message, so its other alerts are taken again.
+    let withdrawal = Reaction::new(Reaction::ACK, false).map_err(PostError::from)?;
+    speaker.answer_alert(&alert, &withdrawal.text()).await?;
+    for other in held.iter().filter(|other| other.id != alert.id) {
+        take_one(node, speaker, other).await?;
+    }
+    Ok(Reply::Alerts(AlertReply::GivenBack { given_back: alert.id.to_string(), name: AlertName::of(&alert) }))
+}
+
 /// Takes this alert and no other. A reaction is enough if it would cover just that.
 pub(super) async fn take_one(node: &Node, speaker: Speaker<'_>, alert: &OpenAlert) -> Result<MessageId, CommandError> {
     let message = alert.message;
     let taker = speaker.id();
     let text = match node.hooks().alerts(move |alerts| alerts.taken_with(message, taker)).await?.as_slice() {
         [only] if only.id == alert.id => Reaction::new(Reaction::ACK, true).map_err(PostError::from)?.text(),
-        _ => taking_text(alert.id, &alert.headline),
+        _ => taking_text(alert.id),
     };
     Ok(speaker.answer_alert(alert, &text).await?)
 }

@@ -16,6 +16,9 @@ use super::text::rooms::RoomReply;
 const TEXT_STAYS: &str = "phones, terminals, log files and the disks of present and later members can still have the \
                           text, so change any password in it";
 
+/// What it does not do to an alert.
+const ALERT_STAYS: &str = "its alerts stay open without their text, until the sender or `alerts close ID` ends them";
+
 #[derive(Clone, Copy)]
 pub(crate) struct Author<'a> {
     node: &'a Node,
@@ -68,7 +71,10 @@ impl<'a> Author<'a> {
 
     pub(super) async fn take_down(self, by: Person, target: Target) -> Outcome {
         let message = self.resolve(target).await?;
-        Ok(Reply::Retracted { message, unreached: self.speaker.retract_as(by, message).await?, notice: TEXT_STAYS })
+        let unreached = self.speaker.retract_as(by, message).await?;
+        let has_open_alert = self.node.hooks().has_open_alert_in(message).await == Ok(true);
+        let notice = if has_open_alert { format!("{TEXT_STAYS}; {ALERT_STAYS}") } else { TEXT_STAYS.into() };
+        Ok(Reply::Retracted { message, unreached, notice })
     }
 
     pub(super) async fn edit(self, target: Target, text: &str) -> Outcome {

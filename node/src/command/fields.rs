@@ -172,6 +172,8 @@ pub(super) struct Annotated {
     alert: Option<Headline>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     firing: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    alert_reply: Option<Value>,
 }
 
 /// The fields of a private message that may wait.
@@ -186,7 +188,8 @@ pub(super) struct KeptFields<'a> {
 }
 
 impl Annotated {
-    pub(super) fn new(Annotation { reply_to, file, key, replaces, .. }: &Annotation, parts: Parts<'_>) -> Self {
+    pub(super) fn new(annotation: &Annotation, parts: Parts<'_>) -> Self {
+        let Annotation { reply_to, file, key, replaces, alert_reply, .. } = annotation;
         let hook = key.is_some_and(|(author, _)| author == Person::HOOK);
         let key = key.map(|(_, key)| key.to_string());
         Self {
@@ -200,6 +203,9 @@ impl Annotated {
             replaces: replaces.iter().map(ToString::to_string).collect(),
             firing: parts.alert.iter().flat_map(|alert| &alert.firing).map(ToString::to_string).collect(),
             alert: parts.alert,
+            alert_reply: alert_reply
+                .as_ref()
+                .map(|reply| json!({ "action": reply.action, "id": reply.id.to_string(), "name": reply.name })),
         }
     }
 }

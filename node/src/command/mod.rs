@@ -115,6 +115,7 @@ pub(crate) enum Command {
     /// Closes the alert whose id begins with these digits.
     CloseAlert(String),
     TakeAlert(String),
+    GiveBackAlert(String),
     Room(RoomCommand),
     /// A command that [takes a room](Self::takes_room), with that room's name.
     InRoom(String, Box<Command>),
@@ -284,6 +285,7 @@ impl Command {
             Self::Alerts => alerts::list(node, room).await?,
             Self::CloseAlert(id) => alerts::close(node, user, &id).await?,
             Self::TakeAlert(id) => alerts::take(node, user, &id).await?,
+            Self::GiveBackAlert(id) => alerts::give_back(node, user, &id).await?,
             Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,

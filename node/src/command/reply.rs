@@ -65,8 +65,8 @@ pub(crate) enum Reply {
         #[serde(serialize_with = "text::display")]
         message: MessageId,
         unreached: Vec<Name>,
-        /// Who still has the text.
-        notice: &'static str,
+        /// Who still has the text, and whether its alerts stay open.
+        notice: String,
     },
     #[serde(serialize_with = "fields::of_stored")]
     Stored {

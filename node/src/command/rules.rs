@@ -27,7 +27,11 @@ impl Command {
         match self {
             Self::InRoom(_, command) => command.rules(),
             // These keep their order, because the next command may depend on them.
-            Self::React { .. } | Self::Ack { .. } | Self::CloseAlert(_) | Self::TakeAlert(_) => (Personal, false),
+            Self::React { .. }
+            | Self::Ack { .. }
+            | Self::CloseAlert(_)
+            | Self::TakeAlert(_)
+            | Self::GiveBackAlert(_) => (Personal, false),
             // A message that overtook one of these would become the last, and be lost.
             Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
                 (Personal, false)

@@ -259,7 +259,8 @@ impl Arguments for Words<'_> {
     }
 
     fn keyword(&mut self, field: &str) -> Result<Option<String>, String> {
-        let is_given = first_word(self.rest).0.eq_ignore_ascii_case(field);
+        // People type `give-back` for the field `give_back`.
+        let is_given = first_word(self.rest).0.eq_ignore_ascii_case(&field.replace('_', "-"));
         is_given.then(|| self.name(field).and_then(|_| self.name(field))).transpose()
     }
 

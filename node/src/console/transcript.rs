@@ -95,6 +95,9 @@ impl Transcript {
             return Vec::from_iter(self.handle_piped(message, annotation, said));
         }
         let row = self.row_of(message, annotation);
+        if let Some(line) = row.as_alert_reply() {
+            return vec![news(&line, message.earlier)];
+        }
         if let Some(target) = annotation.reply_to
             && Reaction::of(&message.text, annotation).is_some()
         {
@@ -224,7 +227,11 @@ impl Transcript {
 /// Returns the line of a reaction. `target` is the message that it is about, if that is known.
 fn reaction_line(reaction: &Row, target: Option<Quote>, is_earlier: bool) -> Option<Shown> {
     let line = reaction.as_reaction(ForPeople, || target)?;
-    let text = escape(&line).into();
+    Some(news(&line, is_earlier))
+}
+
+fn news(line: &str, is_earlier: bool) -> Shown {
+    let text = escape(line).into();
     // News gets the present time, which would misdate an earlier acknowledgement.
-    if is_earlier { Some(Shown::Answer(text)) } else { Some(Shown::News(text)) }
+    if is_earlier { Shown::Answer(text) } else { Shown::News(text) }
 }

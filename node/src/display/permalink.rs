@@ -2,6 +2,7 @@
 
 use std::sync::OnceLock;
 
+use chat::alerting::AlertId;
 use folkmoot::MessageId;
 
 /// The address of the web page as other machines reach it, with its final slash. One process has one member.
@@ -15,4 +16,9 @@ pub(crate) fn set_public_page(url: String) {
 pub(crate) fn to(message: Option<MessageId>) -> Option<String> {
     let page = PUBLIC_PAGE.get()?;
     Some(message.map_or_else(|| page.clone(), |id| format!("{page}?message={id}")))
+}
+
+/// Returns the link to one alert of a message.
+pub(crate) fn to_alert(message: MessageId, alert: AlertId) -> Option<String> {
+    Some(format!("{}&alert={alert}", to(Some(message))?))
 }

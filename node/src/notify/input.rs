@@ -18,14 +18,17 @@ pub(super) fn of(call: &Call, node: &Node) -> String {
         (None, Some(private)) => line("private", private),
         (None, None) => line("private", Object([("from", json!(call.from)), ("to", json!(call.to))])),
     };
-    let linked = opens.or(call.message().map(|(message, _)| message.id));
+    let url = match opens {
+        Some((message, alert)) => permalink::to_alert(*message, *alert),
+        None => permalink::to(call.message().map(|(message, _)| message.id)),
+    };
     let additions = [
         ("summary", json!(summary)),
         ("late", json!(is_late.then_some(true))),
         ("repeat", json!(repeat)),
         ("brief", json!(brief)),
         ("resolved", json!(is_resolved.then_some(true))),
-        ("url", json!(permalink::to(linked))),
+        ("url", json!(url)),
     ];
     // They go before the closing brace, so that the other fields keep their order.
     for (field, value) in additions.into_iter().filter(|(_, value)| !value.is_null()) {

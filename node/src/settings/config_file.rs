@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
+use folkmoot::internal::charset::{self, Source};
 use folkmoot::internal::input;
 
 use super::env_file::{self, Assignment, Mistake};
@@ -32,11 +33,8 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 /// Returns the assignments, with paths that lead from the working directory, and the mistakes, all of which are errors.
 pub(crate) fn load(path: &Path) -> Result<(Vec<Assignment>, Vec<Mistake>), Failure> {
     let bytes = read(path)?;
-    // A comment may be in any code page.
-    let text = match input::decode(&bytes) {
-        Some(text) => text.replace("\r\n", "\n"),
-        None => String::from_utf8_lossy(&bytes).replace("\r\n", "\n"),
-    };
+    // A comment may be in any code page, so only damage within a value is a mistake.
+    let text = input::tidy(&charset::decode(&bytes, Source::Local).text).replace("\r\n", "\n");
     let (mut assignments, mut mistakes) = env_file::parse(&text);
     for mistake in &mut mistakes {
         mistake.is_error = true;

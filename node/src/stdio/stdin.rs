@@ -1,10 +1,11 @@
 //! The lines of stdin. A thread of its own reads them, since reading blocks.
 
-use std::io::{self, BufRead, BufReader, Read, Write as _};
+use std::io::{self, BufRead, BufReader, Read};
 use std::thread;
 use std::time::Duration;
 
-use folkmoot::internal::input::{BOM, Utf16};
+use folkmoot::internal::charset::{Decoder, DecoderResult, utf16_of};
+use folkmoot::internal::input::BOM;
 use futures::SinkExt as _;
 use futures::channel::mpsc;
 use transport::runtime::spawn_thread;
@@ -48,21 +49,35 @@ fn in_utf8(mut reader: impl BufRead + 'static) -> Box<dyn BufRead> {
     if matches!(start, Ok([])) {
         return Box::new(io::empty());
     }
-    match start.ok().and_then(Utf16::detect) {
-        Some(order) => Box::new(BufReader::new(Transcoder(reader, order))),
+    match start.ok().and_then(utf16_of) {
+        Some(encoding) => Box::new(BufReader::new(Transcoder { reader, decoder: encoding.new_decoder() })),
         None => Box::new(reader),
     }
 }
 
-/// Reads UTF-16 as UTF-8, one character at a time so that it never waits for more than a line.
-struct Transcoder<R>(R, Utf16);
+/// Reads UTF-16 as UTF-8. It passes on what has arrived, so that no line waits for the next.
+struct Transcoder<R> {
+    reader: R,
+    decoder: Decoder,
+}
 
-impl<R: Read> Read for Transcoder<R> {
-    fn read(&mut self, mut into: &mut [u8]) -> io::Result<usize> {
-        let mut unit = [0; 2];
-        let units = std::iter::from_fn(|| self.0.read_exact(&mut unit).ok().map(|()| self.1.unit(unit)));
-        let Some(decoded) = char::decode_utf16(units).next() else { return Ok(0) };
-        into.write(decoded.map_err(io::Error::other)?.encode_utf8(&mut [0; 4]).as_bytes())
+impl<R: BufRead> Read for Transcoder<R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let chunk = self.reader.fill_buf()?;
+            if chunk.is_empty() {
+                return Ok(0);
+            }
+            let (result, read, written) = self.decoder.decode_to_utf8_without_replacement(chunk, into, false);
+            self.reader.consume(read);
+            if let DecoderResult::Malformed(..) = result {
+                return Err(io::Error::other("it is not valid UTF-16"));
+            }
+            // A chunk may end within a character.
+            if written > 0 {
+                return Ok(written);
+            }
+        }
     }
 }
 
@@ -182,6 +197,15 @@ mod tests {
         forward(&b"\xef\xbb\xbf{}\n\xef\xbb\xbfx"[..], lines);
         let came: Vec<_> = std::iter::from_fn(|| received.try_recv().ok()).collect();
         assert_eq!(came, [line("{}"), line("\u{feff}x"), Input::End]);
+    }
+
+    #[test]
+    fn utf_16_is_read_wherever_its_chunks_end() {
+        let bytes: Vec<u8> = "\u{feff}a 👋\r\nb".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for chunk in [2, 3, 100] {
+            let mut reader = in_utf8(BufReader::with_capacity(chunk, io::Cursor::new(bytes.clone())));
+            assert_eq!([(); 3].map(|()| next(&mut reader)), [line("a 👋"), line("b"), Input::End]);
+        }
     }
 
     #[test]

@@ -5,19 +5,23 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use folkmoot::{Alert, AlertError, Node, Token};
+use folkmoot::internal::charset::{self, Encoding, Source};
+use folkmoot::{Alert, AlertError, HookId, Node, Token};
 use futures::lock::Mutex;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Incoming};
-use hyper::header::CONTENT_ENCODING;
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
+use mime::Mime;
 use transport::runtime;
 
 use super::answer::{self, Content};
 use super::guard;
 use super::tally::{Share, Tally};
-use crate::webhook::{self, Hints, Mentions, Rendered, Unreadable};
+use crate::webhook::{self, Complaint, Hints, Mentions, Rendered, Unreadable};
+
+const LOG_TARGET: &str = "node::cli::web::hooks";
 
 /// The longest body, in bytes. It has room for a group of many thousand alerts.
 const MAX_BODY_BYTES: usize = 8 << 20;
@@ -86,8 +90,9 @@ async fn post(
         hints.mentions.unknown = unknown.and_then(Result::ok).unwrap_or_default();
     }
     let alert = move || {
-        let Rendered { text, series, content, complaint } = webhook::render(hints, &body, is_json)?;
-        Ok((Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()), complaint))
+        let Rendered { text, series, content, complaint, recovered_group } = webhook::render(hints, &body, is_json)?;
+        let alert = Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random());
+        Ok((alert, complaint, recovered_group))
     };
     let alert: Result<_, Unreadable> = if is_large {
         let turn = RENDERING.lock().await;
@@ -101,9 +106,29 @@ async fn post(
         alert()
     };
     drop(share);
-    let (alert, complaint) = alert?;
+    let (alert, complaint, recovered_group) = alert?;
+    if let Some(group) = recovered_group {
+        end_alert_without_series(node, token.hook(), &alert.text, group).await?;
+    }
     node.hooks().post(alert).await?;
-    Ok(complaint)
+    match complaint {
+        Some(Complaint::InAnswer(complaint)) => return Ok(Some(complaint)),
+        Some(Complaint::InLog(complaint)) => tracing::warn!(target: LOG_TARGET, "an alert was posted, but {complaint}"),
+        None => {}
+    }
+    Ok(None)
+}
+
+/// Posts the recovery of a monitor of Uptime Kuma without a series too, if its alert is open in that form. Version 0.1.6
+/// gives such monitors no series, and a post with one would not end the alerts that it has stored.
+async fn end_alert_without_series(node: &Node, hook: HookId, text: &str, group: String) -> Result<(), AlertError> {
+    let recovery = text.to_owned();
+    let is_open = node.hooks().alerts(move |alerts| alerts.would_end_alert_with(&recovery, &group)).await;
+    // Kuma does not retry, so a member that is still reading its history must not refuse the post.
+    if is_open == Ok(true) {
+        node.hooks().post(Alert::new(hook, text.into(), ("", text.as_bytes()), rand::random())).await?;
+    }
+    Ok(())
 }
 
 /// Returns what the URL and the headers say about an alert.
@@ -115,13 +140,19 @@ fn hints_of(head: &Parts) -> Hints {
         state: parameter(head, "state"),
         status: parameters(head).find(|(name, _)| Hints::STATUS_NAMES.contains(&name.as_str())),
         mentions: Mentions::parse(&mentions.join(",")),
+        encoding: encoding_of(head),
     }
+}
+
+fn encoding_of(head: &Parts) -> Option<&'static Encoding> {
+    let content_type: Mime = head.headers.get(CONTENT_TYPE)?.to_str().ok()?.parse().ok()?;
+    charset::declared(content_type.get_param(mime::CHARSET)?.as_str())
 }
 
 /// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
 fn title_of(head: &Parts) -> String {
     if let Some(title) = ["title", "x-title"].into_iter().find_map(|name| head.headers.get(name)) {
-        return webhook::decode(title.as_bytes()).into_owned();
+        return charset::decode(title.as_bytes(), Source::Request(None)).text.into_owned();
     }
     parameter(head, "title")
 }
@@ -131,7 +162,7 @@ fn parameter(head: &Parts, wanted: &str) -> String {
 }
 
 fn parameters(head: &Parts) -> impl Iterator<Item = (String, String)> {
-    head.uri.query().unwrap_or_default().split('&').filter_map(webhook::decode_field)
+    head.uri.query().unwrap_or_default().split('&').filter_map(|field| webhook::decode_field(field, None))
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {

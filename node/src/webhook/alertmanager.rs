@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::alerting::layout::{LEFT_OUT, SHORTENED, start_line, through_parentheses};
+use chat::alerting::layout::{DETAILS, LEFT_OUT, SHORTENED, start_line, through_parentheses};
 use chat::markup::without_colours;
 use folkmoot::AlertState;
 use serde_json::Value;
@@ -86,7 +86,7 @@ pub(super) fn add(group: &mut Value, has_starts: bool, draft: &mut Draft) -> Vec
         return structure;
     }
     draft.line(&format!("{SHORTENED}{}", lost_calls(details.as_str(), "")));
-    draft.line(&take_link(group, "externalURL", "Details"));
+    draft.line(&take_link(group, "externalURL", DETAILS));
     for alert in alerts {
         draft.line(&alert.brief);
         structure.push(draft.last_line());

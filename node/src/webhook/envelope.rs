@@ -1,8 +1,8 @@
 //! The forms in which senders wrap an alert.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use folkmoot::internal::charset::{self, Encoding, Source};
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
@@ -13,49 +13,28 @@ use super::{Unreadable, tree};
 /// The most fields of a form. Each takes a few hundred bytes of memory, however short it is.
 pub(super) const MAX_FORM_FIELDS: usize = 100_000;
 
-/// The bytes 0x80 to 0x9f in Windows-1252. All others equal their code points.
-const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
-
-/// Decodes UTF-8, UTF-16 with a byte order mark, or Windows-1252. Scripts on Windows send the last two undeclared.
-pub(crate) fn decode(body: &[u8]) -> Cow<'_, str> {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = (1..body.len()).step_by(2).map(|at| unit([body[at - 1], body[at]])).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let windows = |byte: &u8| match *byte {
-        0x80..=0x9f => WINDOWS_1252.chars().nth(usize::from(*byte - 0x80)).expect("the table has 32 characters"),
-        other => char::from(other),
-    };
-    match body {
-        [0xff, 0xfe, ..] => Cow::Owned(utf16(u16::from_le_bytes)),
-        [0xfe, 0xff, ..] => Cow::Owned(utf16(u16::from_be_bytes)),
-        // One valid character beyond ASCII means UTF-8, even if others are damaged.
-        _ if body.is_ascii() || body.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) => {
-            String::from_utf8_lossy(body)
-        }
-        _ => Cow::Owned(body.iter().map(windows).collect::<String>()),
-    }
-}
-
 /// Returns the content of a body. Slack's senders may put it into the form field `payload`, scripts into `text`, and Uptime
 /// Kuma into the only part of a multipart form. A form with several fields becomes a JSON object.
-pub(super) fn open(body: &str) -> Result<String, Unreadable> {
-    let body = body.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
+pub(super) fn open(body: &[u8], encoding: Option<&'static Encoding>) -> Result<String, Unreadable> {
+    let decoded = charset::decode(body, Source::Request(encoding));
+    let body = decoded.text.trim_matches(['\r', '\n']);
     // `curl -d` encodes nothing.
     let unencoded =
         body.strip_prefix("payload=").filter(|json| json.starts_with('{') && matches!(parse(json), Some(Ok(_))));
-    let form = || multipart(body).or_else(|| urlencoded(body)).map(content_of);
+    let form = || multipart(body).or_else(|| urlencoded(body, encoding)).map(content_of);
     unencoded.map(|json| Ok(json.into())).or_else(form).unwrap_or_else(|| Ok(body.into()))
 }
 
 /// `curl` declares any text as a form, so only the shape and a known field tell them apart.
-fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
+fn urlencoded(body: &str, encoding: Option<&'static Encoding>) -> Option<Vec<(String, String)>> {
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.%".contains(c));
     let is_field = |field: &str| field.split_once('=').is_some_and(|(name, _)| is_name(name));
     if !body.split_terminator('&').all(is_field) {
         return None;
     }
-    let fields = || body.split_terminator('&').filter_map(decode_field);
+    // A form in UTF-16 escapes the bytes of UTF-8.
+    let escaped_in = encoding.map(Encoding::output_encoding);
+    let fields = || body.split_terminator('&').filter_map(|field| decode_field(field, escaped_in));
     // A blank suggests prose, but showing the body as it is must not reveal a credential.
     if body.contains(char::is_whitespace) && !fields().any(|(name, _)| is_secret(&name)) {
         return None;
@@ -65,14 +44,14 @@ fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
 }
 
 /// Decodes one `name=value` of a form or a query. A field with a blank was not encoded.
-pub(crate) fn decode_field(field: &str) -> Option<(String, String)> {
+pub(crate) fn decode_field(field: &str, encoding: Option<&'static Encoding>) -> Option<(String, String)> {
     let (name, value) = field.split_once('=')?;
     if field.contains(char::is_whitespace) {
         return Some((name.to_owned(), value.to_owned()));
     }
     let unescape = |text: &str| {
         let bytes: Vec<u8> = percent_decode_str(&text.replace('+', " ")).collect();
-        decode(&bytes).into_owned()
+        charset::decode(&bytes, Source::Request(encoding)).text.into_owned()
     };
     Some((unescape(name), unescape(value)))
 }

@@ -10,6 +10,42 @@ use super::fields::{take, take_link, text};
 /// What follows the monitor's name in a line such as `[shop] [🔴 Down] timeout`.
 const STATES: [&str; 2] = ["] [🔴 Down]", "] [✅ Up]"];
 
+/// A monitor that belongs to a group, as Kuma reports it in Slack's format.
+///
+/// The line with its state has only its name, which monitors in other groups may have too. So the post gets a series of
+/// both names, and the recovery of `Staging / API` does not end the alert of `Production / API`.
+pub(super) struct GroupedMonitor {
+    /// The path of its group, as in `_Shop / Production_`.
+    pub(super) group_line: String,
+    name: String,
+    pub(super) is_up: bool,
+}
+
+impl GroupedMonitor {
+    /// Reads a plain message, which has the group, the name and the state on a line each, or a rich one, which has the
+    /// group in the block below its header.
+    pub(super) fn in_slack_message(json: &Value) -> Option<Self> {
+        let mut lines = json["text"].as_str()?.lines();
+        let first_line = lines.next()?;
+        let block = &json["attachments"][0]["blocks"][1];
+        let (group_line, state_line) = if block["type"] == "context" {
+            (block["elements"][0]["text"].as_str()?, first_line)
+        } else {
+            (first_line, lines.nth(1)?)
+        };
+        if !group_line.starts_with('_') || !group_line.ends_with('_') {
+            return None;
+        }
+        let name = monitor_in(state_line)?;
+        let is_up = state_line.trim_start().starts_with(&format!("[{name}{}", STATES[1]));
+        Some(Self { group_line: group_line.into(), name: name.into(), is_up })
+    }
+
+    pub(super) fn series(&self) -> String {
+        format!("{}\n{}", self.group_line, self.name)
+    }
+}
+
 pub(super) fn is_heartbeat(json: &Value) -> bool {
     let monitor = &json["monitor"];
     monitor.get("id").is_some() && (monitor.get("interval").is_some() || json.get("heartbeat").is_some())

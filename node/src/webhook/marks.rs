@@ -4,6 +4,7 @@
 
 use chat::alerting::{layout, spell_out_ok};
 use folkmoot::AlertState;
+use folkmoot::internal::charset::Encoding;
 use folkmoot::text::quote;
 
 use super::draft::Draft;
@@ -27,6 +28,8 @@ pub(crate) struct Hints {
     /// The name and the value of a parameter or field that may be meant as the state, such as `status=resolved`.
     pub(crate) status: Option<(String, String)>,
     pub(crate) mentions: Mentions,
+    /// The encoding that its `Content-Type` declares.
+    pub(crate) encoding: Option<&'static Encoding>,
 }
 
 /// What a body says about its alerts.

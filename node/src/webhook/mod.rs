@@ -23,7 +23,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use self::draft::{Draft, labelled, lost_calls};
-pub(crate) use self::envelope::{decode, decode_field};
+pub(crate) use self::envelope::decode_field;
 use self::fields::{add_rest, children, discard, take, take_link, text};
 pub(crate) use self::marks::Hints;
 use self::marks::Known;
@@ -38,7 +38,18 @@ pub(crate) struct Rendered {
     /// The title and the body without its envelope and its time of sending, which are the same in each copy.
     pub(crate) content: String,
     /// What the sender should correct, if anything. No alert is dropped for that.
-    pub(crate) complaint: Option<String>,
+    pub(crate) complaint: Option<Complaint>,
+    /// The line that names the group of a monitor of Uptime Kuma, if the text says that this monitor has recovered.
+    pub(crate) recovered_group: Option<String>,
+}
+
+/// A mistake in a hook's URL, by where it is reported. The message may have it as a note too.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum Complaint {
+    /// It follows the `ok` of the answer.
+    InAnswer(String),
+    /// The sender cannot be told, and the message has no note.
+    InLog(String),
 }
 
 /// What JSON says beside its text.
@@ -62,12 +73,16 @@ pub(crate) enum Unreadable {
 
 /// Renders a body. `is_json` says that the sender has declared it so.
 pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
-    let mut content = envelope::open(&envelope::decode(body))?;
+    let mut content = envelope::open(body, hints.encoding)?;
     let mut draft = Draft::default();
     draft.heading(&hints.title);
     let status_in_url = hints.status.clone();
-    let Found { series, known, shared_calls } = match envelope::parse(&content) {
+    let mut is_slack = false;
+    let mut monitor = None;
+    let Found { mut series, known, shared_calls } = match envelope::parse(&content) {
         Some(Ok(mut json)) => {
+            is_slack = slack::is_message(&json);
+            monitor = kuma::GroupedMonitor::in_slack_message(&json);
             content = copies::without_time_of_sending(&mut json).unwrap_or(content);
             hints.status = hints.status.or_else(|| status_in(&json));
             add_json(json, &hints, &mut draft)
@@ -78,6 +93,16 @@ pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Ren
             Found { series: String::new(), known: Known::Nothing, shared_calls: String::new() }
         }
     };
+    // A key in the URL identifies the alert by itself.
+    let mut recovered_group = None;
+    if let Some(monitor) = monitor
+        && hints.key.is_empty()
+    {
+        series = monitor.series();
+        if monitor.is_up {
+            recovered_group = Some(monitor.group_line);
+        }
+    }
     let lacks_state = hints.lacks_state(&series, &draft);
     let series = hints.apply(known, series, &mut draft);
     let mentions = hints.mentions.words();
@@ -93,23 +118,34 @@ pub(crate) fn render(mut hints: Hints, body: &[u8], is_json: bool) -> Result<Ren
     }
 
     let mut text = draft.finish().ok_or(Unreadable::Empty)?;
-    let mut notes = Vec::from_iter(hints.complaint());
+    // Without a series every word is part of an alert's identity, and a mistake may be gone by its resolution.
+    let has_room_for_notes = !series.is_empty();
+    let mut notes = Vec::new();
+    if has_room_for_notes || !is_slack {
+        notes.extend(hints.complaint());
+    }
     // This is only a note, and no complaint to the sender. Its `status` may mean anything, and a script that retries
     // until the answer is `ok` would never stop.
     if lacks_state {
         notes.extend(hints.doubt_status());
     }
-    // Without a series every word is part of an alert's identity, and this complaint may be gone by its resolution.
-    if !series.is_empty() {
+    if has_room_for_notes {
         notes.extend(hints.mentions.complaint());
     }
     for note in notes {
         text += &format!("\n{NOTE}{note}");
     }
 
-    let complaints: Vec<_> = hints.complaint().into_iter().chain(hints.mentions.complaint()).collect();
-    let complaint = if complaints.is_empty() { None } else { Some(complaints.join("; ")) };
-    Ok(Rendered { text, series, content, complaint })
+    let mistakes: Vec<_> = hints.complaint().into_iter().chain(hints.mentions.complaint()).collect();
+    // Alertmanager and Grafana take any answer to Slack's format but `ok` for a failure, and then send no resolution.
+    let complaint = if mistakes.is_empty() || (is_slack && has_room_for_notes) {
+        None
+    } else if is_slack {
+        Some(Complaint::InLog(mistakes.join("; ")))
+    } else {
+        Some(Complaint::InAnswer(mistakes.join("; ")))
+    };
+    Ok(Rendered { text, series, content, complaint, recovered_group })
 }
 
 /// Returns the field of a script's JSON that may be meant as the state.

@@ -4,9 +4,10 @@ use chat::alerting::{Calls, Report};
 use chat::mention::Audience;
 use folkmoot::AlertState::{Firing, Resolved};
 use folkmoot::Timestamp;
+use folkmoot::internal::charset;
 use serde_json::{Value, json};
 
-use super::{Hints, Mentions, Rendered, render};
+use super::{Complaint, Hints, Mentions, Rendered, render};
 
 const START: &str = "2027-01-03T05:20:00.000Z";
 
@@ -51,7 +52,7 @@ fn a_mention_that_cannot_be_used_gives_a_complaint_and_keeps_the_others() {
     for (given, rejected) in [("p0,a`b", "`a b`"), (&*too_many.join(","), "`p16`")] {
         let rendered = post(mentioning(given), "[FIRING] Backup");
         assert!(rendered.text.contains("@p0"), "{rendered:?}");
-        assert!(rendered.complaint.as_ref().is_some_and(|it| it.starts_with(rejected)), "{rendered:?}");
+        assert!(answer(&rendered).starts_with(rejected), "{rendered:?}");
     }
 }
 
@@ -59,7 +60,7 @@ fn a_mention_that_cannot_be_used_gives_a_complaint_and_keeps_the_others() {
 fn one_complaint_about_the_mentions_does_not_hide_another() {
     let mut hints = mentioning("a`b,bne");
     hints.mentions.unknown = hints.mentions.names.clone();
-    let complaint = post(hints, "[FIRING] Backup").complaint.unwrap();
+    let complaint = answer(&post(hints, "[FIRING] Backup"));
     assert!(complaint.contains("`a b` is not called") && complaint.contains("the name `bne`"), "{complaint}");
 }
 
@@ -173,6 +174,75 @@ fn a_bare_carriage_return_ends_a_line() {
     let alerts = report(&post(Hints::default(), "[FIRING] Backup\r[RESOLVED] Mail\r")).alerts;
     let found: Vec<_> = alerts.iter().map(|alert| (alert.state, &*alert.description.headline)).collect();
     assert_eq!(found, [(Some(Firing), "Backup"), (Some(Resolved), "Mail")]);
+}
+
+#[test]
+fn a_sender_in_slacks_format_gets_no_complaint_and_its_alert_keeps_its_identity() {
+    let mistaken = || Hints { state: "down".into(), ..mentioning("a`b") };
+    let body = json!({"text": "[FIRING] Backup\nof db1"}).to_string();
+    let rendered = post(mistaken(), &body);
+    assert!(matches!(&rendered.complaint, Some(Complaint::InLog(it)) if it.contains("`down`") && it.contains("`a b`")));
+    assert_eq!(rendered.text, post(Hints::default(), &body).text);
+
+    let fallback = "[FIRING:1] DiskFull (db1) | http://am/#/alerts?receiver=chat";
+    let rendered = post(mistaken(), &json!({"attachments": [{"fallback": fallback}]}).to_string());
+    assert!(rendered.complaint.is_none() && rendered.text.contains("Note: `a b` is not called"), "{rendered:?}");
+}
+
+#[test]
+fn the_recovery_of_a_monitor_of_uptime_kuma_ends_no_namesake_in_another_group() {
+    let plain = |group: &str, state: &str| {
+        let group_line = if group.is_empty() { String::new() } else { format!("_{group}_\n") };
+        json!({"text": format!("{group_line}API\n[API] {state}"), "attachments": []})
+    };
+    let rich = |group: &str, state: &str| {
+        let mut blocks = vec![json!({"type": "header", "text": {"text": "API"}})];
+        if !group.is_empty() {
+            blocks.push(json!({"type": "context", "elements": [{"text": format!("_{group}_")}]}));
+        }
+        blocks.push(json!({"type": "section", "fields": [{"text": format!("*Message*\n[API] {state}")}]}));
+        json!({"text": format!("[API] {state}"), "attachments": [{"blocks": blocks}]})
+    };
+    let formats: [&dyn Fn(&str, &str) -> Value; 2] = [&plain, &rich];
+    let groups = ["Production", "Shop / Production", ""];
+    for body in formats {
+        let alert = |group, state| report(&post(Hints::default(), &body(group, state).to_string())).alerts.remove(0);
+        for (down, up) in groups.into_iter().flat_map(|down| groups.map(|up| (down, up))) {
+            let firing = alert(down, "[🔴 Down] no answer\n_in 48 s_");
+            let recovery = alert(up, "[✅ Up] 200 - OK");
+            assert_eq!([firing.state, recovery.state], [Some(Firing), Some(Resolved)]);
+            assert_eq!(recovery.identities[0].overlaps(&firing.identities[0]), down == up, "{down}, {up}");
+        }
+    }
+}
+
+#[test]
+fn a_group_names_its_sender_alike_however_long_it_is_and_whatever_its_annotations_link_to() {
+    let source = |sender: &str, hosts: usize| {
+        let hosts: Vec<_> = (0..hosts).map(|number| format!("db{number}")).collect();
+        let mut body = group("firing", &Vec::from_iter(hosts.iter().map(String::as_str)));
+        body["externalURL"] = json!(sender);
+        body["alerts"][0]["annotations"]["description"] = json!(format!("https://wiki.example/{}", hosts.len()));
+        report(&post(mentioning("a`b,ana"), &body.to_string())).source.unwrap()
+    };
+    for hosts in [1, 2, 1000] {
+        assert_eq!(source("http://eu:9093", hosts), source("http://eu:9093", 3), "{hosts}");
+        assert_ne!(source("http://us:9093", hosts), source("http://eu:9093", 3), "{hosts}");
+    }
+}
+
+#[test]
+fn a_form_is_read_in_its_declared_charset() {
+    let hints = Hints { encoding: charset::declared("windows-1251"), ..Hints::default() };
+    assert_eq!(post(hints, "text=%C4%E8%F1%EA").text, "Диск");
+}
+
+/// Returns the complaint that the sender is told.
+fn answer(rendered: &Rendered) -> String {
+    match &rendered.complaint {
+        Some(Complaint::InAnswer(complaint)) => complaint.clone(),
+        other => panic!("the answer has no complaint: {other:?}"),
+    }
 }
 
 fn group(status: &str, hosts: &[&str]) -> Value {

@@ -31,6 +31,11 @@ const ATTACHMENT_STYLE: [&str; 5] = ["mrkdwn_in", "callback_id", "author_icon", 
 const BLOCK_STYLE: [&str; 9] =
     ["type", "block_id", "action_id", "style", "emoji", "verbatim", "indent", "border", "unicode"];
 
+/// Returns true if a body has a field in which Slack expects the content of a message.
+pub(super) fn is_message(json: &Value) -> bool {
+    ["text", "blocks", "attachments"].iter().any(|name| json.get(name).is_some())
+}
+
 pub(super) fn add(message: &mut Value, draft: &mut Draft) {
     draft.line(&take_mrkdwn(message, "text"));
     add_blocks(message, "blocks", draft);
@@ -47,7 +52,7 @@ pub(super) fn add(message: &mut Value, draft: &mut Draft) {
     }
     add_fields(message, draft);
     // In other JSON, a `channel` may be what the alert is about.
-    if ["text", "blocks", "attachments", "content", "embeds"].iter().any(|name| message.get(name).is_some()) {
+    if is_message(message) || ["content", "embeds"].iter().any(|name| message.get(name).is_some()) {
         discard_style(message, draft);
     }
 }

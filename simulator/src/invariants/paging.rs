@@ -36,6 +36,8 @@ pub struct Page {
     pub alerts: BTreeMap<String, bool>,
     /// The message that it is about.
     pub message: MessageId,
+    /// True if it says that it need not wake anybody.
+    pub is_silent: bool,
     pager: u32,
 }
 
@@ -96,7 +98,8 @@ impl Paging {
         let Some(((message, _), summary)) = call.message().zip(call.details.summary.as_ref()) else { return Ok(()) };
         let lines = summary.lines().filter_map(|line| line.split_once("] "));
         let alerts = lines.map(|(mark, rest)| (name_in(rest).into(), mark == "[FIRING")).collect();
-        let page = Page { to: call.to.to_string(), alerts, message: message.id, pager };
+        let is_silent = call.details.is_resolved;
+        let page = Page { to: call.to.to_string(), alerts, message: message.id, is_silent, pager };
         for (alert, fires) in &page.alerts {
             let contradicts = |earlier: &Page| {
                 let is_same_phone = earlier.pager == pager && earlier.to == page.to;

@@ -138,6 +138,87 @@ fn a_pager_that_repeats_pages_the_end_of_an_outage_that_one_without_repeats_has_
 }
 
 #[test]
+fn an_outage_that_ends_while_it_waits_for_a_bundle_is_reported_once_and_aloud() {
+    // It may end before its page is due, long before the bundle leaves, or so late that its resolution is not due yet.
+    for (seconds, is_taken, pages) in [(5, false, 0), (15, false, 1), (52, false, 1), (15, true, 0)] {
+        let mut crew = Crew::new(World::new(1), 3, Some(secs(3600)));
+        crew.toggle(0, 0);
+        crew.world.run(secs(12));
+        let firing = crew.toggle(1, 0);
+        if is_taken {
+            crew.world.acknowledge(crew.hosts[1], firing);
+        }
+        crew.world.run(secs(seconds));
+        crew.toggle(1, 0);
+        crew.world.run(secs(300));
+        assert_eq!(crew.told("ana", "g1-0"), vec![Told::Missed; pages], "after {seconds} s");
+    }
+}
+
+#[test]
+fn the_fallback_hears_of_an_outage_that_ends_while_its_reminder_fails() {
+    let mut crew = Crew::new(World::new(1), 2, Some(secs(30)));
+    crew.toggle(0, 0);
+    crew.world.run(secs(20));
+    crew.set_commands(Probe::Fails);
+    crew.world.run(secs(30));
+    crew.toggle(0, 0);
+    crew.set_commands(Probe::Passes);
+    crew.world.run(secs(200));
+    assert_eq!(crew.told("ben", "g0-0"), [Told::Missed]);
+    assert_eq!(crew.told("ana", "g0-0"), [Told::Firing, Told::Recovered]);
+}
+
+#[test]
+fn a_flapping_alert_pages_its_outage_and_then_its_recovery() {
+    // The second outage is too short for a page of its own, and goes on just as the bundle leaves.
+    for is_first in [false, true] {
+        let mut crew = Crew::new(World::new(1), 2, Some(secs(3600)));
+        crew.toggle(if is_first { 1 } else { 0 }, 0);
+        crew.world.run(secs(12));
+        if !is_first {
+            crew.toggle(1, 0);
+        }
+        for seconds in [20, 34, 8] {
+            crew.world.run(secs(seconds));
+            crew.toggle(1, 0);
+        }
+        crew.world.run(secs(300));
+        assert_eq!(crew.told("ana", "g1-0"), [Told::Firing, Told::Recovered], "{is_first}");
+    }
+}
+
+#[test]
+fn whoever_was_paged_hears_of_a_recovery_that_does_not_mention_them() {
+    for repeat in [None, Some(secs(3600))] {
+        let mut crew = Crew::new(World::new(1), 2, repeat);
+        crew.toggle(0, 0);
+        crew.world.run(secs(20));
+        let resolved = [("g0-0".into(), "p0".into())].into();
+        let post = GroupPost { series: "g0-".into(), firing: BTreeMap::new(), resolved };
+        for _repeat in 0..2 {
+            crew.world.post_group(crew.hosts[0], crew.hook, &post);
+            crew.world.run(secs(90));
+        }
+        assert_eq!(crew.told("ana", "g0-0"), [Told::Firing, Told::Recovered], "{repeat:?}");
+    }
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check simulation` runs it"]
+fn a_failing_page_is_tried_beyond_an_hour_while_its_alert_needs_somebody() {
+    let mut crew = Crew::new(World::new(1), 2, None);
+    crew.set_commands(Probe::Fails);
+    let [_open, taken, _ended] = [0, 1, 2].map(|group| crew.toggle(group, 0));
+    crew.world.acknowledge(crew.hosts[1], taken);
+    crew.toggle(2, 0);
+    crew.world.run(secs(3700));
+    crew.set_commands(Probe::Passes);
+    crew.world.run(secs(120));
+    assert_eq!(Vec::from_iter(crew.pages("ana").flat_map(|page| page.alerts.keys())), ["g0-0"]);
+}
+
+#[test]
 fn a_text_that_is_always_refused_blocks_no_other_alert_and_no_repeat() {
     for repeat in [None, Some(secs(30))] {
         for refused in [&[10][..], &[14], &[10, 11, 13]] {
@@ -215,6 +296,16 @@ fn trips(rule: &str, mutation: Mutation, play: impl Fn(&mut Crew)) {
         mutation.into_iter().for_each(|mutation| crew.world.mutate(mutation));
         play(&mut crew);
     });
+}
+
+/// What a page says about an alert.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Told {
+    Firing,
+    /// It is over, and the page wakes the person.
+    Missed,
+    /// It is over, and the page is silent.
+    Recovered,
 }
 
 struct Crew {
@@ -300,6 +391,15 @@ impl Crew {
 
     fn pages(&self, person: &str) -> impl Iterator<Item = &Page> {
         self.world.invariants().paging.pages.iter().filter(move |page| page.to == person)
+    }
+
+    fn told(&self, person: &str, alert: &str) -> Vec<Told> {
+        let told = |page: &Page| match page.alerts.get(alert)? {
+            true => Some(Told::Firing),
+            false if page.is_silent => Some(Told::Recovered),
+            false => Some(Told::Missed),
+        };
+        self.pages(person).filter_map(told).collect()
     }
 
     /// Counts the alerts in all pages of a person.

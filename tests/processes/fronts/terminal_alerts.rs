@@ -34,6 +34,7 @@ fn every_line_about_an_alert_has_its_short_form() {
         bob.send_line(&line).unwrap();
         expect(&mut bob, &[&answer]);
     }
+    expect(&mut bob, &[&format!("**Bob closed {SHORT_FORM} · claim=b**")]);
 
     post(alice, &hook, "resolved", &["a"]);
     expect(&mut bob, &["✓ RESOLVED"]);

@@ -44,6 +44,34 @@ fn the_alerts_of_0_1_5_keep_their_parts_and_starts_and_are_resolved_by_their_sen
 }
 
 #[test]
+fn the_alerts_of_0_1_6_keep_their_takers_and_end_when_they_are_resolved() {
+    for start in [Recorded::open, Recorded::restore_by_command] {
+        let recorded = start("0.1.6/senders", Some(3));
+        assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
+        assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
+        let resolve_host = |name: &str, sender: &str| {
+            let alert = json!({"labels": {"alertname": name}, "startsAt": "2020-01-01T00:00:00Z"});
+            let group = json!({"status": "resolved", "groupKey": "hosts", "externalURL": sender, "alerts": [alert]});
+            post(&recorded, "", &group.to_string());
+        };
+        let recover_monitor = |group: &str| {
+            post(&recorded, "", &json!({"text": format!("_{group}_\nAPI\n[API] [✅ Up] 200")}).to_string());
+        };
+
+        resolve_host("Other", "http://us.example:9093");
+        recover_monitor("Staging");
+        assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
+
+        resolve_host("HostDown", "http://eu.example:9093");
+        recover_monitor("Production");
+        post(&recorded, "?key=backup&state=resolved", "");
+        let mut left: Vec<_> = alerts(&recorded).as_array().unwrap().iter().map(|it| it["name"].to_string()).collect();
+        left.sort();
+        assert_eq!(left, [r#""Disk""#, r#""Mail""#]);
+    }
+}
+
+#[test]
 fn a_start_that_0_1_5_stored_tells_the_next_outage_from_the_taken_one() {
     let recorded = Recorded::open("0.1.5/on-call", Some(3));
     let since = || {

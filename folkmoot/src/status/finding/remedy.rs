@@ -55,6 +55,7 @@ impl FindingKind {
             Self::DuplicateAccounts => people::DUPLICATE_ACCOUNTS,
             Self::UnconfirmedAccounts => people::UNCONFIRMED_ACCOUNTS,
             Self::UnknownCallee => people::UNKNOWN_CALLEE,
+            Self::NoPager => people::NO_PAGER,
             Self::SolePager => people::SOLE_PAGER,
             Self::SoleKeeper => people::SOLE_KEEPER,
             Self::NoKeeper => people::NO_KEEPER,
@@ -202,6 +203,8 @@ mod people {
         drop`";
     pub(super) const UNKNOWN_CALLEE: &str =
         "correct the name where it is configured, or run `folkmoot person add NAME`";
+    pub(super) const NO_PAGER: &str =
+        "start a host with --notify-person CMD, or with `--notify-person true` if nobody wants pages any more";
     pub(super) const SOLE_PAGER: &str =
         "give another host the same --notify-person, or nobody is paged while the only such host is down";
     pub(super) const SOLE_KEEPER: &str = "give another host a --data-dir, and a --web page that people can reach";

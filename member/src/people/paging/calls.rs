@@ -35,7 +35,7 @@ pub(super) const GRACE: Duration = Duration::from_secs(10);
 /// The time that a pager needs to hear what the others claim, or have paged or retracted in its absence.
 pub(super) const SETTLING_TIME: Duration = Duration::from_secs(3);
 
-/// How long a call is worth a page. A closed one is remembered twice as long.
+/// How long a call is worth a page, unless its alert still needs somebody. A closed one is remembered twice as long.
 pub(super) const CALL_LIFETIME: Duration = Duration::from_secs(3600);
 
 /// How long it is remembered that somebody was paged about an outage, so that they hear of its end.
@@ -142,10 +142,8 @@ impl Calls {
         let delay = if matches!(subject, Subject::Repeat { .. }) {
             // Nobody can read a repeat, so it waits only for the other pagers' claims.
             SETTLING_TIME
-        } else if self.is_owners {
-            Duration::ZERO
         } else {
-            GRACE
+            self.grace()
         };
         // An open repeat is not stored, because a restarted pager derives it from the table of alerts again.
         if !call.id.is_derived() {
@@ -192,9 +190,10 @@ impl Calls {
         }
     }
 
-    /// Gives up the open calls that are too old, and returns their number.
-    pub(super) fn expire(&mut self, now: Timestamp) -> usize {
-        let expired = self.select(|open| age(open.opened_at, now) > self.lifetime(&open.call));
+    /// Gives up the open calls that are too old, unless they are still needed. Returns their number.
+    pub(super) fn expire(&mut self, is_needed: impl Fn(&OpenCall, &Self) -> bool, now: Timestamp) -> usize {
+        let expired =
+            self.select(|open| age(open.opened_at, now) > self.lifetime(&open.call) && !is_needed(open, self));
         for id in &expired {
             self.open[id].log("a page is given up", Some("its call is too old"));
             self.close(*id, now);
@@ -215,6 +214,11 @@ impl Calls {
         } else {
             self.changes.clear();
         }
+    }
+
+    /// Returns the time from a message until its page is due.
+    pub(super) fn grace(&self) -> Duration {
+        if self.is_owners { Duration::ZERO } else { GRACE }
     }
 
     /// Returns the ids of the open calls that meet a condition.

@@ -143,7 +143,13 @@ impl Paging {
                 }
             }
             Message::Claims(claims) => self.accounts.peer_claims.handle_claims(from, claims, cx.now.instant),
-            Message::Closed(ids) => self.accounts.handle_closed(&ids, cx),
+            Message::Closed(ids) => {
+                // Pages from before the upgrade have left no fact, but those about alerts have left receipts.
+                if ids.iter().any(|id| id.is_receipt()) {
+                    cx.chat.handle_paged(cx.now.instant);
+                }
+                self.accounts.handle_closed(&ids, cx);
+            }
         }
         true
     }
@@ -233,6 +239,9 @@ impl Paging {
         {
             owner.handle_paged(id, has_succeeded, cx);
         } else {
+            if has_succeeded {
+                cx.chat.handle_paged(cx.now.instant);
+            }
             let closed = self.accounts.handle_paged(id, has_succeeded, cx);
             self.close(closed, cx);
         }
@@ -298,7 +307,10 @@ impl Paging {
 
     fn handle_missed_message(&mut self, message: &group::Message, mut annotation: Annotation, cx: &mut Context<'_>) {
         let is_retracted_or_copy = cx.chat.hides(message.id, &annotation);
-        if is_retracted_or_copy || self.was_handled_before(message.id) {
+        // A retracted alert still pages, without its text.
+        let is_retracted_alert =
+            Person::of(message.from_id) == Person::HOOK && cx.chat.is_retracted(message.id, &annotation);
+        if (is_retracted_or_copy && !is_retracted_alert) || self.was_handled_before(message.id) {
             return;
         }
         annotation.replaces = cx.chat.replaced_by(message.id);

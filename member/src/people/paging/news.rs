@@ -10,19 +10,26 @@
 //! she was already paged about this outage. Without that option, every message pages, unless it would tell
 //! her an outdated state.
 //!
-//! To remember who was paged about which outage, each page also closes a *receipt*, which is a special call id.
+//! An outage that was open when its page fell due is reported even if it is over by the time that the page can go out,
+//! as *missed*. Whoever was paged about an outage hears of its recovery, whether or not the resolution mentions them.
+//!
+//! To remember who was told what, each page also closes *receipts*, which are special call ids. An outage has one for
+//! its firing, and one for its recovery.
 
-use chat::alerting::{Report, Reported};
+use std::time::Duration;
+
+use chat::alerting::{Description, Report, Reported};
 use chat::{AlertState, Person};
+use group::{Message, Name, Timestamp};
 use history::MessageId;
 
-use super::calls::Calls;
+use super::calls::{Calls, SETTLING_TIME};
 use super::open_call::{OpenCall, Subject};
 use super::recipients::Recipients;
 use super::rounds::Rounds;
 use super::sent::{AlertUpdate, SentUpdates};
 use super::text::Alert;
-use crate::board::{Row, View};
+use crate::board::{Key, Post, Row, View};
 use crate::call::{Call, CallId};
 
 /// Picks the alerts for the pages of one person.
@@ -41,9 +48,11 @@ pub(super) struct NewsItem<'a> {
     pub(super) update: AlertUpdate,
     /// The state and the text that the page shows.
     pub(super) alert: Alert<'a>,
+    /// The message to which a link leads.
+    pub(super) opens: MessageId,
     /// The round of `--notify-repeat`, if this is only a reminder.
     pub(super) round: Option<u64>,
-    /// The receipt and the repeat that a successful page closes, beside the call from which this item comes.
+    /// The receipts and the repeat that a successful page closes, beside the call from which this item comes.
     pub(super) closes: Vec<CallId>,
 }
 
@@ -61,62 +70,97 @@ impl<'a> NewsFilter<'a> {
         match &open.subject {
             Subject::Chat => Vec::new(),
             Subject::Alerts(report) => self.items_of_report(report, &open.call),
-            Subject::Repeat { key, episode } => match self.view.table.get(*key) {
-                Some(row) if row.latest().episode == *episode => Vec::from_iter(self.item_of_repeat(row)),
-                // The alert has left the table, or another outage has begun.
-                _ => Vec::new(),
-            },
+            Subject::Repeat { key, episode } => Vec::from_iter(self.item_of_repeat(*key, *episode, &open.call)),
         }
     }
 
-    /// Returns true if an alert in a message is the resolution of an outage about which the person was paged.
-    pub(super) fn awaits_resolution(&self, alert: &Reported, message: MessageId) -> bool {
-        !alert.is_open() && posts_of(alert, message, self.view).any(|post| self.has_receipt(post))
+    /// Returns true if an alert in a message ends an outage about which the person was paged, or may be at this moment.
+    pub(super) fn may_await_resolution(&self, alert: &Reported, message: &Message) -> bool {
+        !alert.is_open() && self.posts_of(alert, message.id, &message.from).any(|post| self.may_have_been_paged(post))
     }
 
     fn items_of_report(&self, report: &'a Report, call: &Call) -> Vec<NewsItem<'a>> {
-        let message = call.id.message;
-        let mut alerts: Vec<_> = report.alerts.iter().filter(|alert| self.concerns_person(alert, message)).collect();
+        let is_called = |alert: &Reported| {
+            let mentions = &alert.description.calls;
+            // A full list of mentions may have been cut off before this person's name.
+            mentions.is_full() || self.recipients.called_by_alert(mentions).contains(&self.person)
+        };
+        let ends_own_outage = |alert: &Reported| {
+            let mut posts = self.posts_of(alert, call.id.message, &call.from);
+            !alert.is_open() && posts.any(|post| self.may_have_been_paged(post))
+        };
         // The person may have changed their name since they were called. Any alert could then be the one for them.
-        if alerts.is_empty() {
-            alerts.extend(&report.alerts);
-        }
+        let has_lost_track = !report.alerts.iter().any(|alert| is_called(alert) || ends_own_outage(alert));
+
         let mut items = Vec::new();
-        for alert in alerts {
-            if self.is_news(alert, message)
-                && let Some(item) = self.item_of_alert(alert, call)
-            {
-                items.push(item);
+        for alert in &report.alerts {
+            let is_called = has_lost_track || is_called(alert);
+            if !alert.is_open() {
+                items.extend(self.item_of_resolution(alert, call, is_called));
+            } else if is_called {
+                items.extend(self.item_of_firing(alert, call));
             }
         }
         items
     }
 
-    /// Returns true if one alert of a message is meant for the person.
-    fn concerns_person(&self, alert: &Reported, message: MessageId) -> bool {
-        let mentions = &alert.description.calls;
-        // A full list of mentions may have been cut off before this person's name.
-        mentions.is_full()
-            || self.recipients.called_by_alert(mentions).contains(&self.person)
-            || self.awaits_resolution(alert, message)
+    fn item_of_firing(&self, alert: &'a Reported, call: &Call) -> Option<NewsItem<'a>> {
+        let Some(post) = self.posts_of(alert, call.id.message, &call.from).next() else {
+            return self.item_without_row(alert, call);
+        };
+        let is_news =
+            if self.pages_every_message(call) { !self.would_mislead(post) } else { self.is_unheard_outage(post) };
+        if is_news {
+            return self.item_as_posted(alert, call, self.closed_by_firing(post));
+        }
+
+        let PostInRow { row, index } = post;
+        let firing = &row.posts[index];
+        let end = self.missed_end(row, firing.episode, firing.stamp.sent_at, self.calls.grace())?;
+        if !row.is_open() {
+            return Some(self.item_of_missed_outage(row, end, self.visible_text(alert, call), call.id.message));
+        }
+        // The alert flaps. Its next outage may end too soon for a page of its own, so this one stands for both.
+        let latest = PostInRow { row, index: row.posts.len() - 1 };
+        if self.is_unheard_outage(latest) {
+            self.item_as_posted(alert, call, self.closed_by_firing(latest))
+        } else {
+            None
+        }
     }
 
-    /// Returns true if one alert of a message tells the person anything that they need to know.
-    fn is_news(&self, alert: &Reported, message: MessageId) -> bool {
-        let mut posts = posts_of(alert, message, self.view).peekable();
-        // The table does not have this message, perhaps because it is full. When in doubt, the person is paged.
-        if posts.peek().is_none() {
-            return true;
+    fn item_of_resolution(&self, alert: &'a Reported, call: &Call, is_called: bool) -> Option<NewsItem<'a>> {
+        let posts: Vec<_> = self.posts_of(alert, call.id.message, &call.from).collect();
+        if posts.is_empty() {
+            return if is_called { self.item_without_row(alert, call) } else { None };
         }
-        if self.rounds.is_none() {
-            // Without repeats, every message pages, unless it would mislead.
-            !posts.any(|post| self.would_mislead(post))
-        } else if alert.is_open() {
-            posts.any(|post| self.is_unheard_outage(post))
+        let owed: Vec<_> = posts.iter().filter_map(|post| self.owed_recovery(*post)).collect();
+        let is_news = if is_called && self.pages_every_message(call) {
+            !posts.iter().any(|post| self.would_mislead(*post))
         } else {
-            // A resolution is for those who were paged about the outage, and only while the alert has not fired again.
-            posts.any(|post| !post.row.latest().fires() && self.has_receipt(post))
+            !owed.is_empty()
+        };
+        if is_news { self.item_as_posted(alert, call, owed) } else { None }
+    }
+
+    /// Returns the item for a message that the table lacks, perhaps because it is full. When in doubt, the person is
+    /// paged. But a page with neither a text nor an entry in the list would tell them nothing.
+    fn item_without_row(&self, alert: &'a Reported, call: &Call) -> Option<NewsItem<'a>> {
+        if call.is_retracted(self.view.chat) {
+            return None;
         }
+        let closes = match self.view.table.find(&alert.identities[0]) {
+            Some(row) if row.is_open() && alert.is_open() && self.rounds.is_some() => {
+                self.closed_by_firing(PostInRow { row, index: row.posts.len() - 1 })
+            }
+            _ => Vec::new(),
+        };
+        self.item_as_posted(alert, call, closes)
+    }
+
+    /// Returns true if a message pages unless it would mislead. Otherwise it pages only if its outage needs that.
+    fn pages_every_message(&self, call: &Call) -> bool {
+        self.rounds.is_none() && !call.is_retracted(self.view.chat)
     }
 
     /// Returns true if a page about a post would give the person a state that is known to be over.
@@ -132,7 +176,7 @@ impl<'a> NewsFilter<'a> {
         let PostInRow { row, index } = post;
         let chat = self.view.chat;
         let firing = &row.posts[index];
-        let is_ongoing = row.is_open(chat) && firing.fires() && firing.episode == row.latest().episode;
+        let is_ongoing = row.is_open() && firing.fires() && firing.episode == row.latest().episode;
         if !is_ongoing {
             return false;
         }
@@ -146,11 +190,52 @@ impl<'a> NewsFilter<'a> {
         }
         // A takeover or a restored backup may have lost a resolution, so the first firing after it may be
         // another outage.
-        !self.has_receipt(post) || row.is_first_since_recovery(index, chat)
+        !self.has_receipt(row, firing.episode) || row.is_first_since_recovery(index, chat)
     }
 
-    /// Returns the item for one alert of a message, unless this pager has already sent a later state.
-    fn item_of_alert(&self, alert: &'a Reported, call: &Call) -> Option<NewsItem<'a>> {
+    /// Returns the end of an outage, if that was still open when a page fell due, and the person has never heard of it.
+    /// The page fell due `delay` after `called_at`.
+    fn missed_end(&self, row: &'a Row, episode: Timestamp, called_at: Timestamp, delay: Duration) -> Option<&'a Post> {
+        let end = row.posts.iter().find(|post| !post.fires() && post.episode == episode)?;
+        let was_due = end.stamp.sent_at.saturating_since(called_at) >= delay;
+        // A title such as `[FIRING:1] Disk` also ends when `[FIRING:2] Disk` replaces it, and that is no recovery.
+        let is_replaced =
+            self.view.table.overlapping(&row.identity).any(|other| other.key() != row.key() && other.is_open());
+        if was_due && !end.was_attended && !is_replaced && !self.has_heard_of(row, episode) { Some(end) } else { None }
+    }
+
+    /// Returns true if a post is the first resolution of an outage that calls the person, or of which they have heard.
+    ///
+    /// A receipt exists only once the command has ended, so it cannot decide who gets a call for the resolution.
+    fn may_have_been_paged(&self, post: PostInRow<'_>) -> bool {
+        if !is_first_resolution(post) {
+            return false;
+        }
+        let is_fallback = self.rounds.is_some() && self.recipients.fallback == Some(self.person);
+        is_fallback
+            || self.last_heard_outage(post).is_some()
+            || self.recipients.called_by_alert(&post.row.description.calls).contains(&self.person)
+    }
+
+    /// Returns the receipt for a recovery, if the last that the person has heard of an alert is that it fires.
+    fn owed_recovery(&self, post: PostInRow<'_>) -> Option<CallId> {
+        if post.row.is_open() || !is_first_resolution(post) {
+            return None;
+        }
+        // That need not be the outage which this post ends. The alert may have flapped while its recovery waited.
+        let episode = self.last_heard_outage(post)?;
+        let receipt = CallId::recovery_receipt(post.row.identity.id, episode, self.person);
+        if self.is_closed(receipt.message) { None } else { Some(receipt) }
+    }
+
+    /// Returns the episode of the latest outage before a post about which the person was paged.
+    fn last_heard_outage(&self, post: PostInRow<'_>) -> Option<Timestamp> {
+        let firings = post.row.posts[..post.index].iter().rev().filter(|earlier| earlier.fires());
+        firings.map(|firing| firing.episode).find(|episode| self.has_heard_of(post.row, *episode))
+    }
+
+    /// Returns the item that says what one alert of a message says, unless this pager has already sent a later state.
+    fn item_as_posted(&self, alert: &'a Reported, call: &Call, closes: Vec<CallId>) -> Option<NewsItem<'a>> {
         let identity = &alert.identities[0];
         let update = AlertUpdate {
             alert: identity.id,
@@ -159,21 +244,40 @@ impl<'a> NewsFilter<'a> {
             sent_at: call.sent_at()?,
             fires: alert.is_open(),
         };
-        let row = self.view.table.find(identity);
-        if self.sent.is_outdated(self.person, update, row) {
+        if self.sent.is_outdated(self.person, update, self.view.table.find(identity)) {
             return None;
         }
-        let closes = match row {
-            Some(row) => self.also_closed(row, update),
-            None => Vec::new(),
-        };
-        let shown = Alert { state: alert.state, description: &alert.description };
-        Some(NewsItem { update, alert: shown, round: None, closes })
+        let shown = Alert { state: alert.state, was_missed: false, description: self.visible_text(alert, call) };
+        Some(NewsItem { update, alert: shown, opens: call.id.message, round: None, closes })
     }
 
-    /// Returns the reminder of an alert, unless it is over, is taken, or has paged the person in this round.
-    fn item_of_repeat(&self, row: &'a Row) -> Option<NewsItem<'a>> {
-        if !row.is_open(self.view.chat) || row.is_taken(self.view.chat) {
+    fn item_of_missed_outage(
+        &self,
+        row: &Row,
+        end: &Post,
+        description: &'a Description,
+        opens: MessageId,
+    ) -> NewsItem<'a> {
+        NewsItem {
+            update: update_of(row, end),
+            alert: Alert { state: Some(AlertState::Resolved), was_missed: true, description },
+            opens,
+            round: None,
+            closes: vec![CallId::recovery_receipt(row.identity.id, end.episode, self.person)],
+        }
+    }
+
+    /// Returns the reminder of an outage, unless that is taken, or has paged the person in this round.
+    fn item_of_repeat(&self, key: Key, episode: Timestamp, call: &Call) -> Option<NewsItem<'a>> {
+        let chat = self.view.chat;
+        let row = self.view.table.get(key)?;
+        if !row.is_open() {
+            // For the fallback, a reminder is the first page.
+            let end = self.missed_end(row, episode, call.sent_at()?, SETTLING_TIME)?;
+            return Some(self.item_of_missed_outage(row, end, row.visible_text(chat), end.stamp.id));
+        }
+        let latest = row.latest();
+        if latest.episode != episode || row.is_taken(chat) {
             return None;
         }
         if let Some(repeat) = self.due_repeat(row)
@@ -181,42 +285,35 @@ impl<'a> NewsFilter<'a> {
         {
             return None;
         }
-        let stamp = row.latest().stamp;
-        let update = AlertUpdate {
-            alert: row.identity.id,
-            message: stamp.id,
-            key: stamp.key,
-            sent_at: stamp.sent_at,
-            fires: true,
-        };
+        let update = update_of(row, latest);
         if self.sent.is_outdated(self.person, update, Some(row)) {
             return None;
         }
         let state = if row.has_state { Some(AlertState::Firing) } else { None };
         Some(NewsItem {
             update,
-            alert: Alert { state, description: &row.description },
+            alert: Alert { state, was_missed: false, description: row.visible_text(chat) },
+            opens: latest.stamp.id,
             round: self.rounds.map(|rounds| rounds.due_round(row, self.view.now).max(1)),
-            closes: self.also_closed(row, update),
+            closes: self.closed_by_firing(PostInRow { row, index: row.posts.len() - 1 }),
         })
     }
 
-    /// Returns the ids that a page about an alert closes beside its own call.
-    fn also_closed(&self, row: &Row, update: AlertUpdate) -> Vec<CallId> {
-        let mut ids = Vec::new();
+    /// Returns the ids that a page about a firing closes beside its own call.
+    fn closed_by_firing(&self, post: PostInRow<'_>) -> Vec<CallId> {
+        let PostInRow { row, index } = post;
         // Any page about an alert also serves as the reminder that is due.
-        ids.extend(self.due_repeat(row));
-        if self.rounds.is_some() {
-            ids.push(CallId::receipt(row.identity.id, row.latest().episode, self.person));
-        } else if update.fires
-            && let Some(index) = row.position_of(update.message)
-            && !self.has_receipt(PostInRow { row, index })
-        {
-            // This pager does not repeat, but another may, and that one needs the receipt to page the resolution. This
-            // one also pages outages that are over, so the receipt is for the message's outage, and not for the latest.
-            ids.push(CallId::receipt(row.identity.id, row.posts[index].episode, self.person));
+        let mut ids = Vec::from_iter(self.due_repeat(row));
+        let episode = row.posts[index].episode;
+        // Other pagers take a receipt for the report of a bundle, which only a pager with repeats sends.
+        if self.rounds.is_some() || !self.has_receipt(row, episode) {
+            ids.push(CallId::receipt(row.identity.id, episode, self.person));
         }
         ids
+    }
+
+    fn visible_text(&self, alert: &'a Reported, call: &Call) -> &'a Description {
+        if call.is_retracted(self.view.chat) { Description::retracted() } else { &alert.description }
     }
 
     /// Returns the id of the person's latest reminder that is due for an alert, if there is one.
@@ -228,29 +325,55 @@ impl<'a> NewsFilter<'a> {
         Some(CallId::of_round(row.identity.id, row.latest().episode, round, self.person))
     }
 
-    /// Returns true if the person was paged about the outage that a post reports or ends.
-    fn has_receipt(&self, post: PostInRow<'_>) -> bool {
-        let episode = post.row.posts[post.index].episode;
-        self.is_closed(CallId::receipt(post.row.identity.id, episode, self.person).message)
+    /// Returns true if the person was paged about an outage while it fired.
+    fn has_receipt(&self, row: &Row, episode: Timestamp) -> bool {
+        self.is_closed(CallId::receipt(row.identity.id, episode, self.person).message)
+    }
+
+    /// Returns true if the person was paged about an outage, even if only after its end.
+    fn has_heard_of(&self, row: &Row, episode: Timestamp) -> bool {
+        let recovery = CallId::recovery_receipt(row.identity.id, episode, self.person);
+        self.has_receipt(row, episode) || self.is_closed(recovery.message)
     }
 
     /// Returns true if the person's call for a message is closed, under any id that their account has had.
     fn is_closed(&self, message: MessageId) -> bool {
         self.calls.is_closed_for(message, &self.view.chat.guests().identities(self.person))
     }
+
+    /// Returns the posts that a hook's message has added to the table with one of its alerts.
+    fn posts_of(
+        &self,
+        alert: &Reported,
+        message: MessageId,
+        hook: &Name,
+    ) -> impl Iterator<Item = PostInRow<'a>> + use<'a> {
+        let table = self.view.table;
+        let mut rows = Vec::new();
+        // A firing belongs to one row. A resolution can end several.
+        if alert.is_open() {
+            rows.extend(table.find(&alert.identities[0]));
+        } else {
+            for identity in &alert.identities {
+                rows.extend(table.overlapping(identity).chain(table.on_other_routes(hook, identity)));
+            }
+        }
+        rows.into_iter().filter_map(move |row| row.position_of(message).map(|index| PostInRow { row, index }))
+    }
 }
 
-/// Returns the posts that a message has added to the table with one of its alerts.
-fn posts_of<'a>(alert: &'a Reported, message: MessageId, view: View<'a>) -> impl Iterator<Item = PostInRow<'a>> {
-    // A firing belongs to one row. A resolution ends every row that overlaps any of its identities.
-    let mut fired_row = None;
-    let mut resolved_identities: &[_] = &[];
-    if alert.is_open() {
-        fired_row = view.table.find(&alert.identities[0]);
-    } else {
-        resolved_identities = &alert.identities;
+/// Returns false for a resolution that only repeats another, as a script sends after every good run.
+fn is_first_resolution(post: PostInRow<'_>) -> bool {
+    post.row.posts[..post.index].last().is_some_and(|previous| !previous.resolves())
+}
+
+fn update_of(row: &Row, post: &Post) -> AlertUpdate {
+    let stamp = post.stamp;
+    AlertUpdate {
+        alert: row.identity.id,
+        message: stamp.id,
+        key: stamp.key,
+        sent_at: stamp.sent_at,
+        fires: post.fires(),
     }
-    let resolved_rows = resolved_identities.iter().flat_map(move |identity| view.table.overlapping(identity));
-    let rows = fired_row.into_iter().chain(resolved_rows);
-    rows.filter_map(move |row| row.position_of(message).map(|index| PostInRow { row, index }))
 }

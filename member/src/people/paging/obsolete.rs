@@ -17,9 +17,9 @@ use crate::call::CallId;
 /// Drops the due calls whose message is retracted, whose account is gone, or that another call has made needless.
 pub(super) fn drop_obsolete(calls: &mut Calls, chat: &Chat, now: Now) {
     // The call of a message that has only turned out to be a copy stays, since this member may never have shown the
-    // original.
-    let retracted = calls
-        .select(|open| open.due <= now.instant && chat.is_retracted(open.call.id.message, &open.call.annotation()));
+    // original. So does that of an alert, whose outage goes on without its text.
+    let retracted =
+        calls.select(|open| open.due <= now.instant && !open.call.is_alert() && open.call.is_retracted(chat));
     for id in retracted {
         calls.open[&id].log("a page is skipped", Some("its message was retracted or edited"));
         // A closed call would count as paged, and so cancel the page for the corrected version too.

@@ -178,7 +178,7 @@ impl Pager {
         if is_tick || self.is_woken {
             self.is_woken = false;
             drop_obsolete(&mut self.calls, cx.chat, cx.now);
-            let given_up = self.calls.expire(cx.now.wall);
+            let given_up = self.calls.expire(|open, calls| open.awaits_taker(calls, cx.view()), cx.now.wall);
             if given_up > 0 {
                 self.report_loss(cx.outbox);
             }
@@ -223,7 +223,7 @@ impl Pager {
         }
     }
 
-    /// Returns those who were paged about an outage that a message ends. With repeats, they hear of that unmentioned.
+    /// Returns those who may have been paged about an outage that a message ends. They hear of that unmentioned.
     fn awaiting_resolution(
         &self,
         message: &Message,
@@ -231,13 +231,10 @@ impl Pager {
         recipients: &Recipients<'_>,
         view: View<'_>,
     ) -> Vec<Person> {
-        if self.rounds.is_none() {
-            return Vec::new();
-        }
         let mut people = Vec::new();
         for &person in recipients.people.keys() {
             let filter = self.news_filter(person, recipients, view);
-            if report.alerts.iter().any(|alert| filter.awaits_resolution(alert, message.id)) {
+            if report.alerts.iter().any(|alert| filter.may_await_resolution(alert, message)) {
                 people.push(person);
             }
         }

@@ -73,7 +73,7 @@ impl Rounds {
         let recipients = LazyCell::new(|| Recipients::new(role, view));
         for Unhandled { row, round, .. } in unhandled {
             // In round 0, the alert's own message pages people.
-            let needs_calls = round.number > 0 && row.is_open(view.chat) && !row.is_taken(view.chat);
+            let needs_calls = round.number > 0 && !row.is_taken(view.chat);
             if needs_calls {
                 let opened_at = self.backdate(row, round, now);
                 let has_room = open_round(row, round, &recipients, calls, view, opened_at);
@@ -137,7 +137,7 @@ fn outage_age(row: &Row, now: Timestamp) -> Duration {
     now.saturating_since(row.latest().episode)
 }
 
-/// Returns true if an alert repeats whenever it is neither taken nor retracted.
+/// Returns true if an alert repeats unless it is taken.
 fn may_repeat(row: &Row, view: View<'_>, now: Timestamp) -> bool {
     let latest = row.latest();
     let mentions_anybody = !row.description.calls.is_empty();

@@ -21,11 +21,16 @@ const MAX_TEXT_BYTES: usize = 60_000;
 /// From this many alerts on, a summary has only their headlines, so that a phone shows more of them.
 const HEADLINES_ONLY_FROM: usize = 4;
 
+/// Stands in the place of the state, for an outage that has ended before its page could go out.
+const MISSED_MARK: &str = "[fired, now resolved]";
+
 /// One alert in a page.
 #[derive(Clone, Copy)]
 pub(super) struct Alert<'a> {
     /// `None` if the sender did not say whether it is firing or resolved.
     pub(super) state: Option<AlertState>,
+    /// True if it is resolved, and this is the first that the person hears of its outage.
+    pub(super) was_missed: bool,
     pub(super) description: &'a Description,
 }
 
@@ -33,6 +38,7 @@ pub(super) struct Alert<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Rank {
     is_resolved: bool,
+    is_recovery: bool,
     urgency: Urgency,
 }
 
@@ -101,12 +107,17 @@ impl Alert<'_> {
         self.state == Some(AlertState::Resolved)
     }
 
+    /// Returns true if it only ends an outage of which the person knows.
+    pub(super) fn is_recovery(&self) -> bool {
+        self.is_resolved() && !self.was_missed
+    }
+
     pub(super) fn rank(&self) -> Rank {
         let urgency = match &self.description.gist {
             Some(gist) => gist.urgency(),
             None => Urgency::Unknown,
         };
-        Rank { is_resolved: self.is_resolved(), urgency }
+        Rank { is_resolved: self.is_resolved(), is_recovery: self.is_recovery(), urgency }
     }
 }
 
@@ -128,6 +139,7 @@ fn join_lines(alerts: &[Alert<'_>], describe: impl Fn(&Description) -> String) -
         }
         let text = describe(alert.description);
         let line = match alert.state {
+            _ if alert.was_missed => format!("{MISSED_MARK} {text}"),
             Some(state) => format!("{} {text}", state.mark()),
             None => text,
         };

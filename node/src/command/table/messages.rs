@@ -111,14 +111,14 @@ pub(super) static COMMANDS: &[Definition] = &[
         ),
     define("alerts")
         .read_by(alerts)
-        .typed("[take ID]", "lists the open alerts and who has them, or takes one; also close ID")
+        .typed("[take ID]", "lists the open alerts and who has them, or takes one; also give-back ID, close ID")
         .yields_to_person()
         .in_terminal_help(Topic::Alerts, 1, &["alerts", "alerts take 7c1e90ab"])
         .in_shell(
             Subcommand::new(Section::Alerts, 2, "List the open alerts, or take or close one")
-                .about("List the open alerts and who has them, or take or close one")
+                .about("List the open alerts and who has them, or take, give back or close one")
                 .takes(&[
-                    Parameter::action(&["take", "close"], "What to do").requires("name"),
+                    Parameter::action(&["take", "give-back", "close"], "What to do").requires("name"),
                     Parameter::operand("name", "ID", "The id of the alert, or its first digits").optional().not_sent(),
                     ROOM_FILTER.conflicts_with(Parameter::ACTION),
                 ])
@@ -173,9 +173,10 @@ EXAMPLES:
 
 const ALERTS_EXAMPLES: &str = "\
 EXAMPLES:
-    folkmoot alerts                 list the open alerts, with their ids
-    folkmoot alerts take 7c1e90ab   tell everyone that you handle this one
-    folkmoot alerts close 7c1e90ab  close it by hand";
+    folkmoot alerts                     list the open alerts, with their ids
+    folkmoot alerts take 7c1e90ab       tell everyone that you handle this one
+    folkmoot alerts give-back 7c1e90ab  leave it to somebody else
+    folkmoot alerts close 7c1e90ab      close it by hand";
 
 fn say(given: &mut dyn Arguments) -> Result<Command, String> {
     let text = given.text("text")?;
@@ -210,12 +211,14 @@ fn ack(given: &mut dyn Arguments) -> Result<Command, String> {
 
 fn alerts(given: &mut dyn Arguments) -> Result<Command, String> {
     let to_take = given.keyword("take")?;
+    let to_give_back = given.keyword("give_back")?;
     let to_close = given.keyword("close")?;
-    match (to_take, to_close) {
-        (Some(_), Some(_)) => Err("`take` and `close` exclude each other".into()),
-        (Some(id), None) => Ok(Command::TakeAlert(id)),
-        (None, Some(id)) => Ok(Command::CloseAlert(id)),
-        (None, None) => Ok(Command::Alerts),
+    match (to_take, to_give_back, to_close) {
+        (None, None, None) => Ok(Command::Alerts),
+        (Some(id), None, None) => Ok(Command::TakeAlert(id)),
+        (None, Some(id), None) => Ok(Command::GiveBackAlert(id)),
+        (None, None, Some(id)) => Ok(Command::CloseAlert(id)),
+        _ => Err("taking, giving back and closing exclude each other".into()),
     }
 }
 
@@ -224,7 +227,7 @@ fn add_alerts_action(given: &dyn Given, fields: &mut Value) {
     if let Some(action) = given.word(Parameter::ACTION)
         && let Some(id) = given.word("name")
     {
-        fields[action] = json!(id);
+        fields[action.replace('-', "_")] = json!(id);
     }
 }
 

@@ -35,6 +35,11 @@ pub(crate) enum AlertReply {
         #[serde(flatten)]
         name: AlertName,
     },
+    GivenBack {
+        given_back: String,
+        #[serde(flatten)]
+        name: AlertName,
+    },
     Paged {
         paged: Name,
     },
@@ -57,7 +62,7 @@ pub(crate) struct Acked {
     /// The ids of those that stay open, because the message is about an earlier outage.
     pub(crate) refired: Vec<String>,
     /// After a plain `ack`, the alerts that nobody has taken yet.
-    #[serde(skip)]
+    #[serde(serialize_with = "of_ids", skip_serializing_if = "Vec::is_empty")]
     pub(crate) untaken: Vec<OpenAlert>,
     /// True if the reaction's own line says all of this, so that a terminal need not.
     #[serde(skip)]
@@ -73,6 +78,7 @@ impl AlertReply {
             }
             Self::Closed { name, .. } => format!("you have closed: {}", name.text(wording)),
             Self::Taken { name, .. } => format!("you have taken: {}", name.text(wording)),
+            Self::GivenBack { name, .. } => format!("you have given back: {}", name.text(wording)),
             Self::Paged { paged } => format!("a test page was sent: ask {paged} whether it has arrived"),
             Self::Acked(acked) => acked.text(wording),
         }
@@ -93,6 +99,7 @@ impl Acked {
         if !self.untaken.is_empty() {
             text += STILL_UNTAKEN;
             text += &ids_and_names(&self.untaken, wording);
+            text += &format!("\nto take one, use `{command} take ID`");
         }
         text
     }
@@ -133,6 +140,10 @@ fn room_of(alert: &OpenAlert) -> &str {
     alert.room.as_ref().map_or(RoomName::MAIN, RoomName::as_str)
 }
 
+fn of_ids<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(alerts.iter().map(|alert| alert.id.to_string()))
+}
+
 pub(super) fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(alerts.iter().map(|alert| {
         let mut fields = json!({
@@ -147,6 +158,9 @@ pub(super) fn of_alerts<S: Serializer>(alerts: &[OpenAlert], serializer: S) -> R
             "calls": alert.calls,
             "taken_by": alert.taken_by,
         });
+        if alert.is_retracted {
+            fields["retracted"] = json!(true);
+        }
         if let (Value::Object(fields), Value::Object(gist)) = (&mut fields, json!(alert.gist)) {
             fields.extend(gist);
             fields.insert("urgency".into(), json!(urgency_of(alert)));

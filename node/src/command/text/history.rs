@@ -32,11 +32,12 @@ pub(crate) fn rows(page: &Posts) -> Vec<Row> {
 pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
     let mut by_id = BTreeMap::new();
     by_id.extend(rows.iter().chain(targets).flat_map(|row| row.ids().map(move |id| (id, row))));
-    let cells = |row: &Row| match row
-        .as_reaction(view.wording, || Some(by_id.get(row.reply_to.as_ref()?)?.quote(view.wording)))
-    {
-        Some(line) => Cells { author: String::new(), body: Body::verbatim(line) },
-        None => row.for_terminal(view),
+    let cells = |row: &Row| {
+        let target = || Some(by_id.get(row.reply_to.as_ref()?)?.quote(view.wording));
+        match row.as_alert_reply().or_else(|| row.as_reaction(view.wording, target)) {
+            Some(line) => Cells { author: String::new(), body: Body::verbatim(line) },
+            None => row.for_terminal(view),
+        }
     };
     let condensed: Vec<_> = rows.iter().map(cells).collect();
     for (row, cells) in rows.iter_mut().zip(condensed) {

@@ -2,7 +2,7 @@
 
 use std::iter::once;
 
-use chat::alerting::Gist;
+use chat::alerting::{AlertAction, Gist};
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, Timestamp, mention};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer};
 use super::format::Ids;
 use super::shown::{Body, Said};
 use super::{emphasis, notices};
+use crate::command::alert_names::SHOWN_DIGITS;
 use crate::command::wire::File;
 use crate::command::wording::Wording;
 
@@ -52,6 +53,7 @@ pub(crate) struct Row {
     #[serde(default)]
     replaces: Vec<String>,
     alert: Option<Alert>,
+    alert_reply: Option<AlertReply>,
     /// Its form on a terminal, if it is shown on one.
     #[serde(skip)]
     pub(super) condensed: Option<Cells>,
@@ -81,6 +83,14 @@ pub(crate) struct Quote {
 struct Reaction {
     with: String,
     on: bool,
+}
+
+/// A reply that takes or closes one alert.
+#[derive(Debug, Deserialize)]
+struct AlertReply {
+    action: AlertAction,
+    id: String,
+    name: Option<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -134,6 +144,11 @@ impl Row {
                 headline: alert.text,
                 short_form: alert.short_form,
                 alerts: alert.alerts.into_iter().map(|shown| shown.gist).collect(),
+            }),
+            alert_reply: annotation.alert_reply.as_ref().map(|reply| AlertReply {
+                action: reply.action,
+                id: reply.id.to_string(),
+                name: reply.name.clone(),
             }),
             condensed: None,
             local_time: None,
@@ -203,6 +218,19 @@ impl Row {
             if self.file.is_some() { start } else { emphasis::runs(&start).iter().map(|run| run.text).collect() };
         let line = plain.split_whitespace().collect::<Vec<_>>().join(" ");
         Quote { author: self.from.clone(), text: cut(&line, MAX_QUOTED), is_short_form: false }
+    }
+
+    /// If this takes or closes one alert, returns a line that says so. It is not escaped.
+    pub(crate) fn as_alert_reply(&self) -> Option<String> {
+        let AlertReply { action, id, name } = self.alert_reply.as_ref()?;
+        let action = match action {
+            AlertAction::Take => "took",
+            AlertAction::Close => "closed",
+        };
+        Some(match name {
+            Some(name) => format!("**{} {action} {name}**", self.from),
+            None => format!("**{} {action} the alert {id:.SHOWN_DIGITS$}**", self.from),
+        })
     }
 
     /// If this is a reaction, returns a line that says who reacted to what. It is not escaped.

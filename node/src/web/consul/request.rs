@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use folkmoot::internal::charset::{self, Source};
 use folkmoot::text::quote;
 use folkmoot::{LockError, LockRefusal};
 use hyper::{Method, StatusCode};
@@ -135,8 +136,9 @@ fn delete(key: String, given: &Parameters<'_>) -> Result<Operation, Refusal> {
 
 /// Reads the body of `session/create`, whose field names come in any case.
 fn session(body: &[u8]) -> Result<SessionSpec, Refusal> {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
-    let fields: BTreeMap<String, Value> = serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
+    let decoded = charset::decode(body, Source::Request(None));
+    let body = decoded.text.trim_ascii();
+    let fields: BTreeMap<String, Value> = serde_json::from_str(if body.is_empty() { "{}" } else { body })
         .map_err(|error| invalid(format!("the body is not a JSON object: {error}")))?;
     let field = |name: &str| {
         fields.iter().find(|(key, value)| key.eq_ignore_ascii_case(name) && !value.is_null()).map(|(_, value)| value)

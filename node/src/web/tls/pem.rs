@@ -4,7 +4,8 @@
 
 /// Puts each boundary on a line of its own, and removes comments, indentation and byte order marks.
 pub(super) fn tidy(file: &[u8]) -> String {
-    // PEM is ASCII, so this also decodes UTF-16, even where only a part of the file has it.
+    // PEM is ASCII, so this also reads UTF-16. No decoder would do, because each of the files that were joined into this
+    // one may have another encoding.
     let ascii: String = file.iter().filter(|byte| matches!(byte, 1..=127)).map(|byte| char::from(*byte)).collect();
     let lines = ascii.split(['\r', '\n']).map(str::trim).filter(|line| !line.starts_with(['#', ';']));
     let mut text: String = lines.flat_map(|line| [line, "\n"]).collect();

@@ -33,23 +33,32 @@ fn an_alert_that_returns_with_the_same_start_is_open_and_pages_again() {
 
 #[test]
 fn a_late_ack_does_not_show_a_retracted_alert() {
-    for is_resolved_first in [false, true] {
-        let (mesh, hook) = alone(&[]);
-        let alice = mesh.peer("alice");
-        let cy = account(alice, "cy");
-        let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@cy");
-        if is_resolved_first {
-            post(alice, &hook, "[RESOLVED] mysqldump -phunter2");
-        }
-        let notice = done(alice, json!({"do": "retract", "message": message})).text("notice");
-        assert!(notice.contains("phones") && notice.contains("later members"), "{notice}");
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    let cy = account(alice, "cy");
+    let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@cy");
+    post(alice, &hook, "[RESOLVED] mysqldump -phunter2");
+    let notice = done(alice, json!({"do": "retract", "message": message})).text("notice");
+    assert!(notice.contains("phones") && notice.contains("later members"), "{notice}");
 
-        for command in [r#"{"do":"ack"}"#, r#"{"do":"type","line":"/ack"}"#] {
-            let refusal = cy.act(command);
-            assert_eq!(refusal["code"], "unknown_message");
-            let wanted = "nothing was taken, because your alert was retracted; there is no open alert";
-            assert_eq!(refusal["message"], wanted);
-        }
+    for command in [r#"{"do":"ack"}"#, r#"{"do":"type","line":"/ack"}"#] {
+        let refusal = cy.act(command);
+        assert_eq!(refusal["code"], "unknown_message");
+        assert_eq!(refusal["message"], "nothing was taken, because your alert has ended; there is no open alert");
+    }
+}
+
+#[test]
+fn whoever_is_being_paged_when_an_alert_ends_hears_of_its_recovery() {
+    let command = format!(r#"{COMMAND}; while [ ! -e "$FOLDER/answers" ]; do sleep 0.05; done"#);
+    for repeat in [&[][..], &[("--notify-repeat", "1s")]] {
+        let (mesh, hook) = alone(&[&[("--notify", command.as_str())], repeat].concat());
+        let alice = mesh.peer("alice");
+        post_with(alice, &hook, "key=db1&state=firing", "db1 is down @alice");
+        eventually("her phone rings", || !pages(&mesh, "alice").is_empty());
+        post_with(alice, &hook, "key=db1&state=resolved", "");
+        std::fs::write(mesh.path("answers"), "").unwrap();
+        eventually("she hears of the end", || pages(&mesh, "alice").iter().any(|page| page["resolved"] == true));
     }
 }
 
@@ -60,9 +69,6 @@ fn the_page_about_a_recovery_has_its_own_text_or_its_key_and_never_the_text_of_t
         let alice = mesh.peer("alice");
         post_with(alice, &hook, "key=backup&state=firing", "mysqldump -phunter2 @alice");
         eventually("alice is paged", || !pages(&mesh, "alice").is_empty());
-        // Only somebody whose page has succeeded hears of the end. Her next page shows that the member knows of that.
-        post(alice, &hook, "@alice good morning");
-        eventually("alice is paged twice", || pages(&mesh, "alice").len() > 1);
 
         post_with(alice, &hook, "key=backup&state=resolved", recovery);
         let resolution = || pages(&mesh, "alice").into_iter().find(|page| page["resolved"] == true);

@@ -13,6 +13,7 @@ mod orphaned_alerts;
 mod pages;
 mod plain_ack;
 mod refusals;
+mod retracted_alerts;
 mod shell;
 
 use mesh_tests::{Cluster, Event, Peer};

@@ -293,6 +293,26 @@ fn doctor_reports_an_alert_that_calls_nobody_until_it_is_taken() {
 }
 
 #[test]
+fn doctor_fails_once_the_last_pager_is_gone_even_at_a_member_that_never_met_it() {
+    let (mut mesh, hook) = alone(&[("--notify-person", COMMAND)]);
+    start_host(&mut mesh, "bob", &[]);
+    let alice = mesh.peer("alice");
+    account(alice, "ana");
+    post(alice, &hook, "[FIRING] Disk\n@ana");
+    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh, "ana").is_empty());
+    // No event says when the command has ended, but it has by the time that a later one has.
+    done(alice, json!({"do": "person", "test": "ana"}));
+    assert!(!mesh.run("bob", &["doctor", "--cluster"]).stdout.concat().contains("no host pages"));
+
+    mesh.leave("alice");
+    start_host(&mut mesh, "carol", &[]);
+    eventually("doctor reports it", || {
+        let outcome = mesh.run("carol", &["doctor", "--cluster"]);
+        outcome.code == 1 && outcome.stdout.concat().contains("no host pages them now")
+    });
+}
+
+#[test]
 fn doctor_says_whose_former_name_an_alert_calls() {
     let (mesh, hook) = alone(&[]);
     let alice = mesh.peer("alice");

@@ -34,9 +34,33 @@ fn a_retry_takes_nothing_older_and_only_people_are_told_what_is_left() {
     }
     let on_page = account(alice, "ana").act(r#"{"do":"type","line":"/ack"}"#);
     let database = id_of(alice, "Database");
-    let wanted = format!("you have taken: Certificate\nstill untaken: {} Database", database.get(..8).unwrap());
-    assert_eq!(on_page["shown"], wanted);
+    let left = format!("still untaken: {} Database", database.get(..8).unwrap());
+    assert_eq!(on_page["shown"], format!("you have taken: Certificate\n{left}\nto take one, use `/alerts take ID`"));
     until_listed(alice, &["open Database", "taken Certificate"]);
+}
+
+#[test]
+fn a_second_one_leaves_an_alert_that_mentions_nobody_and_names_it() {
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    post(alice, &hook, "[FIRING] Disk\n@alice");
+    done(alice, json!({"do": "ack"}));
+    post(alice, &hook, "[FIRING] Payments");
+    assert_eq!(done(alice, json!({"do": "ack"}))["untaken"], json!([id_of(alice, "Payments")]));
+    until_listed(alice, &["open Payments", "taken Disk"]);
+}
+
+#[test]
+fn one_of_the_alerts_that_it_has_taken_can_be_given_back() {
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    post_group(alice, &hook, &[("Disk", "@alice"), ("Mail", "@alice")]);
+    done(alice, json!({"do": "ack"}));
+    let mail = id_of(alice, "Mail");
+    assert_eq!(mesh.output("alice", &["alerts", "give-back", &mail]).trim_end(), "you have given back: Mail");
+    until_listed(alice, &["open Mail", "taken Disk"]);
+    let refusal = alice.ask(json!({"do": "alerts", "give_back": mail}));
+    assert!(refusal.text("message").starts_with("you have not taken"), "{refusal:?}");
 }
 
 #[test]

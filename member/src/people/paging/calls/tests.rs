@@ -9,16 +9,16 @@ use super::*;
 fn a_private_message_that_only_the_pager_reads_lasts_as_long_as_an_unread_one() {
     let mut calls = restored_calls();
     calls.is_only_reader = true;
-    assert_eq!(calls.expire(just_after(CALL_LIFETIME)), 1);
-    assert_eq!(calls.expire(just_after(UNREAD_LIFETIME - CALL_LIFETIME)), 0);
+    assert_eq!(calls.expire(|_, _| false, just_after(CALL_LIFETIME)), 1);
+    assert_eq!(calls.expire(|_, _| false, just_after(UNREAD_LIFETIME - CALL_LIFETIME)), 0);
     let left = calls.open.values().next().unwrap();
     assert_eq!(left.call.details.private.as_ref().unwrap().text, "psst");
-    assert_eq!(calls.expire(just_after(UNREAD_LIFETIME)), 1);
+    assert_eq!(calls.expire(|_, _| false, just_after(UNREAD_LIFETIME)), 1);
 }
 
 #[test]
 fn a_private_message_with_another_reader_is_given_up_like_any_call() {
-    assert_eq!(restored_calls().expire(just_after(CALL_LIFETIME)), 2);
+    assert_eq!(restored_calls().expire(|_, _| false, just_after(CALL_LIFETIME)), 2);
 }
 
 fn just_after(time: Duration) -> Timestamp {

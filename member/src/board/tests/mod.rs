@@ -1,3 +1,5 @@
+mod routes;
+
 use chat::AlertState::{self, Firing, Resolved};
 use chat::alerting::layout::start_line;
 use chat::mention::Audience;
@@ -140,8 +142,7 @@ fn a_post_without_a_start_continues_the_outage() {
 
 #[test]
 fn a_firing_after_a_resolution_opens_an_untaken_alert_even_with_the_same_start() {
-    let omission = "**[RESOLVED] B**";
-    for end in [&*since(Resolved, 0), "**[RESOLVED] A**", omission] {
+    for end in [&*since(Resolved, 0), "**[RESOLVED] A**"] {
         for minute in [2, 3, 4] {
             let mut log = Log::new();
             let first = log.post(1, "group", &since(Firing, 0));
@@ -158,8 +159,8 @@ fn a_firing_after_a_resolution_opens_an_untaken_alert_even_with_the_same_start()
 fn a_firing_reopens_an_alert_that_a_person_has_closed() {
     let mut log = Log::new();
     let first = log.post(1, "group", &since(Firing, 0));
-    let id = log.table.iter().find(|row| row.is_open(&log.chat)).unwrap().identity.id;
-    log.reply(2, "ana", first, &closing_text(id, "A"));
+    let id = log.table.iter().find(|row| row.is_open()).unwrap().identity.id;
+    log.reply(2, "ana", first, &closing_text(id));
     assert_eq!(log.open(), [""; 0]);
     log.post(2, "group", &since(Firing, 0));
     assert_eq!(log.open(), ["A"]);
@@ -278,30 +279,32 @@ fn an_ended_alert_does_not_keep_anybody_from_their_open_one() {
 }
 
 #[test]
-fn a_newer_alert_for_anybody_goes_before_ones_own_taken_alert_but_only_once() {
-    for newest in ["[FIRING] Newest", "Newest\n@all"] {
-        let mut log = Log::new();
-        log.post(1, "", "[FIRING] Own\n@ana");
-        log.ack(2, "cy", &[]);
-        log.post(3, "", "[FIRING] Unseen");
-        log.post(4, "", newest);
-        log.post(5, "", "[FIRING] Colleague\n@ben");
-        assert_eq!([(); 2].map(|()| log.ack(6, "ana", &[])), ["Newest", "Own"]);
+fn whoever_holds_an_alert_takes_none_that_mentions_nobody() {
+    for held in ["[FIRING] Held\n@ana", "[FIRING] Held"] {
+        for newest in ["[FIRING] Newest", "Newest\n@all"] {
+            let mut log = Log::new();
+            log.post(1, "", held);
+            assert_eq!(log.ack(2, "ana", &[]), "Held");
+            log.post(3, "", newest);
+            assert_eq!(log.ack(4, "ana", &[]), "Held", "{held}, then {newest}");
+            log.post(5, "", "[FIRING] Own\n@ana");
+            assert_eq!(log.ack(6, "ana", &[]), "Own");
+        }
     }
 }
 
 #[test]
-fn an_alert_of_the_same_message_is_newer_only_if_it_began_later() {
+fn whoever_holds_an_alert_takes_none_that_has_joined_its_message_or_followed_their_own() {
     let mut log = Log::new();
-    let group = |count, third| {
-        format!("**{count} firing, 0 resolved**\n**[FIRING] A** (x=1)\n@ana\n**[FIRING] B** (x=1)\nlook{third}")
-    };
-    let first = log.post(1, "group", &group(2, ""));
-    log.reply(2, "ana", first, "[+] ack");
-    assert!(!log.ack(3, "ana", &[]).starts_with("only"));
-    assert_eq!(log.open(), ["A (x=1) ana", "B (x=1)"]);
-    log.post(4, "group", &group(3, "\n**[FIRING] C** (x=1)"));
-    assert_eq!(log.ack(5, "ana", &[]), "only C (x=1)");
+    log.post(1, "group", "**[FIRING] A**");
+    log.ack(2, "ana", &[]);
+    log.post(3, "group", "**2 firing, 0 resolved**\n**[FIRING] A**\n**[FIRING] B**");
+    assert_eq!(log.ack(4, "ana", &[]), "only A");
+
+    log.post(5, "", "[FIRING] Web\n@ana");
+    log.post(6, "", "[RESOLVED] Web");
+    log.post(7, "", "[FIRING] Shop");
+    assert_eq!(log.ack(8, "ana", &[]), "nothing, because Web has ended");
 }
 
 #[test]
@@ -356,6 +359,17 @@ impl Log {
         self.append(minute, Person::HOOK, "prom", text, &annotation)
     }
 
+    /// Stores the rows, and reads them again.
+    fn restart(&mut self, keeps: impl Fn(&Record) -> bool) {
+        let rows: Vec<_> = self.table.iter().cloned().collect();
+        self.table.confirm(|table| rows.into_iter().for_each(|row| table.put(row)));
+        let mut records = self.table.take_records();
+        records.retain(|record| record.value.is_some() && keeps(record));
+        let StoredBoard { mut rows, losses, .. } = StoredBoard::read(&records).unwrap();
+        assert!(extra::restore_all(&records, &mut rows).is_empty());
+        self.table = Table::restore(rows, losses);
+    }
+
     fn reply(&mut self, minute: u64, name: &str, target: MessageId, text: &str) {
         let mut annotation = Annotation::default();
         annotation.reply_to = Some(target);
@@ -365,8 +379,9 @@ impl Log {
     /// Gives a plain `ack`, and says what it has taken. `paged` has the headlines of the alerts that have paged its author.
     fn ack(&mut self, minute: u64, name: &str, paged: &[&str]) -> String {
         let names = Audience::default().with_reserved([name.parse().unwrap()].into());
-        let chooser =
-            Chooser { table: &self.table, chat: &self.chat, names, now: Timestamp::from_millis(minute * 60_000) };
+        let identities = &[Person([name.as_bytes()[0]; 6])];
+        let now = Timestamp::from_millis(minute * 60_000);
+        let chooser = Chooser { table: &self.table, chat: &self.chat, names, identities, now };
         match chooser.choose(|_| true, |row| paged.contains(&row.description.headline.as_str())) {
             Choice::Message(id) => {
                 self.reply(minute, name, id, "[+] ack");
@@ -400,7 +415,7 @@ impl Log {
             row.takers(&self.chat)
                 .fold(row.description.headline.clone(), |text, taker| format!("{text} {}", taker.name))
         };
-        let mut open: Vec<_> = self.table.iter().filter(|row| row.is_open(&self.chat)).map(describe).collect();
+        let mut open: Vec<_> = self.table.iter().filter(|row| row.is_open()).map(describe).collect();
         open.sort();
         open
     }

@@ -12,14 +12,17 @@
 //! Some monitoring systems (*senders*) never post a resolution. A firing therefore also begins another outage if it
 //! comes long after the acknowledgement or the last message, or if the sender gives a clearly later time for its start.
 
+mod senders;
+
 use std::time::Duration;
 
-use chat::alerting::{AlertId, Calls, Description, Identity};
+use chat::alerting::{AlertId, Calls, Description, Identity, Source};
 use chat::{Chat, Person, RoomName};
 use group::{Name, Timestamp};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::senders::Omission;
 use super::post::{Effect, Post, Stamp};
 
 /// The most messages that a row remembers. The command `ack` takes the alerts of an older one by their ids.
@@ -33,13 +36,6 @@ const TAKEN_FOR: Duration = Duration::from_secs(4 * 3600);
 
 /// How long after its last message an alert is still paged again, and is still listed if it has no state.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(24 * 3600);
-
-/// How much later than that of the open outage a start must be to mean a new outage. Two replicas of Prometheus notice
-/// the same outage up to one evaluation apart, which is a minute by default.
-const CLEARLY_LATER: Duration = Duration::from_secs(90);
-
-/// How long after the sender's resolution a firing of the same outage may be a retry that has come late.
-const LATE_RETRY: Duration = Duration::from_secs(60);
 
 /// An alert's scope and id. The scope comes first, so that the alerts that can affect each other are neighbours in a
 /// map.
@@ -63,6 +59,9 @@ pub(crate) struct Row {
     takers: Vec<Taker>,
     /// Whom it called when it was last taken.
     pub(crate) calls_when_taken: Calls,
+    /// The omission that has last ended it, until it fires again. It is stored [apart](super::extra).
+    #[serde(skip)]
+    pub(super) omission: Option<Omission>,
 }
 
 /// Somebody who has taken an alert. The order of the fields is part of the stored format.
@@ -88,6 +87,7 @@ impl Row {
             posts: Vec::new(),
             takers: Vec::new(),
             calls_when_taken: Calls::default(),
+            omission: None,
         }
     }
 
@@ -106,7 +106,10 @@ impl Row {
             Some(previous) if previous.fires() => Some(previous.episode),
             _ => None,
         };
+        let mut was_attended = false;
         if effect != Effect::Fires {
+            let outage = self.firings_before(at);
+            was_attended = self.takers.iter().any(|taker| outage.iter().any(|post| post.stamp.id == taker.target));
             self.end_outage(at, episode);
         } else if at == self.posts.len() && self.has_outage_expired(stamp.sent_at) {
             self.takers.clear();
@@ -117,7 +120,8 @@ impl Row {
         }
         // A post that belongs to no known outage begins its own.
         let episode = episode.unwrap_or(stamp.sent_at);
-        self.posts.insert(at, Post { stamp, effect, episode, started_at: None });
+        self.posts
+            .insert(at, Post { stamp, effect, episode, started_at: None, source: Source::default(), was_attended });
 
         if self.posts.len() > MAX_POSTS {
             // People still acknowledge the first message of a long outage, so that one stays.
@@ -126,11 +130,9 @@ impl Row {
         }
     }
 
-    /// Notes when the outage began that a message is about, by its sender's clock.
-    pub(super) fn note_start(&mut self, message: MessageId, started_at: Option<Timestamp>) {
-        if let Some(at) = self.position_of(message) {
-            self.posts[at].started_at = started_at;
-        }
+    /// Returns the post of a message, if the row has it.
+    pub(super) fn post_mut(&mut self, message: MessageId) -> Option<&mut Post> {
+        self.posts.iter_mut().find(|post| post.stamp.id == message)
     }
 
     /// Forgets the open outage and its takers, so that the next firing begins another.
@@ -159,6 +161,9 @@ impl Row {
         let stays = |stamp: Stamp| stamp.index.is_some_and(|index| index <= last_index);
         self.posts.retain(|post| stays(post.stamp));
         self.takers.retain(|taker| stays(taker.ack));
+        if let Some(omission) = &mut self.omission {
+            omission.takers.retain(|taker| stays(taker.ack));
+        }
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -170,24 +175,29 @@ impl Row {
     }
 
     /// Returns the firings since it last ended. There are none if its last post is an end.
-    pub(super) fn firings(&self) -> &[Post] {
-        match self.posts.iter().rposition(|post| !post.fires()) {
-            Some(last_end) => &self.posts[last_end + 1..],
-            None => &self.posts,
+    pub(crate) fn firings(&self) -> &[Post] {
+        self.firings_before(self.posts.len())
+    }
+
+    /// Returns the firings of the outage that is open just before a position.
+    fn firings_before(&self, at: usize) -> &[Post] {
+        let earlier = &self.posts[..at];
+        match earlier.iter().rposition(|post| !post.fires()) {
+            Some(last_end) => &earlier[last_end + 1..],
+            None => earlier,
         }
     }
 
     /// Returns true if it fired in a message, and has not ended since.
-    pub(super) fn is_firing_since(&self, message: MessageId) -> bool {
+    pub(crate) fn is_firing_since(&self, message: MessageId) -> bool {
         self.firings().iter().any(|post| post.stamp.id == message)
     }
 
     /// Returns when its last outage ended. A script may repeat a resolution after every good run, so this is the time
-    /// of the first. If the last firing was retracted instead, it is the time of that firing.
+    /// of the first.
     pub(super) fn ended_at(&self) -> Option<Timestamp> {
         let last_firing = self.posts.iter().rposition(Post::fires)?;
-        let end = self.posts.get(last_firing + 1).unwrap_or(&self.posts[last_firing]);
-        Some(end.stamp.sent_at)
+        Some(self.posts.get(last_firing + 1)?.stamp.sent_at)
     }
 
     /// Returns the position of a message among the posts, if the row has it.
@@ -203,40 +213,16 @@ impl Row {
         }
     }
 
-    /// Returns true if a firing with this start is another outage than the one that is open. That happens if the sender
-    /// has sent no resolution between the two, as when somebody had silenced the alert there.
-    pub(super) fn is_new_outage(&self, started_at: Option<Timestamp>) -> bool {
-        let Some(started_at) = started_at else { return false };
-        let Some(known_start) = self.firings().iter().filter_map(|post| post.started_at).max() else { return false };
-        started_at.saturating_since(known_start) > CLEARLY_LATER
+    /// Returns true if its last post fires. A retraction does not change that, because the outage goes on.
+    pub(crate) fn is_open(&self) -> bool {
+        self.latest().fires()
     }
 
-    /// Returns true if the sender has resolved this very outage a moment before its firing arrives. The firing is then
-    /// either a late retry of an older post, or the alert has really come back. Nothing in the post tells which.
-    pub(super) fn may_be_late_retry(&self, firing: &Stamp, started_at: Option<Timestamp>) -> bool {
-        // Without the sender's time of the start, nothing suggests that it is the same outage.
-        if started_at.is_none() {
-            return false;
-        }
-        // The resolution need not be the last post, because the sender retries at each member separately.
-        let earlier = &self.posts[..self.position_for(firing)];
-        earlier.iter().any(|post| {
-            let resolves_same_outage = post.effect == Effect::Resolves && post.started_at == started_at;
-            let is_recent = firing.sent_at.saturating_since(post.stamp.sent_at) <= LATE_RETRY;
-            resolves_same_outage && is_recent
-        })
-    }
-
-    /// Returns true if its last post fires, and nobody has retracted that message.
-    pub(crate) fn is_open(&self, chat: &Chat) -> bool {
+    /// Returns true if its [description](Self::description) may be shown, because nobody has retracted the firing from
+    /// which that comes.
+    pub(crate) fn has_visible_text(&self, chat: &Chat) -> bool {
         // Retractions are gossiped outside the log, and reach members in any order. So they are looked up each time,
         // and never change a row.
-        self.latest().fires() && !self.latest().stamp.is_retracted(chat)
-    }
-
-    /// Returns true if its [description](Self::description) may be shown. An open alert's always may. After its end,
-    /// somebody may have retracted the firing from which the text comes.
-    pub(crate) fn has_visible_text(&self, chat: &Chat) -> bool {
         match self.posts.iter().rfind(|post| post.fires()) {
             Some(newest_firing) => !newest_firing.stamp.is_retracted(chat),
             // It has never fired, or the row has forgotten that message and cannot look it up.
@@ -244,15 +230,20 @@ impl Row {
         }
     }
 
+    /// Returns the text that people may see of it.
+    pub(crate) fn visible_text(&self, chat: &Chat) -> &Description {
+        if self.has_visible_text(chat) { &self.description } else { Description::retracted() }
+    }
+
     /// Returns true if it belongs on the list of open alerts.
-    pub(crate) fn is_listed(&self, chat: &Chat, now: Timestamp) -> bool {
+    pub(crate) fn is_listed(&self, now: Timestamp) -> bool {
         if self.has_state {
-            return self.is_open(chat);
+            return self.is_open();
         }
         // No resolution can be expected for a plain notice. It is listed only if it calls somebody, and only for a
         // while.
         let calls_somebody = !self.description.calls.is_empty();
-        calls_somebody && self.is_fresh(now) && self.is_open(chat)
+        calls_somebody && self.is_fresh(now) && self.is_open()
     }
 
     /// Returns true if its last message is less than [`FRESH_FOR`] old.
@@ -267,6 +258,11 @@ impl Row {
 
     pub(crate) fn is_taken(&self, chat: &Chat) -> bool {
         self.takers(chat).next().is_some()
+    }
+
+    /// Returns true if somebody has it under one of their identities.
+    pub(super) fn is_held_by(&self, identities: &[Person], chat: &Chat) -> bool {
+        self.takers(chat).any(|taker| identities.contains(&taker.person))
     }
 
     /// Returns true if the post at a position is the first since a *recovery*, which is a forced takeover or the

@@ -1,0 +1,67 @@
+//! A retraction hides an alert's text everywhere, and leaves its state alone.
+
+use mesh_tests::places::{eventually, history};
+use serde_json::{Value, json};
+
+use super::calls::pages;
+use super::done;
+use super::open_alerts::{COMMAND, alone, id_of, post, post_group, until_listed};
+
+#[test]
+fn it_stays_listed_and_can_be_taken_and_closed() {
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    let message = post_group(alice, &hook, &[("hunter2", "@alice look"), ("Shop", "@bob look")]);
+    let [own, shop] = ["hunter2", "Shop"].map(|headline| id_of(alice, headline));
+    let notice = done(alice, json!({"do": "retract", "message": message})).text("notice");
+    assert!(notice.contains("alerts close"), "{notice}");
+    until_listed(alice, &["open (retracted)"; 2]);
+
+    assert_eq!(done(alice, json!({"do": "ack"}))["taken"], json!([own]));
+    done(alice, json!({"do": "alerts", "close": shop}));
+    until_listed(alice, &["taken (retracted)"]);
+    let listed = &done(alice, json!({"do": "alerts"}))["alerts"][0];
+    assert_eq!((&listed["calls"], &listed["retracted"]), (&json!(["alice"]), &json!(true)));
+    assert!(!listed.to_string().contains("hunter2"), "{listed}");
+}
+
+#[test]
+fn it_pages_without_its_text() {
+    // The command fails until the retraction, so that the first page is still to come then.
+    let command = format!(r#"[ -e "$FOLDER/works" ] && {COMMAND}"#);
+    for repeat in [&[][..], &[("--notify-repeat", "1s")]] {
+        let (mesh, hook) = alone(&[&[("--notify", command.as_str())], repeat].concat());
+        let alice = mesh.peer("alice");
+        let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@alice");
+        alice.process().complaint("about the failure", |line| line.contains("--notify"));
+        done(alice, json!({"do": "retract", "message": message}));
+        std::fs::write(mesh.path("works"), "").unwrap();
+
+        eventually("alice is paged", || pages(&mesh, "alice").len() > repeat.len());
+        for page in pages(&mesh, "alice") {
+            assert_eq!(page["summary"], "[FIRING] (retracted)");
+            assert!(!page.to_string().contains("hunter2"), "{page}");
+        }
+    }
+}
+
+#[test]
+fn the_replies_about_it_name_it_only_until_it_is_retracted() {
+    let (mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    let message = post_group(alice, &hook, &[("Disk", "is full"), ("hunter2", "has leaked")]);
+    let id = id_of(alice, "hunter2");
+    for action in ["take", "close"] {
+        done(alice, json!({"do": "alerts", action: id}));
+    }
+    let replies = || {
+        let entries = done(alice, json!({"do": "history", "last": 2}));
+        Vec::from_iter(entries["entries"].as_array().unwrap().iter().map(|entry| entry["alert_reply"].clone()))
+    };
+    let with_name = |name: Value| ["take", "close"].map(|action| json!({"action": action, "id": id, "name": name}));
+    eventually("both replies name the alert", || replies() == with_name(json!("hunter2: has leaked")));
+
+    done(alice, json!({"do": "retract", "message": message}));
+    assert_eq!(replies(), with_name(Value::Null));
+    assert!(!json!(history(alice)).to_string().contains("hunter2"));
+}
