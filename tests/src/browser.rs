@@ -126,7 +126,7 @@ impl Browser {
     ///
     /// # Panics
     ///
-    /// It is not within [`PATIENCE`].
+    /// It is not within 25 s.
     pub fn until(&self, expression: &str) {
         let began = Instant::now();
         while self.run(&format!("return Boolean({expression})")) != true {

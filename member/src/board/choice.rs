@@ -123,7 +123,9 @@ impl Chooser<'_> {
 
         let chosen = if let Some(untaken) = own_untaken(&candidates) {
             untaken
-        } else if let Some(ended) = own_just_ended(&candidates, self.now) {
+        } else if let Some(ended) = own_just_ended(&candidates, self.now)
+            && !self.holds_any()
+        {
             return self.after_own_end(ended, &candidates);
         } else if let Some(own) = own_or_held(&candidates) {
             own
@@ -137,9 +139,7 @@ impl Chooser<'_> {
 
     /// Returns the choice of rule 2, which never goes on to the later rules: they might take a colleague's alert.
     fn after_own_end(&self, ended: Candidate<'_>, candidates: &[Candidate<'_>]) -> Choice {
-        if let Some(next) = begun_after(ended, candidates)
-            && !self.holds_any()
-        {
+        if let Some(next) = begun_after(ended, candidates) {
             let message = next.row.latest().stamp.id;
             let ack_takes_exactly_that = taken_by_ack(self.table, message, &self.names) == [next.row.key()];
             if ack_takes_exactly_that {
@@ -229,7 +229,7 @@ fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Ca
     if now.saturating_since(ended_at) < LATE_ANSWER { Some(*latest) } else { None }
 }
 
-/// What rule 2 takes for somebody who holds no alert: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
+/// What rule 2 takes instead: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
 /// the taker's own. Taking it silences no page, because it pages nobody.
 fn begun_after<'a>(ended: Candidate<'a>, candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let firing = candidates.iter().filter(|alert| alert.is_open && alert.row.has_state);

@@ -3,10 +3,13 @@
 //! The two may be of different versions. So a field that some release lacks is optional, unknown fields are ignored, and
 //! each enum has a variant for words that it does not know. Fields stand in the order in which releases write them.
 
+use chat::alerting::{self, AlertAction};
 use std::path::PathBuf;
 
 use folkmoot::KeptState;
 use serde::{Deserialize, Serialize};
+
+use super::alert_names::SHOWN_DIGITS;
 
 /// The `event` of a line that belongs to a command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -327,6 +330,40 @@ pub(crate) enum RunState {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Closed {
     pub(crate) closed: bool,
+}
+
+/// A reply that takes or closes one alert.
+#[derive(Debug, Deserialize)]
+pub(crate) struct AlertReply {
+    action: AlertAction,
+    id: String,
+    name: Option<String>,
+}
+
+impl AlertReply {
+    /// Says in plain text what its author did. Returns `None` if they have typed more into its `body`, which must stay.
+    pub(crate) fn deed(&self, body: &str) -> Option<String> {
+        let (_, rest) = body.split_once(&self.id)?;
+        // Stored replies may quote the alert's headline.
+        let is_quote = rest.starts_with(" `") && rest.ends_with('`');
+        if !rest.is_empty() && !is_quote {
+            return None;
+        }
+        let action = match self.action {
+            AlertAction::Take => "took",
+            AlertAction::Close => "closed",
+        };
+        Some(match &self.name {
+            Some(name) => format!("{action} the alert: {name}"),
+            None => format!("{action} the alert {:.SHOWN_DIGITS$}", self.id),
+        })
+    }
+}
+
+impl From<&alerting::AlertReply> for AlertReply {
+    fn from(reply: &alerting::AlertReply) -> Self {
+        Self { action: reply.action, id: reply.id.to_string(), name: reply.name.clone() }
+    }
 }
 
 #[cfg(test)]

@@ -203,9 +203,8 @@ fn the_recovery_of_a_monitor_of_uptime_kuma_ends_no_namesake_in_another_group() 
         blocks.push(json!({"type": "section", "fields": [{"text": format!("*Message*\n[API] {state}")}]}));
         json!({"text": format!("[API] {state}"), "attachments": [{"blocks": blocks}]})
     };
-    let formats: [&dyn Fn(&str, &str) -> Value; 2] = [&plain, &rich];
     let groups = ["Production", "Shop / Production", ""];
-    for body in formats {
+    for body in [plain, rich] {
         let alert = |group, state| report(&post(Hints::default(), &body(group, state).to_string())).alerts.remove(0);
         for (down, up) in groups.into_iter().flat_map(|down| groups.map(|up| (down, up))) {
             let firing = alert(down, "[🔴 Down] no answer\n_in 48 s_");

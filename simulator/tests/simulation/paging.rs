@@ -263,6 +263,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_812_001_628, 1_798_812_007_773], play);
     // A returning member fetches the alerts from one whose disk hangs.
     play_all(&[1_798_812_000_134], play);
+    // The call for an outage that is over comes up after the page about the next one.
+    play_all(&[1_799_410_000_447, 1_799_410_001_807, 1_799_410_001_826], play);
 }
 
 /// Returns the number of pages.

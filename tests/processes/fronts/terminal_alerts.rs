@@ -34,7 +34,7 @@ fn every_line_about_an_alert_has_its_short_form() {
         bob.send_line(&line).unwrap();
         expect(&mut bob, &[&answer]);
     }
-    expect(&mut bob, &[&format!("**Bob closed {SHORT_FORM} · claim=b**")]);
+    expect(&mut bob, &["**Bob closed the alert: critical Full", "claim=b**"]);
 
     post(alice, &hook, "resolved", &["a"]);
     expect(&mut bob, &["✓ RESOLVED"]);

@@ -196,12 +196,19 @@ impl<'a> NewsFilter<'a> {
     /// Returns the end of an outage, if that was still open when a page fell due, and the person has never heard of it.
     /// The page fell due `delay` after `called_at`.
     fn missed_end(&self, row: &'a Row, episode: Timestamp, called_at: Timestamp, delay: Duration) -> Option<&'a Post> {
-        let end = row.posts.iter().find(|post| !post.fires() && post.episode == episode)?;
+        let since_outage = &row.posts[row.posts.iter().position(|post| post.episode == episode)?..];
+        let end = since_outage.iter().find(|post| !post.fires() && post.episode == episode)?;
         let was_due = end.stamp.sent_at.saturating_since(called_at) >= delay;
+        if !was_due || end.was_attended {
+            return None;
+        }
         // A title such as `[FIRING:1] Disk` also ends when `[FIRING:2] Disk` replaces it, and that is no recovery.
-        let is_replaced =
-            self.view.table.overlapping(&row.identity).any(|other| other.key() != row.key() && other.is_open());
-        if was_due && !end.was_attended && !is_replaced && !self.has_heard_of(row, episode) { Some(end) } else { None }
+        let mut overlapping = self.view.table.overlapping(&row.identity);
+        let is_replaced = overlapping.any(|other| other.key() != row.key() && other.is_open());
+        // After a page about a later outage, one about this would read as the end of that.
+        let has_heard = since_outage.iter().any(|post| self.heard_episode(row, post).is_some())
+            || self.sent.is_outdated(self.person, update_of(row, end), Some(row));
+        if is_replaced || has_heard { None } else { Some(end) }
     }
 
     /// Returns true if a post is the first resolution of an outage that calls the person, or of which they have heard.
@@ -230,8 +237,7 @@ impl<'a> NewsFilter<'a> {
 
     /// Returns the episode of the latest outage before a post about which the person was paged.
     fn last_heard_outage(&self, post: PostInRow<'_>) -> Option<Timestamp> {
-        let firings = post.row.posts[..post.index].iter().rev().filter(|earlier| earlier.fires());
-        firings.map(|firing| firing.episode).find(|episode| self.has_heard_of(post.row, *episode))
+        post.row.posts[..post.index].iter().rev().find_map(|earlier| self.heard_episode(post.row, earlier))
     }
 
     /// Returns the item that says what one alert of a message says, unless this pager has already sent a later state.
@@ -330,10 +336,16 @@ impl<'a> NewsFilter<'a> {
         self.is_closed(CallId::receipt(row.identity.id, episode, self.person).message)
     }
 
-    /// Returns true if the person was paged about an outage, even if only after its end.
-    fn has_heard_of(&self, row: &Row, episode: Timestamp) -> bool {
-        let recovery = CallId::recovery_receipt(row.identity.id, episode, self.person);
-        self.has_receipt(row, episode) || self.is_closed(recovery.message)
+    /// Returns the episode under which the person was paged about a firing's outage, even if only after its end.
+    fn heard_episode(&self, row: &Row, post: &Post) -> Option<Timestamp> {
+        if !post.fires() {
+            return None;
+        }
+        // A merge can bring an earlier firing, and so move the episode away from the time that the receipt has.
+        [post.episode, post.stamp.sent_at].into_iter().find(|&episode| {
+            let recovery = CallId::recovery_receipt(row.identity.id, episode, self.person);
+            self.has_receipt(row, episode) || self.is_closed(recovery.message)
+        })
     }
 
     /// Returns true if the person's call for a message is closed, under any id that their account has had.

@@ -12,6 +12,8 @@ use chat::Chat;
 use group::Now;
 
 use super::calls::Calls;
+use super::open_call::{OpenCall, Subject};
+use crate::board::{Row, View};
 use crate::call::CallId;
 
 /// Drops the due calls whose message is retracted, whose account is gone, or that another call has made needless.
@@ -39,6 +41,28 @@ pub(super) fn drop_obsolete(calls: &mut Calls, chat: &Chat, now: Now) {
             calls.skip(id, "the account is gone", now.wall);
         } else {
             calls.skip(id, "another version of it was paged or read", now.wall);
+        }
+    }
+}
+
+/// Returns true if a call is about an alert that is open, untaken and was posted within the last day. The sender may not
+/// post that alert again for hours, so its page is worth trying for as long as that holds.
+pub(super) fn awaits_taker(open: &OpenCall, calls: &Calls, view: View<'_>) -> bool {
+    let needs_somebody = |row: &Row| row.is_open() && !row.is_taken(view.chat) && row.is_fresh(view.now);
+    let CallId { message, person } = open.call.id;
+    // One call for each alert is enough. Otherwise those of a sender that repeats each minute would fill the queue.
+    let is_last_call = |row: &Row| {
+        let mut firings = row.firings().iter().rev().map(|post| post.stamp.id);
+        firings.find(|&message| calls.open.contains_key(&CallId { message, person })) == Some(message)
+    };
+    match &open.subject {
+        Subject::Chat => false,
+        Subject::Alerts(report) => {
+            let mut rows = report.alerts.iter().filter_map(|alert| view.table.find(&alert.identities[0]));
+            rows.any(|row| needs_somebody(row) && is_last_call(row))
+        }
+        Subject::Repeat { key, episode } => {
+            view.table.get(*key).is_some_and(|row| row.latest().episode == *episode && needs_somebody(row))
         }
     }
 }

@@ -16,9 +16,8 @@ use group::Timestamp;
 use history::MessageId;
 use tracing::info;
 
-use super::calls::Calls;
-use crate::board::{Key, Row, View};
-use crate::call::{Call, CallId};
+use crate::board::Key;
+use crate::call::Call;
 
 /// The target of the log events about calls. Operators filter by it, so it does not follow the name of this file.
 const LOG_TARGET: &str = "member::people::paging::calls";
@@ -81,28 +80,6 @@ impl OpenCall {
     /// Returns true if a run with this call has failed, and its own text is not known to be the cause.
     pub(super) fn is_failing(&self) -> bool {
         self.failures > 0 && !self.is_quarantined
-    }
-
-    /// Returns true if it is about an alert that is open, untaken and was posted within the last day. The sender may not
-    /// post that alert again for hours, so its page is worth trying for as long as that holds.
-    pub(super) fn awaits_taker(&self, calls: &Calls, view: View<'_>) -> bool {
-        let needs_somebody = |row: &Row| row.is_open() && !row.is_taken(view.chat) && row.is_fresh(view.now);
-        let CallId { message, person } = self.call.id;
-        // One call for each alert is enough. Otherwise those of a sender that repeats each minute would fill the queue.
-        let is_last_call = |row: &Row| {
-            let mut firings = row.firings().iter().rev().map(|post| post.stamp.id);
-            firings.find(|&message| calls.open.contains_key(&CallId { message, person })) == Some(message)
-        };
-        match &self.subject {
-            Subject::Chat => false,
-            Subject::Alerts(report) => {
-                let mut rows = report.alerts.iter().filter_map(|alert| view.table.find(&alert.identities[0]));
-                rows.any(|row| needs_somebody(row) && is_last_call(row))
-            }
-            Subject::Repeat { key, episode } => {
-                view.table.get(*key).is_some_and(|row| row.latest().episode == *episode && needs_somebody(row))
-            }
-        }
     }
 
     pub(super) fn topic(&self) -> Topic {

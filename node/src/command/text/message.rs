@@ -2,7 +2,7 @@
 
 use std::iter::once;
 
-use chat::alerting::{AlertAction, Gist};
+use chat::alerting::Gist;
 use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, Timestamp, mention};
@@ -11,8 +11,7 @@ use serde::{Deserialize, Deserializer};
 use super::format::Ids;
 use super::shown::{Body, Said};
 use super::{emphasis, notices};
-use crate::command::alert_names::SHOWN_DIGITS;
-use crate::command::wire::File;
+use crate::command::wire::{AlertReply, File};
 use crate::command::wording::Wording;
 
 /// The most characters of a message that a reply quotes.
@@ -85,14 +84,6 @@ struct Reaction {
     on: bool,
 }
 
-/// A reply that takes or closes one alert.
-#[derive(Debug, Deserialize)]
-struct AlertReply {
-    action: AlertAction,
-    id: String,
-    name: Option<String>,
-}
-
 #[derive(Debug, Deserialize)]
 struct Alert {
     #[serde(default, deserialize_with = "known_state")]
@@ -145,11 +136,7 @@ impl Row {
                 short_form: alert.short_form,
                 alerts: alert.alerts.into_iter().map(|shown| shown.gist).collect(),
             }),
-            alert_reply: annotation.alert_reply.as_ref().map(|reply| AlertReply {
-                action: reply.action,
-                id: reply.id.to_string(),
-                name: reply.name.clone(),
-            }),
+            alert_reply: annotation.alert_reply.as_deref().map(AlertReply::from),
             condensed: None,
             local_time: None,
         }
@@ -222,15 +209,8 @@ impl Row {
 
     /// If this takes or closes one alert, returns a line that says so. It is not escaped.
     pub(crate) fn as_alert_reply(&self) -> Option<String> {
-        let AlertReply { action, id, name } = self.alert_reply.as_ref()?;
-        let action = match action {
-            AlertAction::Take => "took",
-            AlertAction::Close => "closed",
-        };
-        Some(match name {
-            Some(name) => format!("**{} {action} {name}**", self.from),
-            None => format!("**{} {action} the alert {id:.SHOWN_DIGITS$}**", self.from),
-        })
+        let deed = self.alert_reply.as_ref()?.deed(self.unlabelled())?;
+        Some(format!("**{} {deed}**", self.from))
     }
 
     /// If this is a reaction, returns a line that says who reacted to what. It is not escaped.

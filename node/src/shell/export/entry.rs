@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::command::wire::File;
+use crate::command::wire::{AlertReply, File};
 
 /// The reaction by which somebody takes an alert.
 const ACK: &str = "ack";
@@ -26,6 +26,7 @@ pub(super) struct Entry {
     pub(super) replaces: Vec<String>,
     pub(super) original: Option<Original>,
     pub(super) alert: Option<Alert>,
+    alert_reply: Option<AlertReply>,
     /// The headline of the alert that it acknowledges, which the export looks up.
     #[serde(skip)]
     pub(super) subject: Option<String>,
@@ -59,8 +60,11 @@ impl Entry {
         self.reaction.as_ref().filter(|reaction| reaction.with == ACK).and(self.reply_to.as_deref())
     }
 
-    /// Says in plain text what the author did, if this is a reaction.
+    /// Says in plain text what the author did, if this is a reaction, or takes or closes one alert.
     pub(super) fn action(&self) -> Option<String> {
+        if let Some(reply) = &self.alert_reply {
+            return reply.deed(self.body());
+        }
         let Reaction { with, on } = self.reaction.as_ref()?;
         let subject = self.subject.as_ref().map_or("that message".into(), |headline| format!("the alert: {headline}"));
         Some(match (with.as_str(), on) {

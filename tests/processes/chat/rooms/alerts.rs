@@ -63,8 +63,8 @@ fn ack_takes_the_latest_firing_alert_and_an_export_says_who_did() {
     assert_eq!(cron.post(alice, "backup failed").status, 200);
     let latest = bob.hears("backup failed").text("id");
     until_confirmed(&mesh, &latest);
-    assert_eq!(done(alice, json!({"do": "ack"}))["target"], firing);
     assert_eq!(done(alice, json!({"do": "ack", "room": "main"}))["target"], latest);
+    assert_eq!(done(alice, json!({"do": "ack"}))["target"], firing);
 
     assert!(mesh.output("bob", &["ack", "--room", "db"]).contains("Disk<b>Full"));
     let ack = alice.wait("bob's ack", |event| event["from"] == "bob" && event["text"] == "[#db] [+] ack");

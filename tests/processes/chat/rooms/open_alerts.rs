@@ -133,7 +133,7 @@ fn members_and_accounts_close_an_alert_but_guests_do_not() {
     assert_eq!(gus.act(r#"{"do":"alerts"}"#)["alerts"].as_array().unwrap().len(), 3);
 
     assert!(mesh.output("alice", &["alerts", "close", disk.get(..8).unwrap()]).contains("Disk"));
-    assert_eq!(alice.hears(&format!("[RESOLVED] alert {disk} `Disk`"))["reply_to"], message);
+    assert_eq!(alice.hears(&format!("[RESOLVED] alert {disk}"))["reply_to"], message);
     assert_eq!(ana.act(&close(&mail).to_string())["closed"], mail);
     until_listed(alice, &["open Power"]);
     assert_eq!(alice.ask(close(&disk))["code"], "unknown_alert");
@@ -142,21 +142,21 @@ fn members_and_accounts_close_an_alert_but_guests_do_not() {
 }
 
 #[test]
-fn a_retraction_closes_an_alert_and_a_restart_changes_nothing() {
+fn a_restart_changes_neither_a_taken_alert_nor_a_retracted_one() {
     let (mut mesh, hook) = alone(&[]);
     let alice = mesh.peer("alice");
     let [disk, mail, _] = ["Disk", "Mail", "Power"].map(|name| post(alice, &hook, &format!("[FIRING] {name}")));
     done(alice, json!({"do": "retract", "message": mail}));
     until_confirmed(&mesh, &react(alice, &disk, "ack"));
-    until_listed(alice, &["open Power", "taken Disk"]);
+    until_listed(alice, &["open Power", "open (retracted)", "taken Disk"]);
     let before = alerts(alice);
     alice.kill();
 
     let alice = start_host(&mut mesh, "alice", &[]);
-    until_listed(alice, &["open Power", "taken Disk"]);
+    until_listed(alice, &["open Power", "open (retracted)", "taken Disk"]);
     assert_eq!(alerts(alice), before);
     post(alice, &hook, "[RESOLVED] Disk");
-    until_listed(alice, &["open Power"]);
+    until_listed(alice, &["open Power", "open (retracted)"]);
 }
 
 #[test]

@@ -51,9 +51,15 @@ fn a_taken_alert_is_open_if_it_fires_again_before_or_after_a_takeover() {
         let alice = mesh.peer("alice");
         let hook = Hook::create(alice, "monitor");
         let fire = |key, text| assert_eq!(post_with(alice, &hook, &format!("key={key}&state=firing"), text), "ok");
+        let take = |headline| {
+            let listed = done(alice, json!({"do": "alerts"}));
+            let alert = listed["alerts"].as_array().unwrap().iter().find(|alert| alert["headline"] == headline);
+            let ack = done(alice, json!({"do": "ack", "message": alert.unwrap()["message"]}));
+            until_confirmed(&mesh, &ack.text("message"));
+        };
         for (key, text) in [("mx", "Mail"), ("db", "Disk")] {
             fire(key, text);
-            until_confirmed(&mesh, &done(alice, json!({"do": "ack"})).text("message"));
+            take(text);
         }
         mesh.peer("bob").kill();
         eventually("the quorum is lost", || alice.ask(json!({"do": "status"}))["quorum"] == false);
@@ -62,7 +68,7 @@ fn a_taken_alert_is_open_if_it_fires_again_before_or_after_a_takeover() {
         until_confirmed(&mesh, &alice.say("we go on"));
 
         until_listed(alice, &["open Mail again", "taken Disk"]);
-        until_confirmed(&mesh, &done(alice, json!({"do": "ack"})).text("message"));
+        take("Mail again");
         fire("db", "Disk again");
         until_listed(alice, &["open Disk again", "taken Mail again"]);
     }

@@ -1,6 +1,7 @@
 //! A retraction hides an alert's text everywhere, and leaves its state alone.
 
-use mesh_tests::places::{eventually, history};
+use mesh_tests::PATIENCE;
+use mesh_tests::places::{eventually, eventually_within, history};
 use serde_json::{Value, json};
 
 use super::calls::pages;
@@ -27,22 +28,13 @@ fn it_stays_listed_and_can_be_taken_and_closed() {
 
 #[test]
 fn it_pages_without_its_text() {
-    // The command fails until the retraction, so that the first page is still to come then.
-    let command = format!(r#"[ -e "$FOLDER/works" ] && {COMMAND}"#);
-    for repeat in [&[][..], &[("--notify-repeat", "1s")]] {
-        let (mesh, hook) = alone(&[&[("--notify", command.as_str())], repeat].concat());
-        let alice = mesh.peer("alice");
-        let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@alice");
-        alice.process().complaint("about the failure", |line| line.contains("--notify"));
-        done(alice, json!({"do": "retract", "message": message}));
-        std::fs::write(mesh.path("works"), "").unwrap();
+    check_pages(&[], 1);
+}
 
-        eventually("alice is paged", || pages(&mesh, "alice").len() > repeat.len());
-        for page in pages(&mesh, "alice") {
-            assert_eq!(page["summary"], "[FIRING] (retracted)");
-            assert!(!page.to_string().contains("hunter2"), "{page}");
-        }
-    }
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn it_is_repeated_without_its_text() {
+    check_pages(&[("--notify-repeat", "1s")], 2);
 }
 
 #[test]
@@ -61,7 +53,27 @@ fn the_replies_about_it_name_it_only_until_it_is_retracted() {
     let with_name = |name: Value| ["take", "close"].map(|action| json!({"action": action, "id": id, "name": name}));
     eventually("both replies name the alert", || replies() == with_name(json!("hunter2: has leaked")));
 
+    assert!(mesh.output("alice", &["export"]).contains("closed the alert: hunter2: has leaked"));
+
     done(alice, json!({"do": "retract", "message": message}));
     assert_eq!(replies(), with_name(Value::Null));
     assert!(!json!(history(alice)).to_string().contains("hunter2"));
+    assert!(!mesh.output("alice", &["export"]).contains("hunter2"));
+}
+
+fn check_pages(options: &[(&str, &str)], count: usize) {
+    // The command fails until the retraction, so that the first page is still to come then.
+    let command = format!(r#"[ -e "$FOLDER/works" ] && {COMMAND}"#);
+    let (mesh, hook) = alone(&[&[("--notify", command.as_str())], options].concat());
+    let alice = mesh.peer("alice");
+    let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@alice");
+    alice.process().complaint("about the failure", |line| line.contains("--notify"));
+    done(alice, json!({"do": "retract", "message": message}));
+    std::fs::write(mesh.path("works"), "").unwrap();
+
+    eventually_within(3 * PATIENCE, "alice is paged", || pages(&mesh, "alice").len() >= count);
+    for page in pages(&mesh, "alice") {
+        assert_eq!(page["summary"], "[FIRING] (retracted)");
+        assert!(!page.to_string().contains("hunter2"), "{page}");
+    }
 }
