@@ -116,7 +116,11 @@ impl<'a> View<'a> {
         if Person::of(message.from_id) == Person::HOOK {
             return None;
         }
-        let is_by_user = || self.chat.guests().get(Person::of(message.from_id)).is_some();
+        // A user without an account cannot close an alert, and must not seem to have.
+        let is_by_user = || match self.group.find_recent(message.id, usize::MAX) {
+            Some((_, is_by_user)) => is_by_user,
+            None => self.chat.guests().get(Person::of(message.from_id)).is_some(),
+        };
         let (action, target, id) = match Action::read(message, annotation, is_by_user, self.chat)? {
             Action::TakeOne { target, alert } => (AlertAction::Take, target, alert),
             Action::Close { target, alert: Some(alert) } => (AlertAction::Close, target, alert),
