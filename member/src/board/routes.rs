@@ -54,17 +54,8 @@ impl GroupPost<'_> {
         let others = self.on_other_routes(&row, table);
         let was_resolved = row.has_resolved(started_at) || others.iter().any(|other| other.has_resolved(started_at));
 
-        // The start alone proves nothing: after a flap, or with two replicas of Prometheus, senders resolve an alert
-        // with another start than it fired with.
-        if row.is_stale_resolution(&self.stamp, started_at, was_resolved) {
-            // A pager would announce a message that is not in the row.
-            row.insert_before_outage(self.stamp);
-            row.note_origin(self.stamp.id, started_at, self.source);
-            table.put(row);
-            return false;
-        }
-
-        // After a change of the routes, the sender never posts the old group again.
+        // After a change of the routes, the sender never posts the old group again. Each row is judged by its own
+        // start, because the old group has heard of no later one.
         let mut also_ended = Vec::new();
         for other in others {
             let is_stale = other.is_stale_resolution(&self.stamp, started_at, was_resolved);
@@ -77,6 +68,16 @@ impl GroupPost<'_> {
                 other.insert_in_order(self.stamp, Effect::Ends);
                 other.note_origin(self.stamp.id, started_at, self.source);
             });
+        }
+
+        // The start alone proves nothing: after a flap, or with two replicas of Prometheus, senders resolve an alert
+        // with another start than it fired with.
+        if row.is_stale_resolution(&self.stamp, started_at, was_resolved) {
+            // A pager would announce a message that is not in the row.
+            row.insert_before_outage(self.stamp);
+            row.note_origin(self.stamp.id, started_at, self.source);
+            table.put(row);
+            return false;
         }
 
         // The resolution gets a row even if nothing has fired, because the firing may still be on its way.

@@ -70,6 +70,18 @@ fn a_stale_resolution_ends_no_alert_that_has_begun_since_and_the_next_one_counts
 }
 
 #[test]
+fn a_resolution_that_is_stale_on_its_own_route_still_ends_its_outage_on_another() {
+    let mut log = Log::new();
+    log.post(1, "old", &group(EU, &[("A", Resolved, 0)]));
+    log.post(5, "old", &group(EU, &[("A", Firing, 0)]));
+    log.post(20, "new", &group(EU, &[("A", Firing, 1200)]));
+    log.post(21, "new", &group(EU, &[("A", Resolved, 0)]));
+    assert_eq!(log.open(), ["A"]);
+    log.post(22, "new", &group(US, &[("A", Resolved, 1200)]));
+    assert_eq!(log.open(), [""; 0]);
+}
+
+#[test]
 fn a_taker_keeps_an_omitted_alert_if_the_same_start_returns_even_across_a_restart() {
     for (start, open) in [(0, "A ana"), (30, "A")] {
         let mut log = Log::new();
