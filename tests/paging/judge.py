@@ -108,7 +108,7 @@ class Judge:
         least = 1 if is_told or self.clusters[alert.cluster].tells_everything(receiver) else 0
         most = 0
         for route, entry in entries.items():
-            if not entry.is_surely_ended() or may_have_reopened(posts, route, alert):
+            if not entry.is_surely_ended() or entry.is_ended_by_retry or may_have_reopened(posts, route, alert):
                 most += 1
         return range(least, max(1, most) + 1)
 

@@ -63,6 +63,8 @@ class Entry:
     starts: set[datetime] = field(default_factory=set)
     # The first accepted post of this route that has resolved each start.
     resolutions: dict[datetime, Post] = field(default_factory=dict)
+    # Only a retry of another route's resolution has ended it. The members ignore that if they see that it is a copy.
+    is_ended_by_retry: bool = False
 
     def words(self) -> set[Word]:
         return {claim.word for claim in self.claims}
@@ -136,7 +138,12 @@ class Ledger:
     def resolve(self, post: Post, alert: Alert) -> None:
         start = post.starts[alert]
         was_resolved = start in self.resolved_starts[alert]
+        is_retry = start in self.entries[alert][post.group].resolutions
         for route, entry in self.entries[alert].items():
+            if route == post.group or not is_retry:
+                entry.is_ended_by_retry = False
+            elif not entry.is_surely_ended():
+                entry.is_ended_by_retry = True
             word = Word.RESOLVED if route == post.group else Word.RESOLVED_ELSEWHERE
             if entry.is_surely_outdated(start):
                 entry.hear(post, Word.OUTDATED)
