@@ -13,6 +13,7 @@ use group::Now;
 
 use super::calls::Calls;
 use super::open_call::{OpenCall, Subject};
+use super::scheduler::Scheduler;
 use crate::board::{Row, View};
 use crate::call::CallId;
 
@@ -42,6 +43,19 @@ pub(super) fn drop_obsolete(calls: &mut Calls, chat: &Chat, now: Now) {
         } else {
             calls.skip(id, "another version of it was paged or read", now.wall);
         }
+    }
+}
+
+/// Drops the due calls whose message is being paged under another id of the same account. After a restart, a renewed
+/// account has a stored call under its old id, and the same call is found again under its present one.
+pub(super) fn drop_twins(calls: &mut Calls, scheduler: &Scheduler, chat: &Chat, now: Now) {
+    let has_running_twin = |id: CallId| {
+        let identities = chat.guests().identities(id.person);
+        !scheduler.is_sending(id) && identities.into_iter().any(|person| scheduler.is_sending(CallId { person, ..id }))
+    };
+    for id in calls.select(|open| open.due <= now.instant && has_running_twin(open.call.id)) {
+        // A closed call would count as paged, and so cancel the retry if that run fails.
+        calls.forget(id);
     }
 }
 

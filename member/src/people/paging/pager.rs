@@ -26,7 +26,7 @@ use super::calls::{Calls, SETTLING_TIME};
 use super::claims::{Claims, PeerClaims};
 use super::lookups::Thread;
 use super::news::NewsFilter;
-use super::obsolete::{awaits_taker, drop_obsolete};
+use super::obsolete::{awaits_taker, drop_obsolete, drop_twins};
 use super::open_call::Subject;
 use super::page;
 use super::recipients::{Recipients, Role};
@@ -178,6 +178,7 @@ impl Pager {
         if is_tick || self.is_woken {
             self.is_woken = false;
             drop_obsolete(&mut self.calls, cx.chat, cx.now);
+            drop_twins(&mut self.calls, &self.scheduler, cx.chat, cx.now);
             let given_up = self.calls.expire(|open, calls| awaits_taker(open, calls, cx.view()), cx.now.wall);
             if given_up > 0 {
                 self.report_loss(cx.outbox);
