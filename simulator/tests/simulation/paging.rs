@@ -265,6 +265,8 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_812_000_134], play);
     // The call for an outage that is over comes up after the page about the next one.
     play_all(&[1_799_410_000_447, 1_799_410_001_807, 1_799_410_001_826], play);
+    // A resumed member posts an old list, which ends an alert until the log shows that it is a copy.
+    play_all(&[1_799_420_591_147], play);
 }
 
 /// Returns the number of pages.

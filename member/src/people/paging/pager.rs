@@ -341,7 +341,8 @@ impl Pager {
             let also_closed = items.iter().flat_map(|item| &item.closes);
             let further: BTreeSet<_> = also_closed.filter(|id| !closes.contains(id)).collect();
             closes.extend(further);
-            let updates = items.iter().map(|item| item.update).collect();
+            // A missed outage has its end from the board. If the board takes that back, the reminders must go on.
+            let updates = items.iter().filter(|item| !item.alert.was_missed).map(|item| item.update).collect();
             page = Some(Page { call: page::assemble(&included, items, view), closes });
             self.sent.record(person, updates);
         }
