@@ -91,27 +91,50 @@ pub fn write_vouched(
     vouched: Option<u64>,
     progress: impl FnMut(u64, u64),
 ) -> Result<u64, BackupError> {
-    create(path, |_, partial| {
-        // The state comes first, so that the entries reach at least as far.
-        let state =
-            States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()))?;
-        reading(directory, |source| {
-            let mut target = schema::connect(partial)?;
-            target.pragma_update(None, "journal_mode", "MEMORY")?;
-            schema::migrate(&mut target, schema::STEPS, |target| {
-                match state {
-                    Some(state) => copy_state(state, source, target)?,
-                    None => check_needs_no_state(source)?,
-                }
-                let last = copy(source, target, progress)?;
-                pool::copy(source, target)?;
-                let has_all_facts = facts::copy(directory, source, target)?;
-                verify::beside_entries(target)?;
-                label::write(target, !has_all_facts, vouched.is_some_and(|index| index <= last))?;
-                Ok(last)
-            })
+    create(path, |_, partial| fill(directory, partial, vouched, progress))
+}
+
+/// Does the same in the empty file that [`create`] has made at `partial`.
+#[doc(hidden)]
+pub fn fill(
+    directory: &Path,
+    partial: &Path,
+    vouched: Option<u64>,
+    progress: impl FnMut(u64, u64),
+) -> Result<u64, BackupError> {
+    // The state comes first, so that the entries reach at least as far.
+    let state =
+        States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()))?;
+    reading(directory, |source| {
+        let mut target = schema::connect(partial)?;
+        target.pragma_update(None, "journal_mode", "MEMORY")?;
+        schema::migrate(&mut target, schema::STEPS, |target| {
+            match state {
+                Some(state) => copy_state(state, source, target)?,
+                None => check_needs_no_state(source)?,
+            }
+            let last = copy(source, target, progress)?;
+            pool::copy(source, target)?;
+            let has_all_facts = facts::copy(directory, source, target)?;
+            verify::beside_entries(target)?;
+            label::write(target, !has_all_facts, vouched.is_some_and(|index| index <= last))?;
+            Ok(last)
         })
     })
+}
+
+/// Notes in a filled backup at `partial` whether a folder of shared files belongs to it. Without this note, a restore
+/// could not tell a backup whose folder was forgotten from one that never had any.
+#[doc(hidden)]
+pub fn note_folder(partial: &Path, has_folder: bool) -> Result<(), BackupError> {
+    let note = || {
+        let backup = schema::connect(partial)?;
+        backup.pragma_update(None, "journal_mode", "MEMORY")?;
+        // `create` syncs the file, in a way that also works on a network share.
+        backup.pragma_update(None, "synchronous", "OFF")?;
+        label::add_folder(&backup, has_folder)
+    };
+    note().map_err(|error| BackupError::Write(partial.into(), io::Error::other(error.to_string())))
 }
 
 /// Returns what a backup holds that this program has just written. Use [`check()`] for any other.

@@ -14,7 +14,7 @@ def saved_restore_absent_laptop(team: Team, owned: Belongings) -> None:
     for laptop in team.running():
         laptop.kill()
     restored = Host(team, "kim", team.program)
-    team.run(team.program, "restore", "backup.db", "--files=backup-files", f"--data-dir={restored.label}")
+    team.run(team.program, "restore", "backup.db", f"--data-dir={restored.label}")
     restored.open("--new-secret")
     steps.take_over([restored])
     Host(team, "lou", team.program).accept_invitation(restored)

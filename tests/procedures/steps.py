@@ -14,14 +14,14 @@ def finish_day(team: Team, owned: Belongings) -> None:
 
 
 def back_up(team: Team) -> None:
-    team.machines[0].run("backup", "backup.db", "--files=backup-files", "--require-current")
-    team.run(team.program, "restore", "backup.db", "--files=backup-files", "--check")
+    team.machines[0].run("backup", "backup.db")
+    team.run(team.program, "restore", "backup.db", "--check")
 
 
 def restore(team: Team, owned: Belongings) -> None:
     """backup.md, "Restoring". A server that is still on is left alone."""
     first, *others = [team.successor(old, old.name) for old in team.servers if not old.is_on]
-    team.run(team.program, "restore", "backup.db", "--files=backup-files", f"--data-dir={first.label}")
+    team.run(team.program, "restore", "backup.db", f"--data-dir={first.label}")
     first.serve("first.secret", *team.servers)
     eventually("the restored member answers", lambda: first.ask("status"))
     for server in others:

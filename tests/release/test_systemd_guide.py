@@ -38,7 +38,7 @@ def first_block(page, command):
 
 def backup_script():
     """Returns the command of the guide to backups, for the files that `restore_script` reads."""
-    return "sudo " + re.sub(r"\bbackup(?=\.db|-files)", "oncall", first_block("backup.md", "folkmoot backup"))
+    return "sudo " + re.sub(r"\bbackup(?=\.db)", "oncall", first_block("backup.md", "folkmoot backup"))
 
 
 def restore_script():

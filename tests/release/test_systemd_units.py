@@ -61,7 +61,7 @@ class Member(OneHost):
         file_id = self.host.run("echo notes | sudo folkmoot send - 2>/dev/null").strip()
         self.host.run("sudo folkmoot say saved")
         eventually("it is confirmed", lambda: self.host.has_confirmed("trial", "saved"))
-        self.host.run("sudo folkmoot backup trial.db --files trial-files")
+        self.host.run("sudo folkmoot backup trial.db")
         on_a_new_host = f"sudo systemctl stop folkmoot@trial; sudo rm -r /var/lib/folkmoot\n{restore}"
         # systemd changes no owners within a directory that is already the service's.
         in_its_own_directory = re.sub("systemctl clean.*trial", "find /var/lib/folkmoot -mindepth 2 -delete", restore)

@@ -102,8 +102,9 @@ fn an_observer_that_reaches_no_voter_is_not_told_to_take_over() {
     assert!(voters.iter().all(|voter| voter.signal(Signal::KILL)));
 
     let doctor = || ask(&trio, "app", &["doctor"], &[]).stdout.concat();
-    eventually("it advises a backup", || doctor().contains("make a backup here"));
+    eventually("it advises a backup", || doctor().contains("make a backup here with --stale"));
     assert!(!doctor().contains("run `folkmoot takeover`"), "{}", doctor());
+    assert_eq!(ask(&trio, "app", &["backup", "rescue.db", "--stale"], &[]).code, 0);
 }
 
 #[test]

@@ -18,13 +18,15 @@ fn a_copy_is_current_only_if_a_quorum_vouches_for_it() {
         export.stdout.concat().contains("precious") && export.stderr.is_empty()
     });
     let confirmed = trio.status(0)["confirmed"].as_u64();
-    let fresh = reply(&at_carol("backup fresh.db --require-current --json"), 0);
+    let fresh = reply(&at_carol("backup fresh.db --json"), 0);
     assert!(fresh["current"] == true && fresh["confirmed"].as_u64() >= confirmed, "{fresh}");
     assert_eq!(reply(&check(&trio, "fresh.db"), 0)["current"], true);
 
     assert!(alice.signal(Signal::KILL) && bob.signal(Signal::KILL));
     eventually("the quorum is lost", || trio.status(2)["quorum"] == false);
-    assert_doubts(&at_carol("backup plain.db --json"), 0, "may lack the latest changes");
+    assert_doubts(&at_carol("backup plain.db --json"), 1, "add --stale");
+    assert_doubts(&check(&trio, "plain.db"), 0, "could not be shown to be current");
+    assert_doubts(&at_carol("backup rescue.db --stale --json"), 0, "may lack the latest changes");
     assert_doubts(&at_carol("backup strict.db --files saved --require-current --json"), 1, "is written, but");
     assert_doubts(&check(&trio, "strict.db"), 0, "could not be shown to be current");
     let export = at_carol("export");
@@ -32,6 +34,7 @@ fn a_copy_is_current_only_if_a_quorum_vouches_for_it() {
     assert!(export.stderr.concat().contains("may lack the latest messages"), "{export:?}");
 
     assert!(carol.signal(Signal::KILL));
+    assert_doubts(&at_carol("backup unproven.db --from carol --json"), 0, "--from");
     assert_doubts(&at_carol("backup stopped.db --from carol --require-current --json"), 1, "--from");
     assert_doubts(&check(&trio, "stopped.db"), 0, "could not be shown to be current");
 }
@@ -41,7 +44,7 @@ fn a_leader_that_has_not_noticed_its_isolation_does_not_vouch_for_itself() {
     let trio = Trio::new();
     let [_alice, others @ ..] = trio.found(&[]);
     assert!(others.iter().all(|member| member.signal(Signal::STOP)));
-    let backup = trio.ask(0, &["backup", "copy.db", "--require-current", "--json"]);
+    let backup = trio.ask(0, &["backup", "copy.db", "--json"]);
     assert!(others.iter().all(|member| member.signal(Signal::CONT)));
     assert_doubts(&backup, 1, "may lack the latest changes");
 }

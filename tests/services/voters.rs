@@ -94,7 +94,7 @@ fn the_log_reports_a_disk_that_fails_again_and_a_stop_that_loses_changes() {
 }
 
 #[test]
-fn a_backup_without_a_quorum_is_written_with_a_warning() {
+fn a_backup_without_a_quorum_is_written_but_fails() {
     let trio = Trio::new();
     let [_alice, others @ ..] = trio.found(&[]);
     eventually("a current member does not warn", || {
@@ -103,7 +103,9 @@ fn a_backup_without_a_quorum_is_written_with_a_warning() {
     });
     assert!(others.iter().all(|member| member.signal(Signal::KILL)));
     eventually("the quorum is lost", || trio.status(0)["quorum"] == false);
-    fails(&Process::spawn("backup", &mut trio.shell(0, &["backup", "alone.db"])), 0, "may lack the latest");
+    let backup = trio.ask(0, &["backup", "alone.db"]);
+    assert!(backup.code == 1 && backup.stderr.concat().contains("may lack the latest"), "{backup:?}");
+    assert!(trio.path("alone.db").exists());
 }
 
 #[test]

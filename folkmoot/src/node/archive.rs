@@ -339,6 +339,18 @@ impl Archive<'_> {
         Ok(self.find_any(message).await?.and_then(|found| found.post.annotation.file))
     }
 
+    /// Returns true if a laptop that is away may hold a file which no member in reach has.
+    #[doc(hidden)]
+    pub async fn may_be_on_absent_laptop(self, file: FileId) -> Result<bool, HistoryError> {
+        let mut senders = Vec::new();
+        for message in self.0.call(move |cx| cx.member.chat().bringers(file)).await? {
+            if let Some(found) = self.find_any(message).await? {
+                senders.push(found.post.line.message.from_id);
+            }
+        }
+        Ok(self.0.call(move |cx| cx.member.group().voter_view().may_be_on_absent_laptop(&senders)).await?)
+    }
+
     /// Writes a file to a path, where it appears once it is whole, and returns its size. After a failure, another call goes
     /// on where this one stopped. [`Update::Transfer`](crate::Update::Transfer) reports the progress.
     ///

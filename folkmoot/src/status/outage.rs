@@ -45,8 +45,8 @@ const REMOVED: &str = "if the group has gone on without this host, stop it, and 
     member's id on the host that refuses it";
 
 const AT_OBSERVER: &str = "run `folkmoot doctor` on the voters' hosts, and repair the network or start them; an \
-    observer's disk cannot serve a takeover, so if every voter has lost its disk, make a backup here and restore that \
-    on a server";
+    observer's disk cannot serve a takeover, so if every voter has lost its disk, make a backup here with --stale, \
+    and restore that on a server";
 
 /// The time that a job has to start after a takeover. The new leader first waits until the lease of the lost one has ended.
 const JOB_START_AFTER_TAKEOVER: Duration = Duration::from_secs(30);

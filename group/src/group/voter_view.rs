@@ -96,6 +96,20 @@ impl VoterView<'_> {
         self.group.register().is_last_holder(voter) && !self.group.register().is_barred(voter)
     }
 
+    /// Returns true if a laptop that is away may hold a shared file which no member in reach has. `senders` are the
+    /// members that have shared the file.
+    pub fn may_be_on_absent_laptop(self, senders: &[PeerId]) -> bool {
+        let is_away = |peer: PeerId| self.has_disk(peer) && !self.group.engine.members.is_reached(peer);
+        // Without fixed voters, any member may be a laptop, and any may have been chosen to keep a copy.
+        if self.group.charter().is_none() {
+            return self.group.register().holders().any(is_away);
+        }
+        // With them, a voter gets a copy of each file, unless its sender has closed the lid too soon. If any closed laptop
+        // were an excuse, it would hide every file that the servers have lost.
+        let voters = self.group.history().log().voters();
+        senders.iter().any(|sender| is_away(*sender) && !voters.contains(sender))
+    }
+
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()

@@ -75,6 +75,9 @@ pub(crate) enum CommandError {
     NoCopy(FileId),
     #[error("no file's id begins with {0}: `history` and `files` show the ids")]
     NoFile(String),
+    /// A file that no member in reach has, but a laptop that is away may have.
+    #[error("{}", FileError::Unavailable(*.0))]
+    FileAway(FileId),
     #[error("nobody was removed: a gateway's client has that name now; the absent member's id is {0}")]
     NameInUse(PeerId),
     #[error("nobody was removed: {0}")]

@@ -44,6 +44,7 @@ pub(crate) struct Failed {
 pub(crate) enum Cause {
     UnknownCommand,
     Expired,
+    Away,
     #[serde(other)]
     Other,
 }
@@ -138,6 +139,8 @@ pub(crate) struct Status {
     pub(crate) group: String,
     pub(crate) confirmed: u64,
     pub(crate) quorum: Option<bool>,
+    /// The number in `--voters`, if the group has that.
+    pub(crate) fixed_voters: Option<usize>,
     pub(crate) disk: Option<Disk>,
     /// Whether the member has caught up with a quorum since the request. It says so only if asked.
     pub(crate) current: Option<bool>,

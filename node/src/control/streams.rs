@@ -93,7 +93,13 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
 /// Sends a shared file from `offset` on. `given` is the client's way of naming the file, such as a short id.
 async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
     let file = resolve_file(node, given).await?;
-    let mut download = node.archive().fetch_range(file, move |size| offset.min(size)..size).await?;
+    let mut download = match node.archive().fetch_range(file, move |size| offset.min(size)..size).await {
+        // A backup fails for a file that is lost, but not for one that is on a closed laptop.
+        Err(FileError::Unavailable(_)) if node.archive().may_be_on_absent_laptop(file).await? => {
+            return Err(CommandError::FileAway(file));
+        }
+        other => other?,
+    };
     let size = download.size();
     while let Some(chunk) = download.next().await {
         let _ = pieces.send(Piece::Chunk(chunk?, size)).await;

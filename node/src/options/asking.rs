@@ -44,11 +44,19 @@ const BACKUP_HELP: &str = "\
 WHAT A BACKUP HOLDS:
     A backup has the confirmed history, and also the chat messages at this
     member that are not confirmed yet. Other unconfirmed writes, such as those
-    to keys, are left out. Shared files are saved only with --files.
+    to keys, are left out.
+
+    The shared files go into the folder backup-files beside the new file, where
+    later backups reuse them and `restore` finds them. The command fails if one
+    is lost. In a group with --voters, it also fails unless a quorum vouches
+    that the backup is current. The new file is written either way.
+
+    With - or --from, the files are saved only with --files, and the backup
+    must be current only with --require-current.
 
 EXAMPLES:
-    folkmoot backup backup.db
-    folkmoot backup backup.db --files backup-files --require-current";
+    folkmoot backup backup.db          save the history and the shared files
+    folkmoot backup rescue.db --stale  do so although the quorum is lost";
 
 /// A command for a running member.
 #[derive(Debug)]
@@ -144,7 +152,7 @@ pub(crate) enum Own {
     /// Write the history to stdout
     #[structopt(after_help = EXPORT_EXAMPLES)]
     Export(Export),
-    /// Copy the history to a new file, for `folkmoot restore`
+    /// Save the history and the shared files, for `folkmoot restore`
     #[structopt(after_help = BACKUP_HELP)]
     Backup(Backup),
 }
@@ -157,12 +165,18 @@ pub(crate) struct Backup {
     /// The data directory, whose member need not be running [default: that of the running member]
     #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
     pub(crate) from: Option<PathBuf>,
-    /// Also save the shared files in this directory, which later backups can reuse. The program creates it
+    /// Save the shared files in this directory, which the program creates [default: backup-files beside PATH]
     #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
     pub(crate) files: Option<PathBuf>,
-    /// Exit with 1 unless a quorum vouches that the copy is current. It is written either way
+    /// Leave out the shared files
+    #[structopt(long, conflicts_with = "files")]
+    pub(crate) no_files: bool,
+    /// Exit with 1 unless a quorum vouches that the copy is current, even in a group without --voters
     #[structopt(long)]
     pub(crate) require_current: bool,
+    /// Succeed even if no quorum vouches for that, as during an outage
+    #[structopt(long, conflicts_with = "require-current")]
+    pub(crate) stale: bool,
 }
 
 #[derive(StructOpt, Debug)]

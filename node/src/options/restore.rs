@@ -12,7 +12,7 @@ const ABOUT: &str = "Verifies a backup, makes a data directory from it, and prin
 const MORE: &str = "\
 EXAMPLES:
     folkmoot restore backup.db --check
-    folkmoot restore backup.db --data-dir restored --files backup-files
+    folkmoot restore backup.db --data-dir restored
 
 EXIT CODES:
     0  restored; with --check, the backup is sound
@@ -39,11 +39,15 @@ pub(crate) struct RestoreOptions {
     #[structopt(long, value_name = "DIR", required_unless = "check", parse(try_from_str = path))]
     pub(crate) data_dir: Option<PathBuf>,
 
-    /// Bring back the shared files that `backup --files` saved in this directory
+    /// The directory with the backup's shared files [default: backup-files beside FILE]
     #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
     pub(crate) files: Option<PathBuf>,
 
-    /// Only verify the backup, and with --files its shared files
+    /// Leave out the shared files
+    #[structopt(long, conflicts_with = "files")]
+    pub(crate) no_files: bool,
+
+    /// Only verify the backup and its shared files
     #[structopt(long)]
     pub(crate) check: bool,
 

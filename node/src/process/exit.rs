@@ -111,9 +111,9 @@ pub(crate) enum Failure {
     /// A backup that is written, without all that its member had accepted.
     #[error("the member's disk is behind, so the backup lacks the latest changes: repair it, or ask another member")]
     StaleBackup,
-    /// A backup that is written, without the proof that `--require-current` asks for.
-    #[error("the backup is written, but cannot be shown to be current, which --require-current demands")]
-    UnprovenBackup,
+    /// A backup that is written, without the proof that it is current. The field says who asks for that.
+    #[error("the backup is written, but cannot be shown to be current, {0}")]
+    UnprovenBackup(&'static str),
     /// The name of a file that is no sound backup.
     #[error("{0} {1}")]
     Unrestorable(String, #[source] folkmoot::backup::Flaw),
@@ -239,7 +239,7 @@ impl Failure {
             | Self::Backup(_)
             | Self::UnsavedFiles(_)
             | Self::StaleBackup
-            | Self::UnprovenBackup
+            | Self::UnprovenBackup(_)
             | Self::Unrestorable(..)
             | Self::File(_)
             | Self::Output(_)

@@ -1,6 +1,7 @@
 //! `folkmoot backup`. A running member streams its backup; otherwise this process reads the data directory itself.
 
 pub(super) mod files;
+pub(super) mod plan;
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Write as _};
@@ -13,6 +14,7 @@ use serde_json::json;
 use transport::runtime::{block_on, spawn_thread};
 
 use self::files::Saving;
+use self::plan::{Output, Plan};
 use super::find::find;
 use super::member::Member;
 use super::progress::Meter;
@@ -35,6 +37,26 @@ enum Origin<'a> {
     Member(Member),
 }
 
+/// The file that a backup is about to create.
+#[derive(Clone, Copy)]
+struct NewFile<'a> {
+    path: &'a Path,
+    /// True if the shared files are saved too.
+    has_folder: bool,
+}
+
+impl NewFile<'_> {
+    /// Creates the file, which `fill` writes as for [`backup::create`]. It says from the start whether it needs a folder, so
+    /// that `restore --check` also finds out if this command dies before it has saved the shared files.
+    fn create<T>(self, fill: impl FnOnce(&File, &Path) -> Result<T, Failure>) -> Result<T, Failure> {
+        backup::create(self.path, |file, partial| {
+            let filled = fill(file, partial)?;
+            backup::note_folder(partial, self.has_folder)?;
+            Ok(filled)
+        })
+    }
+}
+
 /// A history that has been backed up.
 struct Written {
     /// The number of entries before its first, if that is known.
@@ -46,30 +68,33 @@ struct Written {
     is_stale: bool,
     /// True if it reaches an index that a quorum has vouched for since the command began.
     is_current: bool,
+    has_fixed_voters: bool,
 }
 
 impl From<Contents> for Written {
-    fn from(Contents { omitted, confirmed, lacks_facts, current, .. }: Contents) -> Self {
-        Self { omitted: Some(omitted), confirmed, lacks_facts, is_stale: false, is_current: current == Some(true) }
+    fn from(Contents { omitted, confirmed, lacks_facts, current, has_fixed_voters, .. }: Contents) -> Self {
+        let is_current = current == Some(true);
+        Self { omitted: Some(omitted), confirmed, lacks_facts, is_stale: false, is_current, has_fixed_voters }
     }
 }
 
 /// Backs up the directory `from`, or else that of a running member.
 pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), Failure> {
     let path = options.path.as_path();
-    let files = options.files.as_deref();
-    let file = (!streams::means_stdout(path, json)?).then_some(path);
-    if files.is_some() && file.is_none() {
-        return Err(Failure::Arguments("--files reads the finished backup: name a file instead of stdout".into()));
-    }
-    let scratch =
-        file.map_or_else(|| env::temp_dir().join(format!("folkmoot-{}", uuid::Uuid::new_v4())), backup::partial);
+    let output = if streams::means_stdout(path, json)? { Output::Stdout } else { Output::File };
+    let plan = Plan::new(options, output).map_err(Failure::Arguments)?;
+    let files = plan.folder.as_deref();
+    let file = (output == Output::File).then_some(NewFile { path, has_folder: files.is_some() });
+    let scratch = match output {
+        Output::File => backup::partial(path),
+        Output::Stdout => env::temp_dir().join(format!("folkmoot-{}", uuid::Uuid::new_v4())),
+    };
     remove_at_signal(scratch.clone())?;
     let mut origin = match &options.from {
         Some(directory) => Origin::Directory(directory),
         None => Origin::Member(find(target)?.for_transfer()?),
     };
-    let Written { omitted, confirmed, lacks_facts, is_stale, is_current } = match &mut origin {
+    let Written { omitted, confirmed, lacks_facts, is_stale, is_current, has_fixed_voters } = match &mut origin {
         Origin::Directory(directory) => of_directory(directory, file, &scratch)?,
         Origin::Member(member) => of_member(member, file, &scratch)?,
     };
@@ -94,6 +119,7 @@ pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), F
             "stale": is_stale,
             "current": is_current,
             "files": tally,
+            "folder": files.map(Path::to_string_lossy),
         });
         stdout::print(&reply.to_string())?;
     } else {
@@ -106,19 +132,22 @@ pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), F
     if is_stale {
         return Err(Failure::StaleBackup);
     }
-    if tally.is_some_and(|tally| !tally.missing.is_empty()) {
-        let remedy = "back up a running member while their holders are up, or write a lost one off by creating \
-                      ID.expired in the directory of --files";
-        return Err(Failure::UnsavedFiles(remedy.into()));
+    if let Some((folder, tally)) = files.zip(tally)
+        && !tally.missing.is_empty()
+    {
+        return Err(Failure::UnsavedFiles(format!(
+            "back up a running member while their holders are up, or write a lost one off by creating ID.expired in {}",
+            folder.display()
+        )));
     }
-    if options.require_current && !is_current {
-        return Err(Failure::UnprovenBackup);
+    match plan.demand_for_proof(has_fixed_voters) {
+        Some(demand) if !is_current => Err(Failure::UnprovenBackup(demand)),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 /// Writes a member's backup to `file`, or else to stdout.
-fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
+fn of_member(member: &mut Member, file: Option<NewFile<'_>>, scratch: &Path) -> Result<Written, Failure> {
     let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let none = || Failure::Arguments("this member reports no --data-dir: name a data directory with --from".into());
     let disk = status.disk.ok_or_else(none)?;
@@ -140,10 +169,11 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
             lacks_facts: reply.lacks_facts,
             is_stale: false,
             is_current: reply.current == Some(true),
+            has_fixed_voters: status.fixed_voters.is_some(),
         })
     };
     let streamed = match file {
-        Some(path) => backup::create(path, |mut file: &File, _| {
+        Some(new @ NewFile { path, .. }) => new.create(|mut file: &File, _| {
             stream(&mut |bytes| file.write_all(bytes).map_err(|error| BackupError::Write(path.into(), error).into()))
         }),
         None => stream(&mut streams::to_stdout),
@@ -178,7 +208,7 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
 }
 
 /// Like [`of_member`], with only the directory to say what is confirmed.
-fn of_directory(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
+fn of_directory(directory: &Path, file: Option<NewFile<'_>>, scratch: &Path) -> Result<Written, Failure> {
     if backup::decided(directory)? == 0 {
         let why = "it has no confirmed history: back up another member";
         return Err(BackupError::Copy(directory.into(), why.into()).into());
@@ -209,12 +239,12 @@ fn is_of(directory: &Path, member: &str) -> bool {
 }
 
 /// Backs up a directory without its member. The backup is current if it reaches the index `vouched`.
-fn copy(directory: &Path, vouched: Option<u64>, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
+fn copy(directory: &Path, vouched: Option<u64>, file: Option<NewFile<'_>>, scratch: &Path) -> Result<Written, Failure> {
     let mut meter = Meter::new();
     let progress = |done, total| meter.show_entries(done, total);
-    if let Some(path) = file {
-        backup::write_vouched(directory, path, vouched, progress)?;
-        return Ok(backup::contents(path)?.into());
+    if let Some(new) = file {
+        new.create(|_, partial| Ok(backup::fill(directory, partial, vouched, progress)?))?;
+        return Ok(backup::contents(new.path)?.into());
     }
     let Unnamed { file, contents } = by_way_of(scratch, directory, vouched, progress)?;
     let mut file = BufReader::new(file);

@@ -34,6 +34,8 @@ pub struct Contents {
     pub hooks: Vec<Name>,
     /// The files of the messages that are not retracted. Their bytes are in a [`FileFolder`](super::FileFolder).
     pub files: Vec<Attachment>,
+    /// Whether it was made together with such a folder. Versions before 0.2.0 do not say, nor does a backup to a pipe.
+    pub has_folder: Option<bool>,
     /// True if damage at the member has cost it retractions, hooks or the topic.
     pub lacks_facts: bool,
     /// Whether a quorum vouched that it has everything confirmed before it was requested. Versions before 0.1.4 do not say.
@@ -62,6 +64,7 @@ impl Contents {
             has_state: backup.table_exists(None, "backup_state")?,
             hooks: chat.hooks().into_iter().map(|hook| hook.name).collect(),
             files: files(backup, bounds.last, &pool, &chat)?,
+            has_folder: label::has_folder(backup)?,
             lacks_facts: label::lacks_facts(backup)?,
             current: label::is_current(backup)?,
         })

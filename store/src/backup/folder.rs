@@ -20,6 +20,9 @@ pub enum Absence {
     /// A member has deleted the file on purpose.
     #[error("it has expired")]
     Expired,
+    /// When the folder was last filled, only a laptop that was away could have had the file.
+    #[error("only a laptop that was away can have it")]
+    Away,
     /// There is no such file.
     #[error("there is no copy of it")]
     Missing,
@@ -55,6 +58,7 @@ impl FileFolder {
             Ok(_) => VerifiedFile::new(id, bytes),
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Absence::Unreadable(error)),
             Err(_) if self.path(id, ".expired").exists() => Err(Absence::Expired),
+            Err(_) if self.path(id, ".away").exists() => Err(Absence::Away),
             Err(_) => Err(Absence::Missing),
         }
     }
@@ -69,6 +73,7 @@ impl FileFolder {
         self.replace(&self.path(id, ".manifest"), &file.manifest.encode())?;
         self.replace(&self.path(id, ""), &file.bytes)?;
         let _ = fs::remove_file(self.path(id, ".expired"));
+        let _ = fs::remove_file(self.path(id, ".away"));
         sync_directory(&self.0)
     }
 
@@ -79,6 +84,26 @@ impl FileFolder {
     /// The disk fails or is full.
     pub fn mark_expired(&self, id: FileId) -> io::Result<()> {
         self.replace(&self.path(id, ".expired"), &[])?;
+        sync_directory(&self.0)
+    }
+
+    /// Notes that only a laptop that is away can have a file, so that a restore judges its lack as the backup did.
+    ///
+    /// # Errors
+    ///
+    /// The disk fails or is full.
+    pub fn mark_away(&self, id: FileId) -> io::Result<()> {
+        self.replace(&self.path(id, ".away"), &[])?;
+        sync_directory(&self.0)
+    }
+
+    /// Removes that note, once the file has turned out to be lost.
+    ///
+    /// # Errors
+    ///
+    /// There is no such note, or the disk fails.
+    pub fn unmark_away(&self, id: FileId) -> io::Result<()> {
+        fs::remove_file(self.path(id, ".away"))?;
         sync_directory(&self.0)
     }
 

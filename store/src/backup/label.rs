@@ -27,7 +27,15 @@ pub(super) fn write(backup: &Connection, lacks_facts: bool, is_current: bool) ->
         u8::from(is_current)
     ))?;
     backup.execute("INSERT INTO backup VALUES (datetime(), ?, 0)", [lacks_facts])?;
-    backup.execute("UPDATE backup SET checksum = ?", [sum(backup)?.finish()]).map(drop)
+    seal(backup)
+}
+
+/// Adds to a label whether the backup has a folder of shared files.
+pub(super) fn add_folder(backup: &Connection, has_folder: bool) -> columns::Result<()> {
+    // The new checksum must not cover up damage that the old one would show.
+    check(backup)?;
+    backup.execute_batch(&format!("ALTER TABLE backup ADD COLUMN has_folder INTEGER AS ({})", u8::from(has_folder)))?;
+    Ok(seal(backup)?)
 }
 
 pub(super) fn check(backup: &Connection) -> columns::Result<()> {
@@ -48,9 +56,22 @@ pub(super) fn lacks_facts(backup: &Connection) -> Result<bool> {
 
 /// Returns `None` for a backup from before version 0.1.4.
 pub(super) fn is_current(backup: &Connection) -> Result<Option<bool>> {
+    optional_flag(backup, "is_current")
+}
+
+/// Returns `None` for a backup from before version 0.2.0, and for one that went through a pipe.
+pub(super) fn has_folder(backup: &Connection) -> Result<Option<bool>> {
+    optional_flag(backup, "has_folder")
+}
+
+fn optional_flag(backup: &Connection, name: &str) -> Result<Option<bool>> {
     let mut label = backup.prepare("SELECT * FROM backup")?;
-    let Ok(column) = label.column_index("is_current") else { return Ok(None) };
+    let Ok(column) = label.column_index(name) else { return Ok(None) };
     label.query_row([], |row| row.get(column))
+}
+
+fn seal(backup: &Connection) -> Result<()> {
+    backup.execute("UPDATE backup SET checksum = ?", [sum(backup)?.finish()]).map(drop)
 }
 
 fn is_only_a_time(backup: &Connection) -> Result<bool> {

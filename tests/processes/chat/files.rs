@@ -83,8 +83,9 @@ fn a_backup_names_a_lost_file_until_it_is_copied_back_from_an_old_directory() {
     mesh.peer("alice").leave();
     fs::rename(mesh.path("alice"), mesh.path("old")).unwrap();
     mesh.join("alice");
-    let backup = mesh.run("bob", &["backup", "first.db", "--files", "first"]);
+    let backup = mesh.run("bob", &["backup", "first.db"]);
     assert!(backup.code == 1 && backup.stderr.iter().any(|line| line.contains(&id)), "{backup:?}");
+    assert!(mesh.path("first.db").exists());
 
     mesh.peer("alice").leave();
     assert!(
@@ -92,7 +93,7 @@ fn a_backup_names_a_lost_file_until_it_is_copied_back_from_an_old_directory() {
     );
     mesh.join("alice");
     mesh.all_linked();
-    mesh.output("bob", &["backup", "second.db", "--files", "second"]);
+    mesh.output("bob", &["backup", "second.db"]);
     mesh.output("bob", &["fetch", &id, "--output", "copy"]);
     assert!(has(&mesh, "copy", &bytes));
 }

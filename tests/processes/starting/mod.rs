@@ -1,6 +1,7 @@
 //! A newcomer's first commands.
 
 mod advice;
+mod backing_up;
 mod demo;
 mod dev;
 mod extra_copies;

@@ -31,7 +31,7 @@ fn the_guide_recovers_from_the_loss_of_most_hosts() {
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_guide_recovers_from_the_loss_of_all_hosts() {
     let Some(mut servers) = found() else { return };
-    assert_eq!(servers.ask("gamma", "backup backup.db --files backup-files").code, 0);
+    assert_eq!(servers.ask("gamma", "backup backup.db").code, 0);
     servers.wipe(&FOUNDERS);
     follow("backup.md", "Restoring", &mut servers);
     must_have_recovered(&servers);

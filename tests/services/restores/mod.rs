@@ -75,7 +75,7 @@ fn hosts_with_the_same_backup_form_one_group_whose_backup_founds_another() {
     fs::create_dir(hosts.path("b")).unwrap();
     fs::copy(hosts.path("backup.db"), hosts.path("b/history.db")).unwrap();
     hosts.start("ab", "abc");
-    eventually("a backup needs no takeover", || hosts.run('a', "backup second.db").code == 0);
+    eventually("a backup needs no takeover", || hosts.run('a', "backup second.db --stale").code == 0);
     hosts.take_over("ab", "a b c");
     assert_eq!(hosts.get('b'), "saved");
 

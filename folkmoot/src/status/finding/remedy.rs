@@ -157,15 +157,14 @@ mod histories {
     pub(super) const CATCHING_UP: &str =
         "if this lasts, read that member's warnings, give it a faster link, or write less to the group for a while";
     pub(super) const HISTORY_DIVERGED: &str = "\
-        either side may hold acknowledged writes that the other lacks, so run `folkmoot backup` on each side and \
-        choose the side to keep; then stop all members of the other side, and start them with empty data directories \
-        and a remaining member in --leader";
+        either side may hold acknowledged writes that the other lacks, so run `folkmoot backup PATH --stale` on each \
+        side and choose the side to keep; then stop all members of the other side, and start them with empty data \
+        directories and a remaining member in --leader";
     pub(super) const WITHHELD_WRITES: &str = "\
         the group does not have those writes, so check the keys and jobs that the member's clients used around the \
         takeover; restarting that member clears this advice";
     pub(super) const STRANDED_MESSAGES: &str = "\
-        before you retire that host, move its data directory to the new host, or save it with `folkmoot backup PATH \
-        --files DIR`";
+        before you retire that host, move its data directory to the new host, or save it with `folkmoot backup PATH`";
     pub(super) const SECOND_GROUP: &str = "\
         decide which group should go on, stop the members of the other, and start them with empty data directories \
         and a member of the remaining group in --leader; if both groups should go on, give each its own secret";

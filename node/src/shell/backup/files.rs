@@ -1,10 +1,11 @@
-//! The shared files that `folkmoot backup --files` saves beside the history.
+//! The shared files that `folkmoot backup` saves beside the history.
 
 use std::path::{Path, PathBuf};
-use std::{fmt, fs, io};
+use std::time::Duration;
+use std::{fmt, fs, io, thread};
 
 use folkmoot::backup::{Absence, BackupError, FileFolder, VerifiedFile};
-use folkmoot::lock::DirectoryLock;
+use folkmoot::lock::{DirectoryLock, LockError};
 use folkmoot::text::escape;
 use folkmoot::{Attachment, FileId};
 use serde::Serialize;
@@ -16,7 +17,10 @@ use crate::command::wire::Cause;
 use crate::process::exit::Failure;
 use crate::stdio::stderr;
 
-/// The folder of `--files`, which no other backup writes meanwhile.
+/// The pause between two attempts to get a folder that another backup is writing.
+const LOCK_PAUSE: Duration = Duration::from_millis(100);
+
+/// The folder of shared files, which no other backup writes meanwhile.
 pub(super) struct Saving {
     path: PathBuf,
     _lock: DirectoryLock,
@@ -29,18 +33,32 @@ pub(crate) struct Tally {
     expired: usize,
     /// The ids of those that are missing or damaged.
     pub(crate) missing: Vec<String>,
+    /// The ids of those that only laptops which were away can have. Their lack is no failure.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    away: Vec<String>,
 }
 
 impl Saving {
     pub(super) fn begin(path: &Path) -> Result<Self, BackupError> {
         let unwritable = |error| BackupError::Write(path.into(), error);
-        if !path.is_dir() {
-            fs::create_dir(path)
-                .and_then(|()| store::platform::sync_directory(&path.join("..")))
-                .map_err(unwritable)?;
+        match fs::create_dir(path) {
+            Ok(()) => store::platform::sync_directory(&path.join("..")).map_err(unwritable)?,
+            Err(_) if path.is_dir() => {}
+            Err(error) => return Err(unwritable(error)),
         }
-        let lock = DirectoryLock::take(&path.join(".folkmoot.lock")).map_err(io::Error::other).map_err(unwritable)?;
-        Ok(Self { path: path.into(), _lock: lock })
+        // The nightly backups of two groups may begin in the same minute, and in the same directory. They take turns.
+        let mut has_told = false;
+        loop {
+            match DirectoryLock::take(&path.join(".folkmoot.lock")) {
+                Ok(lock) => return Ok(Self { path: path.into(), _lock: lock }),
+                Err(LockError::Io(error)) => return Err(unwritable(error)),
+                Err(held @ LockError::Held(_)) if !has_told => {
+                    stderr::write(&escape(&format!("waiting for {}, because {held}", path.display())));
+                    has_told = true;
+                }
+                Err(LockError::Held(_)) => thread::sleep(LOCK_PAUSE),
+            }
+        }
     }
 
     /// Saves each file of which the folder has no intact copy yet. It deletes none, since older backups may need them.
@@ -58,13 +76,18 @@ impl Saving {
             };
             let absence = match (found, before) {
                 (Ok(verified), _) => folder.write(&verified).map(|()| None),
-                (Err(Absence::Expired), Absence::Missing) => {
+                (Err(Absence::Expired), Absence::Missing | Absence::Away) => {
                     folder.mark_expired(file.id).map(|()| Some(Absence::Expired))
                 }
                 // With this mark, an operator can also write off a lost file.
                 (Err(_), Absence::Expired) => Ok(Some(Absence::Expired)),
+                (Err(Absence::Away), Absence::Missing) => folder.mark_away(file.id).map(|()| Some(Absence::Away)),
+                // The laptops have come back without the file, or were removed. A restore must miss it too.
+                (Err(absence @ (Absence::Damaged | Absence::Unreadable(_))), Absence::Away) => {
+                    folder.unmark_away(file.id).map(|()| Some(absence))
+                }
                 // A damaged copy in the folder would fail a restore, even if the file has expired since.
-                (Err(Absence::Expired | Absence::Missing), before) => Ok(Some(before)),
+                (Err(Absence::Expired | Absence::Away | Absence::Missing), before) => Ok(Some(before)),
                 (Err(absence), _) => Ok(Some(absence)),
             };
             tally.count(file, absence.map_err(|error| BackupError::Write(self.path.clone(), error))?);
@@ -74,14 +97,20 @@ impl Saving {
 }
 
 impl Tally {
-    /// Counts a file, and names it on stderr if it is lost.
+    /// Returns the tally of files whose whole folder is missing.
+    pub(crate) fn all_missing(files: &[Attachment]) -> Self {
+        Self { missing: files.iter().map(|file| file.id.to_string()).collect(), ..Self::default() }
+    }
+
+    /// Counts a file, and names it on stderr if it is left out.
     pub(crate) fn count(&mut self, file: &Attachment, absence: Option<Absence>) {
         match absence {
             None => self.verified += 1,
             Some(Absence::Expired) => self.expired += 1,
             Some(why) => {
                 stderr::write(&escape(&format!("{} ({}) is left out: {why}", file.name.as_str(), file.id)));
-                self.missing.push(file.id.to_string());
+                let list = if matches!(why, Absence::Away) { &mut self.away } else { &mut self.missing };
+                list.push(file.id.to_string());
             }
         }
     }
@@ -90,7 +119,11 @@ impl Tally {
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} verified", self.verified)?;
-        let others = [(self.expired, "expired"), (self.missing.len(), "missing or damaged")];
+        let others = [
+            (self.expired, "expired"),
+            (self.away.len(), "on absent laptops"),
+            (self.missing.len(), "missing or damaged"),
+        ];
         others.iter().filter(|(count, _)| *count > 0).try_for_each(|(count, what)| write!(f, ", {count} {what}"))
     }
 }
@@ -105,6 +138,7 @@ fn fetch(member: &mut Member, id: FileId) -> Result<Result<VerifiedFile, Absence
     Ok(match answer.failed() {
         None => VerifiedFile::new(id, bytes),
         Some(failed) if failed.cause == Some(Cause::Expired) => Err(Absence::Expired),
+        Some(failed) if failed.cause == Some(Cause::Away) => Err(Absence::Away),
         Some(failed) => Err(Absence::Unreadable(io::Error::other(failed.message))),
     })
 }

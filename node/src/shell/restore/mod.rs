@@ -5,13 +5,15 @@ mod report;
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal as _, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use folkmoot::backup::{self, Absence, Contents, FileFolder, Flaw};
+use folkmoot::text::escape;
 
 use self::destination::{Destination, service_of};
 use self::report::Report;
 use super::backup::files::Tally;
+use super::backup::plan::folder_beside;
 use crate::display::clock;
 use crate::options::RestoreOptions;
 use crate::process::exit::Failure;
@@ -23,7 +25,7 @@ const LACKS_FILES: u8 = 3;
 /// Restores or checks a backup, and returns the exit code.
 pub(crate) fn run(options: RestoreOptions) -> Result<u8, Failure> {
     let directory = if options.check { None } else { options.data_dir.as_deref() };
-    let folder = options.files.as_deref().map(|files| open_folder(files, directory)).transpose()?;
+    let given_folder = options.files.as_deref().map(|files| open_folder(files, directory)).transpose()?;
     let source = Source(&options.file);
     let mut bytes = source.open()?;
     let destination = directory.map(Destination::begin).transpose()?;
@@ -33,7 +35,11 @@ pub(crate) fn run(options: RestoreOptions) -> Result<u8, Failure> {
         // SQLite cannot read from a pipe.
         None => source.check_copy(&mut bytes, &Destination::temporary()?)?,
     };
-    let files = folder.map(|folder| copy_files(&contents, &folder, destination.as_ref())).transpose()?;
+    let files = match given_folder {
+        Some(folder) => Some(copy_files(&contents, &folder, destination.as_ref())?),
+        None if options.no_files => None,
+        None => copy_files_beside(&source, &contents, destination.as_ref())?,
+    };
     if let Some(destination) = destination {
         destination.finish()?;
     }
@@ -68,6 +74,20 @@ impl Source<'_> {
         backup::check(&copy).map_err(|flaw| self.failure(flaw))
     }
 
+    /// Returns the folder of shared files beside the backup, if there is one.
+    fn folder(&self) -> Option<PathBuf> {
+        if !self.is_plain_file() {
+            return None;
+        }
+        let beside = folder_beside(self.0);
+        if beside.is_dir() {
+            return Some(beside);
+        }
+        // A link such as `latest.db` may lead into the directory of the backups.
+        let beside_target = folder_beside(&self.0.canonicalize().ok()?);
+        beside_target.is_dir().then_some(beside_target)
+    }
+
     fn is_stdin(&self) -> bool {
         self.0 == Path::new("-")
     }
@@ -93,6 +113,36 @@ fn open_folder(files: &Path, directory: Option<&Path>) -> Result<FileFolder, Fai
         return Err(Failure::Arguments("--files lies within --data-dir, which must be empty: move it away".into()));
     }
     Ok(FileFolder::at(files))
+}
+
+/// Does what [`copy_files`] does with the folder beside a backup. Returns `None` if the backup does without one.
+fn copy_files_beside(
+    source: &Source<'_>,
+    contents: &Contents,
+    to: Option<&Destination>,
+) -> Result<Option<Tally>, Failure> {
+    // A folder beside a backup that was made without its files belongs to other backups, and may lack any of them.
+    if contents.has_folder == Some(false) {
+        return Ok(None);
+    }
+    if let Some(folder) = source.folder() {
+        return copy_files(contents, &FileFolder::at(&folder), to).map(Some);
+    }
+    // An older backup does not say whether it ever had a folder.
+    if contents.has_folder.is_none() {
+        return Ok(None);
+    }
+    if !contents.files.is_empty() {
+        let remedy = if source.is_plain_file() {
+            format!("put it at {}, or name it with --files", folder_beside(source.0).display())
+        } else {
+            "name it with --files".into()
+        };
+        stderr::write(&escape(&format!(
+            "the backup's folder of shared files is missing: {remedy}; if it is lost, add --no-files"
+        )));
+    }
+    Ok(Some(Tally::all_missing(&contents.files)))
 }
 
 /// Verifies the files that a backup refers to, and copies them if there is a destination.

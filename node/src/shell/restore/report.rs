@@ -39,7 +39,7 @@ pub(super) struct Report<'a> {
     pub(super) directory: Option<&'a Path>,
     /// The group whose systemd unit uses that directory.
     pub(super) service: Option<&'a str>,
-    /// `None` without `--files`.
+    /// `None` if the shared files are left out.
     pub(super) files: Option<Tally>,
     pub(super) now: Timestamp,
 }
@@ -117,7 +117,7 @@ impl Report<'_> {
     fn describe_files(&self) -> String {
         match (self.contents.files.len(), &self.files) {
             (0, _) => "none".into(),
-            (count, None) => format!("{count}, left out because there is no --files"),
+            (count, None) => format!("{count}, left out because no folder of shared files is used"),
             (_, Some(tally)) => tally.to_string(),
         }
     }

@@ -1,12 +1,87 @@
 //! Shared files survive a restore, and rot in one copy.
 
-use std::fs;
+use std::fs::{self, File};
+use std::os::unix::fs::{MetadataExt as _, symlink};
 
 use mesh_tests::places::{eventually, eventually_within, say_confirmed};
-use mesh_tests::{Cluster, PATIENCE};
+use mesh_tests::{Cluster, PATIENCE, Process};
 use serde_json::json;
 
-use super::{complains, damage, finding, json_output, kill_all, list, take_over};
+use super::{complains, damage, finding, json_output, kill_all, list, run_script, take_over, with_backup};
+
+#[test]
+fn a_plain_backup_and_a_plain_restore_bring_back_the_shared_files() {
+    let mut mesh = Cluster::durable(&["alice"]);
+    let id = share(&mesh, "report");
+    fs::create_dir(mesh.path("nightly")).unwrap();
+    mesh.home().output("backup nightly/monday.db --control alice.sock");
+    let inode = || fs::metadata(mesh.path("nightly/backup-files").join(&id)).unwrap().ino();
+    let monday = inode();
+    mesh.home().output("backup nightly/tuesday.db --control alice.sock");
+    assert_eq!(list(&mesh, "nightly"), ["backup-files", "monday.db", "tuesday.db"]);
+    assert_eq!(inode(), monday, "the file is not copied again");
+    kill_all(&mesh);
+
+    symlink("nightly/monday.db", mesh.path("link.db")).unwrap();
+    assert_eq!(json_output(&mesh, "restore link.db --check")["files"]["verified"], 1);
+    mesh.home().output("restore nightly/tuesday.db --data-dir bob");
+    mesh.join("bob");
+    assert_eq!(mesh.home().output(&format!("fetch {id} --output - --control bob.sock")), "report");
+}
+
+#[test]
+fn a_backup_that_has_lost_its_folder_or_a_file_in_it_is_not_sound() {
+    let mesh = Cluster::durable(&["alice"]);
+    let id = share(&mesh, "report");
+    mesh.home().output("backup backup.db --control alice.sock");
+    damage(&mesh, &format!("backup-files/{id}"), "report");
+    complains(mesh.home().run("restore backup.db --check"), 3, "is damaged");
+    fs::remove_dir_all(mesh.path("backup-files")).unwrap();
+    complains(mesh.home().run("restore backup.db --check"), 3, "put it at backup-files");
+    complains(run_script(&mesh, "$0 restore - --check <backup.db"), 3, "name it with --files");
+    complains(mesh.home().run("restore backup.db --data-dir bob"), 3, "folder of shared files is missing");
+    assert_eq!(list(&mesh, "bob"), ["history.db", "lock"]);
+    mesh.home().output("restore backup.db --check --no-files");
+}
+
+#[test]
+fn a_backup_that_was_made_without_files_needs_no_folder() {
+    let mesh = Cluster::durable(&["alice"]);
+    share(&mesh, "report");
+    mesh.home().output("backup bare.db --no-files --control alice.sock");
+    mesh.home().output("backup stopped.db --from alice");
+    let piped = run_script(&mesh, "$0 backup - --control alice.sock >piped.db; $0 restore piped.db --check");
+    assert_eq!(piped.code, 0, "{piped:?}");
+    assert!(!mesh.path("backup-files").exists());
+
+    fs::create_dir(mesh.path("backup-files")).unwrap();
+    for backup in ["bare.db", "stopped.db"] {
+        assert_eq!(json_output(&mesh, &format!("restore {backup} --check"))["files"], json!(null));
+    }
+}
+
+#[test]
+fn an_older_backup_needs_no_folder_but_uses_the_one_beside_it() {
+    let mesh = with_backup("0.1.4/chat");
+    let alone = json_output(&mesh, "restore backup.db --check");
+    assert!(alone["shared_files"].as_u64() > Some(0) && alone["files"].is_null(), "{alone}");
+    symlink(super::released("0.1.4/chat/backup/files"), mesh.path("backup-files")).unwrap();
+    assert!(json_output(&mesh, "restore backup.db --check")["files"]["verified"].as_u64() > Some(0));
+}
+
+#[test]
+fn a_backup_waits_for_another_that_writes_the_same_folder() {
+    let mesh = Cluster::durable(&["alice"]);
+    let id = share(&mesh, "report");
+    fs::create_dir(mesh.path("backup-files")).unwrap();
+    let other = File::create(mesh.path("backup-files/.folkmoot.lock")).unwrap();
+    other.lock().unwrap();
+    let backup = Process::spawn("backup", &mut mesh.shell("alice", &["backup", "backup.db"]));
+    backup.complaint("of the wait", |line| line.contains("waiting for backup-files"));
+    other.unlock().unwrap();
+    assert_eq!(backup.exit_code(), 0);
+    assert!(mesh.path("backup-files").join(id).exists());
+}
 
 #[test]
 fn files_that_only_others_hold_are_saved_and_come_back_unless_they_are_retracted() {
