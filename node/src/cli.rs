@@ -3,9 +3,10 @@
 use std::process::ExitCode;
 use std::thread;
 
-use folkmoot::Shortage;
+use folkmoot::{FindingKind, Shortage};
 
-use crate::job::Supervised;
+use crate::display::concerns;
+use crate::job::{Supervised, unused};
 use crate::logs::{self, diagnostics};
 use crate::options::{self, Mode, Options, Parsed};
 use crate::process::exit::Failure;
@@ -76,6 +77,9 @@ fn run_member(options: Options, job: Option<Supervised>) -> Result<u8, Failure> 
 fn run_front_end(mut options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
     diagnostics::start(options.verbosity, options.wants_colours());
     options.warnings.iter().for_each(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
+    if let Some(variable) = &options.job_variable {
+        concerns::set(FindingKind::UnusedJob, unused::concern(variable, job.as_ref().map(Supervised::command)));
+    }
     Shortage::check()?;
     let _logs = options.log_dir.as_deref().map(|directory| logs::open(directory, options.log_mode)).transpose()?;
     let is_dev = matches!(options.wanted.origin, Origin::Dev);

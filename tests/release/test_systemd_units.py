@@ -256,6 +256,29 @@ class Upgrade(HostsCase):
         self.assertRegex(host.install(package()), r"(?s)export.*still runs the former version")
         self.assertEqual(host.show(MEMBER, "MainPID"), process)
 
+    def test_it_spares_a_member_with_a_value_that_only_the_former_version_takes(self):
+        host = self.boot("alpha")
+        host.install(released_package())
+        host.write("/etc/extra.env", "FOLKMOOT_KEEP=6m\n")
+        groups = {
+            "plain": ("FOLKMOOT_KEEP=6m\n", ""),
+            "completed": ("FOLKMOOT_KEEP=6m\n", "Environment=RUST_LOG=info"),
+            "variable": ("", 'Environment="TITLE=a b" FOLKMOOT_FILE_EXPIRY=6m'),
+            "file": ("", "EnvironmentFile=/etc/extra.env"),
+            "command": ("", "ExecStart=\nExecStart=/usr/bin/folkmoot --headless --keep 6m"),
+            "sound": ("FOLKMOOT_KEEP=6min\n", 'Environment="FOLKMOOT_NOTIFY=echo a b"'),
+        }
+        for port, (group, (settings, directives)) in enumerate(groups.items(), 8001):
+            host.write(f"/etc/folkmoot/{group}.env", f"FOLKMOOT_VOTERS=1\nFOLKMOOT_PORT={port}\n{settings}")
+            host.write(f"/etc/systemd/system/folkmoot@{group}.service.d/override.conf", f"[Service]\n{directives}\n")
+            host.run(f"sudo systemctl daemon-reload; sudo systemctl start folkmoot@{group}")
+        before = {group: host.show(f"folkmoot@{group}", "MainPID") for group in groups}
+        self.assertEqual(host.install(package()).count("write 6min"), len(groups) - 1)
+        for group, process in before.items():
+            with self.subTest(group=group):
+                self.assertEqual(host.show(f"folkmoot@{group}", "ActiveState"), "active")
+                self.assertEqual(host.show(f"folkmoot@{group}", "MainPID") == process, group != "sound")
+
 
 class ThreeHosts(HostsCase):
     def test_status_and_journal_follow_the_leader_the_work_and_the_quorum(self):

@@ -141,6 +141,8 @@ pub enum FindingKind {
     DuplicateAccounts,
     /// The group has several fixed voters or spares, but only one host in reach has the job.
     SoleWorker,
+    /// This member's settings name a job in `FOLKMOOT_JOB`, which it does not run.
+    UnusedJob,
     /// A host's clock differs from the others' by a minute or more.
     ClockSkew,
     /// A run of a once-key has failed, was lost or was missed in the last 24 hours.
@@ -191,6 +193,7 @@ impl FindingKind {
                 | Self::NoKeeper
                 | Self::MixedPaging
                 | Self::SoleWorker
+                | Self::UnusedJob
                 | Self::ClockSkew
                 | Self::FailedRuns
         )

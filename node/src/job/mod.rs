@@ -5,6 +5,7 @@
 
 mod attendant;
 mod ending;
+pub(crate) mod unused;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -60,6 +61,10 @@ impl Supervised {
         platform::job::find(program).map_err(|source| Failure::Command { program: program.clone(), source })?;
         let stream = platform::job::start_supervisor(passes_stdin);
         Ok(Self { job, stream: stream.map_err(|source| Failure::System { what: "start a supervisor", source })? })
+    }
+
+    pub(crate) fn command(&self) -> &CommandLine {
+        &self.job.command
     }
 
     /// Runs the job once. Returns its exit code, or `None` if it was stopped because its tenure ended.

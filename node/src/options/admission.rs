@@ -6,7 +6,7 @@ use folkmoot::internal::private_file;
 use folkmoot::{AllowFile, Secret, SecretFile, Secrets};
 use structopt::StructOpt;
 
-use super::values::path;
+use super::values::member_path;
 use crate::admission::invitation::InvitationAt;
 use crate::process::exit::Failure;
 use crate::settings::{Admission, USUAL_SECRET_FILE, Wanted};
@@ -16,16 +16,16 @@ use crate::settings::{Admission, USUAL_SECRET_FILE, Wanted};
 pub(super) struct AdmissionOptions {
     /// The file with the group's secrets: peers without one of them stay out. The member reads a changed file again.
     /// `folkmoot secret` makes one [default: `secret` in --data-dir, if it exists]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     pub(super) secret_file: Option<PathBuf>,
 
     /// A file with the invitation by which to join. Its secret goes to --secret-file, which counts from then on
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     pub(super) invite_file: Option<PathBuf>,
 
     /// A file with the ids of the only members that may be linked, one a line. The member reads a changed file again.
     /// `status` shows a member's id [default: everybody with a secret]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     allow_file: Option<PathBuf>,
 
     /// Allow an address other than loopback without a secret, so that everybody who reaches it can join and read

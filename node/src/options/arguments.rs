@@ -14,7 +14,7 @@ use super::network::NetworkOptions;
 use super::page::PageOptions;
 use super::paging::PagingOptions;
 use super::service::ServiceOptions;
-use super::values::{Age, Retention, age, mode, path, size};
+use super::values::{Age, age, member_path, member_place, mode, path, size};
 use super::{Mode, Options};
 use crate::admission::invitation::InvitationAt;
 use crate::process::exit::Failure;
@@ -95,7 +95,7 @@ pub(super) struct Arguments {
 
     /// The directory for identity and history, so that a restarted member is the same one. The program creates it, but
     /// not the directories above it [default: none: every run is a new member]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     pub(super) data_dir: Option<PathBuf>,
 
     /// The most that this member holds of the group's files, such as 500MiB [default: 2GiB in --data-dir, or else 32MiB
@@ -109,10 +109,10 @@ pub(super) struct Arguments {
 
     /// Delete this member's copy of each file at this age, such as 12h or 30d [default: never]
     #[structopt(long, value_name = "AGE", parse(try_from_str = age))]
-    file_expiry: Option<Retention<Age>>,
+    file_expiry: Option<Age>,
 
     /// The directory for connections.log and chat.log, a file per day each. The program creates it [default: none]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     log_dir: Option<PathBuf>,
 
     /// The permissions of the log files, such as 640 for a log shipper in your group [default: 600]
@@ -144,7 +144,7 @@ pub(super) struct Arguments {
 
     /// The socket for commands such as `folkmoot status`, which only you can use, or `none` [default: a file in
     /// XDG_RUNTIME_DIR, if that is set]
-    #[structopt(long, value_name = "PATH")]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_place))]
     control: Option<Place>,
 
     /// Show plain text on a terminal: no colours, times or bells. The variable NO_COLOR does the same
@@ -182,8 +182,7 @@ impl Arguments {
             .join_only(joins_only)
             .file_quota(self.file_quota)
             .guest_quota(self.guest_quota)
-            .file_expiry(self.file_expiry.as_ref().and_then(|expiry| expiry.limit));
-        let doubts = self.service.warning().into_iter().chain(self.file_expiry.and_then(|expiry| expiry.warning));
+            .file_expiry(self.file_expiry.flatten());
         let checks = self.service.checks();
         let mut builder = self.service.apply(builder);
         let control = self.control.unwrap_or_default();
@@ -207,7 +206,7 @@ impl Arguments {
             wanted.leave_unattended();
         }
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
-        let mut warnings: Vec<_> = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(doubts).collect();
+        let mut warnings: Vec<_> = self.gateway.apply(&mut wanted.builder.config)?.into_iter().collect();
         let Self { log_dir, log_mode, mut name, no_color, verbose: verbosity, .. } = self;
         if let Some(short) = name.as_deref().and_then(host::shortened) {
             warnings.push(format!("this host's name is too long for a member, so this one is called {short}"));
@@ -218,6 +217,7 @@ impl Arguments {
             log_dir,
             log_mode,
             warnings,
+            job_variable: None,
             name,
             verbosity,
             invitation,

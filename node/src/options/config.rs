@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use super::variables;
 use crate::process::exit::Failure;
+use crate::settings::config_file::{self, Purpose};
 use crate::settings::env_file::{Assignment, Mistake};
-use crate::settings::{config_file, host};
+use crate::settings::host;
 
 const CONTROL: &str = "FOLKMOOT_CONTROL";
 const GROUP: &str = "FOLKMOOT_GROUP";
@@ -15,15 +16,6 @@ const NAME: &str = "FOLKMOOT_NAME";
 
 /// The variables that say which member is meant.
 const IDENTIFYING: [&str; 5] = [GROUP, NAME, "FOLKMOOT_MEMBER", CONTROL, "FOLKMOOT_DATA_DIR"];
-
-/// What a command takes from the file.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    /// Everything, to start the member.
-    Start,
-    /// Only what finds the member. Its `--json` or `--stop-after` would mean something else to this command.
-    Ask,
-}
 
 /// Returns the value of `--config`, which is needed before clap can run. Clap reports a missing or repeated value.
 pub(super) fn find(arguments: &[OsString]) -> Option<PathBuf> {
@@ -50,9 +42,13 @@ pub(super) fn apply(
     environment: &mut BTreeMap<OsString, OsString>,
 ) -> Result<Vec<String>, Failure> {
     let at = |line: usize, text: &str| format!("{}:{line}: {text}", path.display());
-    let (assignments, mistakes) = config_file::load(path)?;
-    if let Some(Mistake { line, text, .. }) = mistakes.first() {
-        return Err(Failure::Arguments(at(line.unwrap_or(1), text)));
+    let (assignments, mistakes) = config_file::load(path, purpose)?;
+    match mistakes.first() {
+        Some(Mistake { line: Some(line), text, .. }) => return Err(Failure::Arguments(at(*line, text))),
+        Some(Mistake { line: None, text, .. }) => {
+            return Err(Failure::Arguments(format!("{}: {text}", path.display())));
+        }
+        None => {}
     }
     let last: BTreeMap<_, _> = assignments.iter().map(|found| (found.name.as_str(), found)).collect();
     let implied: BTreeMap<_, _> = config_file::implied(path).into_iter().collect();

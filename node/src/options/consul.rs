@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use folkmoot::{Builder, GatewayToken};
 use structopt::StructOpt;
 
-use super::values::{ip, path, port};
+use super::values::{ip, member_path, port};
 use crate::process::exit::Failure;
 use crate::settings::{ConsulSettings, TlsFiles};
 
@@ -23,7 +23,7 @@ pub(super) struct ConsulOptions {
     consul_bind: Option<IpAddr>,
 
     /// The file with a token of 16 characters or more, which each of its requests must have [default: none]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     consul_token_file: Option<PathBuf>,
 
     /// Serve it to other machines without HTTPS, so that the token and the values are not encrypted

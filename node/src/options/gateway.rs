@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use folkmoot::{Config, GatewayToken};
 use structopt::StructOpt;
 
-use super::values::{ip, path, port};
+use super::values::{ip, member_path, port};
 use crate::process::exit::Failure;
 
 // A doc comment here would replace the description of the whole program.
@@ -22,7 +22,7 @@ pub(super) struct GatewayOptions {
     gateway_bind: Option<IpAddr>,
 
     /// The file with a token of 16 characters or more, which clients must say before they join [default: none]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     gateway_token_file: Option<PathBuf>,
 
     /// Allow clients from other machines, although nothing between them and this member is encrypted

@@ -40,6 +40,8 @@ pub(crate) struct Options {
     pub(crate) log_mode: Option<u32>,
     /// Settings that probably do not do what the person meant.
     pub(crate) warnings: Vec<String>,
+    /// The value of `FOLKMOOT_JOB`. Only the job's unit makes a command of it.
+    pub(crate) job_variable: Option<String>,
     /// The given name, which may be invalid.
     pub(crate) name: Option<String>,
     /// The number of `-v` options.

@@ -41,7 +41,6 @@ use structopt::clap::{Error, ErrorKind};
 use self::arguments::Arguments;
 pub(crate) use self::asking::{Asking, Backup, Export, Format, Own, Question, TextSource};
 use self::completions::Completions;
-use self::config::Purpose;
 use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 use self::lock::LockArguments;
@@ -60,6 +59,7 @@ use crate::command::definition::Parser;
 use crate::platform::orders::Leftovers;
 use crate::process::exit::Failure;
 use crate::process::program;
+use crate::settings::config_file::Purpose;
 
 /// The outcome of parsing the command line.
 pub(crate) enum Parsed {
@@ -383,6 +383,8 @@ fn parse_lock(
 /// Validates the options of a member, and adds a warning for each variable that the command `C` does not know.
 fn checked<C: StructOpt>(mut options: Options, environment: &[(OsString, OsString)]) -> Result<Box<Options>, Failure> {
     options.warnings.extend(environment.iter().filter_map(environment::warning::<C>));
+    let job = environment.iter().find(|(name, value)| name == "FOLKMOOT_JOB" && !value.is_empty());
+    options.job_variable = job.map(|(_, value)| value.to_string_lossy().into());
     options.wanted.builder.config.validate().map_err(|error| Failure::Start(error.into()))?;
     Ok(Box::new(options))
 }

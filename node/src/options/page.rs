@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use folkmoot::Address;
 use structopt::StructOpt;
 
-use super::values::{ip, path, port};
+use super::values::{ip, member_path, port};
 use crate::process::exit::Failure;
 use crate::settings::public_url::{PublicUrl, host_name};
 use crate::settings::{PageSettings, TlsFiles};
@@ -22,11 +22,11 @@ pub(super) struct PageOptions {
     web_bind: Option<IpAddr>,
 
     /// Serve the page by HTTPS, with the certificate chain in this PEM file. A change takes effect at once [default: none]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     web_cert: Option<PathBuf>,
 
     /// The PEM file with that certificate's private key [default: none]
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     web_key: Option<PathBuf>,
 
     /// The page's public address, such as that of a reverse proxy, for the URL that guests get [default: none]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use folkmoot::{Builder, Keep, Tag};
 use structopt::StructOpt;
 
-use super::values::{Retention, check_command, keep, seconds, stopping_time, voters};
+use super::values::{check_command, keep, seconds, stopping_time, voters};
 use crate::settings::CheckCommands;
 
 // A doc comment here would replace the description of the whole program.
@@ -32,7 +32,7 @@ pub(super) struct ServiceOptions {
     /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
     /// everything]
     #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
-    keep: Option<Retention<Keep>>,
+    keep: Option<Keep>,
 
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
     /// 2 for `folkmoot run`, otherwise 0]
@@ -59,19 +59,14 @@ pub(super) struct ServiceOptions {
 }
 
 impl ServiceOptions {
-    pub(super) fn warning(&self) -> Option<String> {
-        self.keep.as_ref()?.warning.clone()
-    }
-
     pub(super) fn checks(&self) -> CheckCommands {
         CheckCommands { host: self.host_check.clone(), job: self.job_check.clone() }
     }
 
     pub(super) fn apply(self, builder: Builder) -> Builder {
         let builder = builder.announce(self.announce).observer(self.observer);
-        let limit = self.keep.map(|kept| kept.limit);
         let mut builder =
-            self.tags.into_iter().fold(builder.voters(self.voters).keep(limit).locks(self.locks), Builder::tag);
+            self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep).locks(self.locks), Builder::tag);
         builder.extras.stopping = self.stop_after.unwrap_or_default();
         builder.extras.check_interval = self.check_interval;
         let needing_voters = [

@@ -81,6 +81,10 @@ pub(crate) struct CheckOptions {
     /// Check only how systemd reads the lines, and neither the values nor the files that they name
     #[structopt(long)]
     pub(crate) syntax: bool,
+
+    /// Check also each value by itself, but not the files that they name, nor whether the settings are complete
+    #[structopt(long, conflicts_with = "syntax")]
+    pub(crate) values: bool,
 }
 
 /// Parses a host without a port. It goes into shell commands, so it may have only the characters of names and addresses.

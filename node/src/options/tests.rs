@@ -342,11 +342,29 @@ fn a_command_in_a_job_reaches_the_group_or_member_that_it_names() {
 }
 
 #[test]
-fn a_member_warns_that_a_bare_m_keeps_data_for_only_minutes() {
+fn a_bare_m_is_refused_where_it_would_delete_data() {
     for option in ["--keep", "--file-expiry"] {
-        let warnings =
-            |limit: &str| options(&format!("--name al --voters 1 --data-dir al {option} {limit}")).warnings.concat();
-        assert!(warnings("6m").starts_with(option) && warnings("6m").contains("6 minutes"));
-        assert_eq!(warnings("6min"), "");
+        let refusal = |limit: &str| {
+            let failure = parsed(&format!("--name al --voters 1 --data-dir al {option} {limit}")).err();
+            failure.map(|failure| failure.line())
+        };
+        for (limit, minutes) in [("6m", "6min"), ("0.5m", "0.5min"), ("0,5m", "0,5min")] {
+            assert!(refusal(limit).is_some_and(|line| line.contains(option) && line.contains(minutes)), "{limit}");
+        }
+        assert_eq!([refusal("6min"), refusal("1h30m")], [None, None]);
     }
+}
+
+#[test]
+fn no_path_of_a_member_may_begin_with_what_only_a_shell_expands() {
+    let files = ["secret", "invite", "allow", "gateway-token", "consul-token"].map(|name| format!("{name}-file"));
+    for option in ["data-dir", "log-dir", "web-cert", "web-key", "control"].map(String::from).iter().chain(&files) {
+        for path in ["~/a", "$HOME/a"] {
+            let line = parsed(&format!("--name al --{option}={path}")).err().expect(option).line();
+            let used = std::path::absolute(path).unwrap();
+            assert!(line.contains(&format!("0.1.6 used {}", used.display())), "{line}");
+        }
+    }
+    options("--name al --data-dir ./~ --log-dir a$b --notify ~/bin/page");
+    assert!(parsed("send ~$report.docx").is_ok());
 }

@@ -1,7 +1,7 @@
 //! The values of options. An error has the value, and the right form.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use folkmoot::{Address, Keep};
@@ -9,7 +9,8 @@ use group::service::MAX_STOPPING;
 use overlay::AddressError;
 
 use crate::display::clock::duration;
-use crate::settings::USUAL_PORT;
+use crate::settings::place::Place;
+use crate::settings::{USUAL_PORT, unexpanded};
 
 /// The longest time in seconds, a day. Nobody looks for a group for longer, and no moment in time overflows.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -19,12 +20,6 @@ const MAX_MILLISECONDS: u64 = 3_600_000;
 
 /// An age, or `None` for never.
 pub(super) type Age = Option<Duration>;
-
-/// A limit beyond which data is deleted, with a warning if its unit is ambiguous.
-pub(super) struct Retention<T> {
-    pub(super) limit: T,
-    pub(super) warning: Option<String>,
-}
 
 pub(super) fn port(text: &str) -> Result<u16, String> {
     text.parse().map_err(|_| format!("`{text}` is not a port: it is a number from 0 to 65535"))
@@ -57,6 +52,18 @@ pub(super) fn path(text: &str) -> Result<PathBuf, String> {
     if text.is_empty() { Err("an empty text is not a path".into()) } else { Ok(text.into()) }
 }
 
+/// Parses a path at which a member keeps or finds something. It often comes from a place where no shell has expanded it.
+pub(super) fn member_path(text: &str) -> Result<PathBuf, String> {
+    unexpanded::refuse(text, Path::new(""))?;
+    path(text)
+}
+
+/// Does the same for a member's control socket.
+pub(super) fn member_place(text: &str) -> Result<Place, String> {
+    unexpanded::refuse(text, Path::new(""))?;
+    text.parse()
+}
+
 /// Parses the value of a switch.
 pub(super) fn boolean(text: &str) -> Option<bool> {
     let is_any = |words: [&str; 4]| words.iter().any(|word| text.trim().eq_ignore_ascii_case(word));
@@ -72,32 +79,39 @@ pub(super) fn size(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a limit of the history. A bare `M` could be either megabytes or minutes, and a wrong guess deletes data.
-pub(super) fn keep(text: &str) -> Result<Retention<Keep>, String> {
+pub(super) fn keep(text: &str) -> Result<Keep, String> {
+    refuse_bare_m(text, "minutes, months or megabytes", "180d or 100MiB")?;
     let keep = match text.trim().chars().next_back() {
         Some('B' | 'b') => size(text).ok().map(Keep::Bytes),
         Some('M') => None,
         _ => duration(text).map(Keep::Age),
     };
-    keep.map(|limit| Retention { limit, warning: doubt_minutes("--keep", text) })
-        .ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
-}
-
-/// Returns a warning about a retention such as `6m`, whose author may mean months or megabytes.
-pub(super) fn doubt_minutes(option: &str, text: &str) -> Option<String> {
-    let count: f64 = text.trim().strip_suffix('m')?.trim().parse().ok()?;
-    Some(format!(
-        "{option} {count}m deletes data after {count} minutes (m is neither months nor megabytes): write {count}min if you mean that"
-    ))
+    keep.ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
 }
 
 /// Parses the age at which files expire. A bare `M` could be either months or minutes, and a wrong guess deletes data.
-pub(super) fn age(text: &str) -> Result<Retention<Age>, String> {
-    let is_ambiguous = text.trim().ends_with('M');
-    let age = if is_ambiguous { None } else { duration(text).map(Some) };
-    let age = age.or(text.trim().eq_ignore_ascii_case("never").then_some(None));
-    age.map(|limit| Retention { limit, warning: doubt_minutes("--file-expiry", text) }).ok_or_else(|| {
-        format!("`{text}` is not an age: write minutes, hours or days, such as 30min, 12h or 30d, or never")
-    })
+pub(super) fn age(text: &str) -> Result<Age, String> {
+    refuse_bare_m(text, "minutes or months", "180d")?;
+    if text.trim().eq_ignore_ascii_case("never") {
+        return Ok(None);
+    }
+    match duration(text) {
+        Some(age) if !text.trim().ends_with('M') => Ok(Some(age)),
+        _ => Err(format!("`{text}` is not an age: write minutes, hours or days, such as 30min, 12h or 30d, or never")),
+    }
+}
+
+/// Refuses a limit such as `6m`, which would delete after six minutes what its author wants to keep for half a year.
+/// Beside another unit, as in `1h30m`, the `m` can only mean minutes.
+fn refuse_bare_m(text: &str, meanings: &str, examples: &str) -> Result<(), String> {
+    let Some(count) = text.trim().strip_suffix('m').map(str::trim) else { return Ok(()) };
+    if count.contains(char::is_alphabetic) || duration(text).is_none() {
+        return Ok(());
+    }
+    Err(format!(
+        "`{text}` could mean {meanings}, and a wrong guess deletes data: write {count}min for minutes, or a limit such as \
+         {examples}"
+    ))
 }
 
 pub(super) fn voters(text: &str) -> Result<usize, String> {

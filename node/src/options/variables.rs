@@ -5,7 +5,6 @@ use std::ffi::OsString;
 use super::environment::{self, PREFIX};
 use super::help::one_line;
 use super::run::JobArguments;
-use super::values::doubt_minutes;
 use super::{Parsed, parse, tells_a_secret};
 use crate::process::exit::Failure;
 use crate::settings::Wanted;
@@ -25,15 +24,6 @@ pub(crate) fn doubt(name: &str) -> Option<String> {
 pub(crate) fn doubt_in_config(name: &str) -> Option<String> {
     let foreign = || format!("{name} is ignored, because --config reads only options: set it in the environment");
     doubt(name).or_else(|| (!name.starts_with(PREFIX)).then(foreign))
-}
-
-/// Returns a warning about a value that is valid, but easily misunderstood.
-pub(crate) fn doubt_value(name: &str, value: &str) -> Option<String> {
-    match name.strip_prefix(PREFIX)? {
-        "KEEP" => doubt_minutes("--keep", value),
-        "FILE_EXPIRY" => doubt_minutes("--file-expiry", value),
-        _ => None,
-    }
 }
 
 /// Checks one variable by itself.

@@ -9,11 +9,20 @@ use folkmoot::internal::input;
 
 use super::env_file::{self, Assignment, Mistake};
 use super::installed::{SERVICE_DATA, SERVICE_SETTINGS};
-use super::place;
+use super::{place, unexpanded};
 use crate::process::exit::Failure;
 
 /// The longest settings file. One with every option is a tenth as long.
 const MAX_BYTES: u64 = 64 * 1024;
+
+/// What a command takes from the file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Everything, to start the member.
+    Start,
+    /// Only what finds the member. Its `--json` or `--stop-after` would mean something else to this command.
+    Ask,
+}
 
 /// Reads the bytes of a settings file.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
@@ -31,27 +40,50 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// Returns the assignments, with paths that lead from the working directory, and the mistakes, all of which are errors.
-pub(crate) fn load(path: &Path) -> Result<(Vec<Assignment>, Vec<Mistake>), Failure> {
-    let bytes = read(path)?;
-    // A comment may be in any code page, so only damage within a value is a mistake.
-    let text = input::tidy(&charset::decode(&bytes, Source::Local).text).replace("\r\n", "\n");
+///
+/// An empty file and a path with `~` keep only a member from starting. One that runs with them can still be asked.
+pub(crate) fn load(path: &Path, purpose: Purpose) -> Result<(Vec<Assignment>, Vec<Mistake>), Failure> {
+    let text = decode(&read(path)?);
     let (mut assignments, mut mistakes) = env_file::parse(&text);
     for mistake in &mut mistakes {
         mistake.is_error = true;
         mistake.text = mistake.text.replace(env_file::IGNORED, "this line is not a setting");
+    }
+    if purpose == Purpose::Start {
+        mistakes.extend(refuse_blank(&text));
     }
     for Assignment { line, name, value } in &mut assignments {
         if value.contains([char::REPLACEMENT_CHARACTER, '\0']) {
             let text = "this value is neither UTF-8 nor UTF-16: save the file as UTF-8".into();
             mistakes.push(Mistake { line: Some(*line), is_error: true, text });
         }
-        let is_path = env_file::names_path(name) || (name == "FOLKMOOT_CONTROL" && value != "none");
         // A secret in the place of a path stays recognisable, so that it is refused without being quoted.
-        if is_path && !value.is_empty() && !secure::is_confidential(&input::unquote(value)) {
-            *value = locate(path, value).to_string_lossy().into_owned();
+        if !sets_path(name, value) || secure::is_confidential(&input::unquote(value)) {
+            continue;
         }
+        if purpose == Purpose::Start
+            && let Err(text) = unexpanded::refuse(value, directory_of(path))
+        {
+            mistakes.push(Mistake { line: Some(*line), is_error: true, text });
+        }
+        *value = locate(path, value).to_string_lossy().into_owned();
     }
     Ok((assignments, mistakes))
+}
+
+/// Returns the text of a file. A comment may be in any code page, so only damage within a value is a mistake.
+pub(crate) fn decode(bytes: &[u8]) -> String {
+    input::tidy(&charset::decode(bytes, Source::Local).text).replace("\r\n", "\n")
+}
+
+/// Returns an error for a file that has nothing but white space, as a copy that failed leaves it. Its member would found a
+/// group of its own, and that data directory could never join the intended one.
+pub(crate) fn refuse_blank(text: &str) -> Option<Mistake> {
+    if !text.trim().is_empty() {
+        return None;
+    }
+    let text = "the file is empty: copy it again, or write a comment into it if the member needs no settings".into();
+    Some(Mistake { line: None, is_error: true, text })
 }
 
 /// Returns the variables that a file called `GROUP.env` need not set. Another file implies none.
@@ -77,16 +109,33 @@ pub(crate) fn is_installed(path: &Path) -> bool {
     directory.is_ok_and(|directory| fs::canonicalize(SERVICE_SETTINGS).is_ok_and(|settings| settings == directory))
 }
 
+/// Returns the secret beside a settings file, if `value` names the place where that secret is to be installed. `init`
+/// writes such a value, and leaves the two files side by side.
+pub(crate) fn secret_beside(file: &Path, value: &str) -> Option<PathBuf> {
+    let beside = file.with_extension("secret");
+    let is_named = value == format!("{SERVICE_SETTINGS}/{}.secret", group(file)?);
+    (is_named && beside.exists()).then_some(beside)
+}
+
+/// Returns true if an assignment gives the member a path. Variables without the prefix belong to its job.
+pub(crate) fn sets_path(name: &str, value: &str) -> bool {
+    let is_socket = name == "FOLKMOOT_CONTROL" && value != "none";
+    name.starts_with("FOLKMOOT_") && !value.is_empty() && (env_file::names_path(name) || is_socket)
+}
+
+fn directory_of(file: &Path) -> &Path {
+    file.parent().unwrap_or(Path::new(""))
+}
+
 fn group(path: &Path) -> Option<&str> {
     path.file_name()?.to_str()?.strip_suffix(".env").filter(|group| !group.is_empty())
 }
 
 /// Resolves a path in a file against that file's directory, so that the working directory does not matter.
 fn locate(file: &Path, value: &str) -> PathBuf {
-    // `init` names the secret as it will be installed. Until then, the two files lie side by side.
-    let beside = file.with_extension("secret");
-    if group(file).is_some_and(|group| value == format!("{SERVICE_SETTINGS}/{group}.secret")) && beside.exists() {
-        return beside;
+    // This path must not begin with its `~` any longer, or the parser of the option would refuse it for every purpose.
+    if unexpanded::is_for_a_shell(value) {
+        return unexpanded::literally(value, directory_of(file));
     }
-    file.parent().unwrap_or(Path::new("")).join(value)
+    secret_beside(file, value).unwrap_or_else(|| directory_of(file).join(value))
 }

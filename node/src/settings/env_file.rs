@@ -3,6 +3,9 @@
 /// The options whose values are commands, in which quotes, $ and % may be meant.
 pub(crate) const COMMANDS: [&str; 5] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY", "NOTIFY_PERSON"];
 
+/// The quotes that word processors and chat programs put in place of straight ones.
+const TYPOGRAPHIC_QUOTES: [char; 8] = ['“', '”', '„', '‘', '’', '‚', '«', '»'];
+
 /// How the mistake about a line that sets nothing begins.
 pub(super) const IGNORED: &str = "systemd ignores this line";
 
@@ -139,6 +142,12 @@ impl Reader<'_> {
         let mut value = String::new();
         let mut has_open_quote = false;
         self.take_while(is_blank);
+        // Such quotes would become part of a group's name or a path. Within straight ones, they are clearly meant.
+        if name.starts_with("FOLKMOOT_") && self.rest.starts_with(TYPOGRAPHIC_QUOTES) {
+            let text = "typographic quotes become part of the value: replace them with straight ones, or put straight \
+                        ones around them if a member already has data under this very value";
+            self.note(line, true, text);
+        }
         while let Some(quote) = self.next_if(|c| c == '"' || c == '\'') {
             let is_closed = self.quoted(quote, &mut value);
             let swallows = value.lines().skip(1).any(|line| line.trim_start().starts_with("FOLKMOOT_"));

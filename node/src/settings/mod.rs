@@ -8,6 +8,7 @@ pub(crate) mod installed;
 pub(crate) mod place;
 pub(crate) mod public_url;
 pub(crate) mod saved;
+pub(crate) mod unexpanded;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

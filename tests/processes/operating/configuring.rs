@@ -87,6 +87,66 @@ fn a_missing_or_malformed_file_is_named_with_its_line() {
     }
 }
 
+#[test]
+fn settings_that_cannot_be_meant_are_refused_by_the_check_and_at_the_start() {
+    let home = Home::new();
+    let here = home.dir().canonicalize().unwrap();
+    fs::create_dir(home.path("etc")).unwrap();
+    for (settings, says) in [
+        ("", "the file is empty".to_owned()),
+        ("\u{feff} \r\n\t\n", "the file is empty".into()),
+        ("FOLKMOOT_VOTERS=1\nFOLKMOOT_KEEP=0.5m", "write 0.5min".into()),
+        ("FOLKMOOT_FILE_EXPIRY=6m", "write 6min".into()),
+        ("FOLKMOOT_LOG_DIR=~/logs", format!("0.1.6 used {}/etc/~/logs", here.display())),
+        ("FOLKMOOT_DATA_DIR='$STATE'", format!("0.1.6 used {}/etc/$STATE", here.display())),
+        ("FOLKMOOT_LOG_DIR=“logs”", "typographic quotes".into()),
+        ("FOLKMOOT_GROUP=‘ops’", "typographic quotes".into()),
+    ] {
+        fs::write(home.path("etc/ops.env"), settings).unwrap();
+        for words in ["check", "--json --port 0"] {
+            let outcome = run(&home, &format!("{words} --config etc/ops.env"));
+            assert!(outcome.code == 2 && outcome.stderr.len() == 1, "{words}, {settings}: {outcome:?}");
+            assert!(outcome.stderr[0].contains(&says), "{words}, {settings}: {outcome:?}");
+        }
+        assert_eq!(fs::read_dir(home.path("etc")).unwrap().count(), 1, "{settings} has made something");
+    }
+    for settings in ["# The defaults will do.", "FOLKMOOT_NOTIFY=~/bin/page", "FOLKMOOT_GROUP=\"‘ops’\""] {
+        fs::write(home.path("etc/ops.env"), settings).unwrap();
+        home.output("check --config etc/ops.env");
+    }
+}
+
+#[test]
+fn a_running_member_can_be_asked_through_a_file_that_would_not_start_it() {
+    let home = Home::new();
+    fs::write(home.path("ops.env"), "FOLKMOOT_PORT=0").unwrap();
+    let member = Process::spawn("alpha", &mut command(&home, "--config ops.env --name alpha --json"));
+    member.line("that it is ready", |line| line.contains(r#""event":"ready""#));
+    for settings in ["", "FOLKMOOT_DATA_DIR=~/data\nFOLKMOOT_KEEP=6m"] {
+        fs::write(home.path("ops.env"), settings).unwrap();
+        home.output("status --config ops.env");
+    }
+}
+
+#[test]
+fn a_member_that_will_not_run_the_job_in_its_settings_says_so_and_so_does_doctor() {
+    for (start, is_unused) in [
+        ("--headless --config ops.env", true),
+        ("run --on-leader --config ops.env -- sleep 599", true),
+        ("run --on-leader --config ops.env -- sleep 600", false),
+    ] {
+        let home = Home::new();
+        let settings = format!("FOLKMOOT_NAME=alpha\nFOLKMOOT_PORT={}\nFOLKMOOT_VOTERS=1\n", ports::free());
+        fs::write(home.path("ops.env"), settings + "FOLKMOOT_JOB=sleep 600").unwrap();
+        let member = Process::spawn("alpha", &mut command(&home, start));
+        for doctor in ["doctor --config ops.env", "doctor --cluster --config ops.env"] {
+            eventually("doctor finds no fault", || run(&home, doctor).code == 0);
+            assert_eq!(run(&home, doctor).stdout.concat().contains("FOLKMOOT_JOB"), is_unused, "{start}");
+        }
+        assert_eq!(member.stderr().concat().contains("FOLKMOOT_JOB"), is_unused, "{start}");
+    }
+}
+
 fn command(home: &Home, arguments: &str) -> Command {
     let mut command = home.node(arguments.split_whitespace());
     command.env_remove("RUST_LOG");

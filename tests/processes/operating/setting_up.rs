@@ -105,11 +105,14 @@ fn check_names_each_mistake_with_its_line() {
         ("FOLKMOOT_PORT=eighty", "error: the variable FOLKMOOT_PORT is wrong"),
         ("FOLKMOOT_SECRET_FILE=/nonexistent", "error: cannot use /nonexistent"),
         ("FOLKMOOT_RESTART=sometimes", "error: the variable FOLKMOOT_RESTART is wrong"),
+        (
+            "FOLKMOOT_LOG_DIR=~/logs",
+            "error: nothing expands the ~ in `~/logs`: write the whole path; version 0.1.6 used /~/logs,",
+        ),
         ("FOLKMOOT_NAME=$HOSTNAME", "warning: systemd expands neither"),
         ("FOLKMOOT_JOB=/nonexistent", "warning: the job's program"),
         ("FOLKMOOT_VOTER=3", "warning: FOLKMOOT_VOTER is ignored"),
         ("WEB=8080", "warning: WEB is ignored: write FOLKMOOT_WEB"),
-        ("FOLKMOOT_LOG_DIR=~/logs", "warning: systemd expands no ~"),
         ("FOLKMOOT_DATA_DIR=/home/ops/data", "warning: the service does not see /home"),
     ];
     let settings = lines.map(|(line, _)| line).join("\r\n");
@@ -207,15 +210,33 @@ fn check_warns_of_a_pager_or_a_check_that_cannot_run() {
 }
 
 #[test]
-fn check_warns_that_a_bare_m_keeps_data_for_only_minutes() {
-    for (limit, warns) in [
-        ("KEEP=100m", true),
-        ("KEEP=100min", false),
-        ("KEEP=1h30m", false),
-        ("KEEP=100mb", false),
-        ("FILE_EXPIRY=30m", true),
-    ] {
-        let (_, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_{limit}"), "");
-        assert_eq!(said.iter().any(|line| line.contains(":2: warning") && line.contains("minutes")), warns, "{said:?}");
+fn check_refuses_a_bare_m_that_would_keep_data_for_only_minutes() {
+    for (limit, code) in
+        [("KEEP=100m", 2), ("KEEP=100min", 0), ("KEEP=1h30m", 0), ("KEEP=100mb", 0), ("FILE_EXPIRY=30m", 2)]
+    {
+        for options in ["", "--values"] {
+            let (found, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_{limit}"), options);
+            assert!(found == code && said.iter().all(|line| line.contains(":2: error")), "{limit}: {said:?}");
+        }
     }
+}
+
+#[test]
+fn check_accepts_what_init_has_just_written() {
+    for arguments in ["ops 127.0.0.1", "ops alpha beta gamma --web 8080 --locks"] {
+        let home = Home::new();
+        home.output(&format!("init {arguments}"));
+        for command in ["check ops.env", "check --config ops.env"] {
+            assert_eq!(home.output(command), "ops.env has no mistakes");
+        }
+        fs::remove_file(home.path("ops.secret")).unwrap();
+        assert_eq!(home.run("check ops.env").code, 2);
+    }
+}
+
+#[test]
+fn settings_that_a_drop_in_completes_pass_the_check_of_their_values() {
+    let incomplete = "FOLKMOOT_BIND=0.0.0.0\nFOLKMOOT_ALLOW_FILE=/nonexistent\nJOB_DIR=~/reports\nTITLE=“Daily”";
+    assert_eq!(check(incomplete, "--values"), (0, vec![]));
+    assert_eq!(check(incomplete, "").0, 2);
 }

@@ -31,6 +31,7 @@ impl FindingKind {
             Self::Resting => work::RESTING,
             Self::MixedCommands => work::MIXED_COMMANDS,
             Self::SoleWorker => work::SOLE_WORKER,
+            Self::UnusedJob => work::UNUSED_JOB,
             Self::LacksLocks => work::LACKS_LOCKS,
             Self::ClockSkew => work::CLOCK_SKEW,
             Self::FailedRuns => work::FAILED_RUNS,
@@ -128,6 +129,9 @@ mod work {
     pub(super) const MIXED_COMMANDS: &str =
         "give all members the same command, or run each job in a --group of its own";
     pub(super) const SOLE_WORKER: &str = "start the member of another host with the same `run --on-leader` command";
+    pub(super) const UNUSED_JOB: &str = "\
+        if this host should run that job, start its member with `folkmoot run --on-leader -- COMMAND`, or enable the \
+        unit folkmoot-job@GROUP instead of folkmoot@GROUP; a host that should only vote needs nothing";
     pub(super) const LACKS_LOCKS: &str = "start or restart those members with --locks, one at a time";
     pub(super) const CLOCK_SKEW: &str = "\
         set the clocks right, for example with NTP; if a key of `run --once` contains the date, a wrong clock runs \

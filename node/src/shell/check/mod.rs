@@ -11,7 +11,7 @@ use self::values::CheckTls;
 use crate::options::{CheckOptions, variables};
 use crate::platform;
 use crate::process::exit::Failure;
-use crate::settings::config_file;
+use crate::settings::config_file::{self, Purpose};
 use crate::settings::env_file::{self, Assignment, Mistake};
 use crate::stdio::journal::Priority;
 use crate::stdio::{stderr, stdout};
@@ -28,7 +28,9 @@ enum Reader {
 }
 
 /// Prints the mistakes, the errors first, and returns the exit code.
-pub(crate) fn run(CheckOptions { file, config, syntax }: CheckOptions, check_tls: CheckTls) -> Result<u8, Failure> {
+pub(crate) fn run(options: CheckOptions, check_tls: CheckTls) -> Result<u8, Failure> {
+    let CheckOptions { file, config, syntax, values: only_values } = options;
+    let is_for_config = config.is_some();
     let reader = match &config {
         Some(file) if !config_file::is_installed(file) => Reader::Member,
         _ => Reader::Systemd,
@@ -36,23 +38,32 @@ pub(crate) fn run(CheckOptions { file, config, syntax }: CheckOptions, check_tls
     let file = config.or(file).unwrap_or_default();
     let (assignments, mut mistakes) = match reader {
         Reader::Systemd => load_as_systemd(&file)?,
-        Reader::Member => config_file::load(&file)?,
+        Reader::Member => config_file::load(&file, Purpose::Start)?,
     };
+    // A unit starts with an empty file, but a member with --config does not, wherever the file lies.
+    if is_for_config && reader == Reader::Systemd {
+        mistakes.extend(config_file::refuse_blank(&config_file::decode(&config_file::read(&file)?)));
+    }
     let mut last = BTreeMap::new();
-    for assignment @ Assignment { line, name, value } in &assignments {
+    for assignment @ Assignment { line, name, .. } in &assignments {
         let doubts = [
             last.insert(name, assignment).map(|earlier| format!("{name} replaces that of line {}", earlier.line)),
             if reader == Reader::Member { variables::doubt_in_config(name) } else { variables::doubt(name) },
-            variables::doubt_value(name, value),
         ];
         mistakes.extend(doubts.into_iter().flatten().map(|text| Mistake { line: Some(*line), is_error: false, text }));
     }
-    if !syntax {
-        if reader == Reader::Systemd {
+    let in_force: Vec<_> = last.into_values().collect();
+    if only_values {
+        mistakes.extend(values::check_each(reader, &in_force));
+    } else if !syntax {
+        // The secret that `init` has just written is its author's alone, until it is installed for the service.
+        let awaits_installation = !config_file::is_installed(&file)
+            && in_force.iter().any(|found| config_file::secret_beside(&file, &found.value).is_some());
+        if reader == Reader::Systemd && !awaits_installation {
             platform::process::become_if_root(SERVICE_USER)
                 .map_err(|source| Failure::System { what: "become the service's user", source })?;
         }
-        mistakes.extend(values::check(&file, reader, &last.into_values().collect::<Vec<_>>(), check_tls));
+        mistakes.extend(values::check(&file, reader, &in_force, check_tls));
     }
     mistakes.sort_by_key(|mistake| (!mistake.is_error, mistake.line.unwrap_or(usize::MAX)));
     for Mistake { line, is_error, text } in &mistakes {
@@ -60,7 +71,7 @@ pub(crate) fn run(CheckOptions { file, config, syntax }: CheckOptions, check_tls
         let line = line.map(|line| format!(":{line}")).unwrap_or_default();
         stderr::write(&priority.mark(&escape(&format!("{}{line}: {kind}: {text}", file.display()))));
     }
-    if mistakes.is_empty() && !syntax {
+    if mistakes.is_empty() && !syntax && !only_values {
         stdout::print(&format!("{} has no mistakes", escape(&file.to_string_lossy())))?;
     }
     Ok(mistakes.iter().map(|mistake| 1 + u8::from(mistake.is_error)).max().unwrap_or(0))

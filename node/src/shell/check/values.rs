@@ -9,7 +9,7 @@ use super::Reader;
 use crate::options::variables;
 use crate::platform;
 use crate::settings::env_file::{Assignment, COMMANDS, Mistake, names_path};
-use crate::settings::{Admission, TlsFiles, Wanted, config_file};
+use crate::settings::{Admission, TlsFiles, Wanted, config_file, unexpanded};
 
 /// The directories that the units hide from a member, or replace with empty ones.
 const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
@@ -20,15 +20,19 @@ const STATE: &str = "/var/lib/folkmoot";
 /// Checks the files of the page's certificate, and returns any warning about them.
 pub(crate) type CheckTls = fn(&TlsFiles) -> Result<Option<String>, String>;
 
-/// Checks each value by itself and then, if all are valid, whether they fit each other.
+/// Checks each value and the file that it names, and then, if all are valid, whether they fit each other.
 pub(super) fn check(file: &Path, reader: Reader, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
+    let located = |value: &String| match config_file::secret_beside(file, value) {
+        Some(beside) if !config_file::is_installed(file) => beside.to_string_lossy().into_owned(),
+        _ => value.clone(),
+    };
     let mut mistakes = Vec::new();
-    for Assignment { line, name, value } in assignments {
+    for assignment @ Assignment { line, name, value } in assignments {
         if value.is_empty() {
             continue;
         }
         let Some(option) = name.strip_prefix("FOLKMOOT_") else { continue };
-        let invalid = variables::check_value(name, value).and_then(|()| check_file(option, value)).err();
+        let invalid = check_value(reader, assignment).and_then(|()| check_file(option, &located(value))).err();
         let warning = || if reader == Reader::Systemd { doubt(option, value) } else { None };
         let found = invalid.map(|text| (true, text)).or_else(|| warning().map(|text| (false, text)));
         mistakes.extend(found.map(|(is_error, text)| Mistake { line: Some(*line), is_error, text }));
@@ -36,7 +40,7 @@ pub(super) fn check(file: &Path, reader: Reader, assignments: &[&Assignment], ch
     if mistakes.iter().all(|mistake| !mistake.is_error) {
         let mut all: BTreeMap<_, _> = implied(file, reader).into_iter().collect();
         all.insert("FOLKMOOT_NAME".into(), "host".into());
-        all.extend(assignments.iter().map(|found| (found.name.clone(), found.value.clone())));
+        all.extend(assignments.iter().map(|found| (found.name.clone(), located(&found.value))));
         let has_job = all.get("FOLKMOOT_JOB").is_some_and(|job| !job.is_empty());
         let wanted = variables::member(all.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
         let fit =
@@ -45,6 +49,25 @@ pub(super) fn check(file: &Path, reader: Reader, assignments: &[&Assignment], ch
         mistakes.extend(fit.unwrap_or_else(Some).map(|text| Mistake { line: None, is_error, text }));
     }
     mistakes
+}
+
+/// Returns the values that a member refuses whatever its other settings are, and whichever user it runs as.
+pub(super) fn check_each(reader: Reader, assignments: &[&Assignment]) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    for assignment in assignments {
+        if let Err(text) = check_value(reader, assignment) {
+            mistakes.push(Mistake { line: Some(assignment.line), is_error: true, text });
+        }
+    }
+    mistakes
+}
+
+fn check_value(reader: Reader, Assignment { name, value, .. }: &Assignment) -> Result<(), String> {
+    // The member's own error would name a place below this command's working directory, and not below the service's.
+    if reader == Reader::Systemd && config_file::sets_path(name, value) {
+        unexpanded::refuse(value, Path::new("/"))?;
+    }
+    variables::check_value(name, value)
 }
 
 /// Returns the variables that a file need not set.
@@ -81,9 +104,7 @@ fn doubt(option: &str, value: &str) -> Option<String> {
     let why = match hidden {
         _ if option == "JOB" => return doubt_job(value),
         _ if COMMANDS.contains(&option) => return doubt_shell_command(value),
-        _ if is_path && !value.starts_with('/') => {
-            "systemd expands no ~, and starts the service in /: write the whole path"
-        }
+        _ if is_path && !value.starts_with('/') => "systemd starts the service in /: write the whole path",
         _ if value.contains('$') || value.contains('%') && (is_path || ["NAME", "GROUP"].contains(&option)) => {
             "systemd expands neither $ nor % in this file: write the value itself"
         }
