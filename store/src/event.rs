@@ -8,8 +8,8 @@ pub enum Event {
         /// The last ticket.
         ticket: u64,
     },
-    /// A write failed, and the store repeats it until it succeeds. Nothing is lost. Until [`Event::Recovered`], the
-    /// store can confirm no more promises.
+    /// A write or a checkpoint failed, and the store repeats it until it succeeds. Nothing is lost. Until
+    /// [`Event::Recovered`], the store can confirm no more promises. The event comes again if the reason changes.
     WriteFailed {
         /// The failure and its remedy, on one line.
         reason: String,

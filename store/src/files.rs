@@ -23,6 +23,10 @@ impl Files {
         self.directory.join("history.db")
     }
 
+    pub(super) fn write_ahead_log(&self) -> PathBuf {
+        self.directory.join("history.db-wal")
+    }
+
     pub(super) fn search(&self) -> PathBuf {
         self.directory.join("search.db")
     }

@@ -248,6 +248,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
             Ok::<_, Trouble>((log, displaced, durable, kept, (run.0, incarnation), key))
         },
     )?;
+    schema::stop_automatic_checkpoints(&connection)?;
     let mut database = Database::new(connection, log);
     database.displaced = displaced;
     let identity = match key {

@@ -37,8 +37,11 @@ pub(super) const LEVEL_3: i64 = 7;
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
 
-/// The size to which the write-ahead log shrinks again, after a reader or a large transaction has made it grow.
-pub(super) const WAL_BYTES: u64 = 6 << 20;
+/// The most bytes in the write-ahead log before a checkpoint moves them into the database. More would delay the next
+/// batch, or an opening after a crash, by more than milliseconds. Less would move frequently changed pages too often.
+///
+/// The log's file shrinks to this size when it starts again, so a longer file shows that a checkpoint is due.
+pub(super) const WAL_BYTES: u64 = 4 << 20;
 
 /// The time that a person with `sqlite3` may hold the write lock before a write counts as failed.
 pub(super) const BUSY: Duration = Duration::from_secs(1);
@@ -76,6 +79,11 @@ pub(super) fn use_write_ahead_log(connection: &Connection) -> Result<bool> {
     set_synchronous(connection, true)?;
     connection.pragma_update(None, "journal_size_limit", Unsigned(WAL_BYTES))?;
     Ok(mode == "wal")
+}
+
+/// Leaves all checkpoints to the caller. SQLite drops the errors of those that it makes by itself.
+pub(super) fn stop_automatic_checkpoints(connection: &Connection) -> Result<()> {
+    connection.pragma_update(None, "wal_autocheckpoint", 0)
 }
 
 /// Sets whether each commit waits for the disk. The caller must not be in a transaction.

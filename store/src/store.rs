@@ -115,6 +115,7 @@ impl Store {
             index: None,
             ending: ending.clone(),
         };
+        let write_ahead_log = std::path::absolute(files.write_ahead_log())?;
         let subject = Subject {
             history: Arc::new(File::open(files.history())?),
             files,
@@ -129,6 +130,7 @@ impl Store {
         let writer = Writer {
             database,
             history: subject.history.clone(),
+            write_ahead_log,
             damage: damage.clone(),
             mark,
             footing,

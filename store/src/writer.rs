@@ -1,6 +1,7 @@
 //! The thread that writes. It writes all waiting batches in one transaction, with one sync.
 
-use std::fs::File;
+use std::fs::{self, File};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
@@ -25,12 +26,8 @@ const FIRST_RETRY: Duration = Duration::from_millis(100);
 /// The longest pause between two retries.
 const LAST_RETRY: Duration = Duration::from_secs(5);
 
-/// The most bytes in the write-ahead log before a checkpoint moves them into the database. More would delay the next
-/// batch, or an opening after a crash, by more than milliseconds. Less would move frequently changed pages too often.
-const CHECKPOINT_BYTES: usize = 4 << 20;
-
-/// The extra bytes that a commit adds to the write-ahead log, which always gets whole pages.
-const COMMIT_OVERHEAD: usize = 4 * 4096;
+/// The bytes that a reader may keep in the write-ahead log before the operator is warned.
+const MAX_HELD_BYTES: u64 = 6 << 20;
 
 /// How long deleted text may stay in the files. One checkpoint serves all deletions within that time.
 const SCRUB_DELAY: Duration = Duration::from_secs(5);
@@ -40,6 +37,8 @@ pub(super) struct Writer {
     pub(super) database: Database,
     /// The audit's handle of the database, which must not be closed before the last connection.
     pub(super) history: Arc<File>,
+    /// The absolute path of the write-ahead log.
+    pub(super) write_ahead_log: PathBuf,
     pub(super) damage: Damage,
     pub(super) mark: HighWaterFile,
     pub(super) footing: Footing,
@@ -86,7 +85,6 @@ impl Writer {
     /// Writes until the queue is closed and empty.
     fn run(mut self) {
         let _unless_ended = Panicked(self.events.clone());
-        let mut ahead = 0;
         let mut is_held = false;
         let mut scrub_at = None;
         while let Some(batches) = self.next_batches(&mut scrub_at) {
@@ -98,29 +96,20 @@ impl Writer {
             if self.database.needs_scrub() {
                 scrub_at.get_or_insert(began + SCRUB_DELAY);
             }
-            if !self.write(&batches) {
+            let tried = self.attempt(&batches);
+            if !self.persist(&batches, tried) {
                 break;
             }
             waiting.into_iter().for_each(|caller| _ = caller.send(self.database.log.bounds.decided));
             self.queue.note_displaced(self.database.log.bounds.decided, self.database.displaced.counts);
             self.queue.done(batches.len(), began.elapsed());
             self.tell(Event::Written { ticket: last });
-            ahead += COMMIT_OVERHEAD + batches.iter().map(Batch::weight).sum::<usize>();
-            if ahead >= CHECKPOINT_BYTES {
-                self.queue.note_checkpoint();
-                // The checkpoint comes after the answer, so nobody waits for it. If it fails, the next one makes up for
-                // it.
-                match self.database.checkpoint() {
-                    Ok(held) if held > WAL_BYTES && !is_held => {
-                        is_held = true;
-                        tracing::warn!(
-                            "history.db-wal keeps growing until a long read ends, such as a backup or an audit"
-                        );
-                    }
-                    Ok(held) => is_held &= held > WAL_BYTES,
-                    Err(error) => tracing::debug!(%error, "the write-ahead log was not moved to its place"),
-                }
-                ahead = 0;
+            // The checkpoint comes after the answer, so nobody waits for it. If its failure went unreported, the
+            // write-ahead log would grow without end on a disk that seems to work.
+            if let Err(error) = self.checkpoint(&mut is_held)
+                && !self.persist(&[], Err(error))
+            {
+                break;
             }
         }
         self.mark.close();
@@ -131,41 +120,64 @@ impl Writer {
         drop(self.lock);
     }
 
-    /// Waits for batches, and meanwhile removes deleted text from the files when that is due.
-    fn next_batches(&self, scrub_at: &mut Option<Instant>) -> Option<Vec<Batch>> {
+    /// Makes a checkpoint if one is due. `is_held` is true while a reader is known to make the write-ahead log grow.
+    fn checkpoint(&self, is_held: &mut bool) -> rusqlite::Result<()> {
+        let is_due = fs::metadata(&self.write_ahead_log).is_ok_and(|file| file.len() > WAL_BYTES);
+        if !is_due {
+            return Ok(());
+        }
+        self.queue.note_checkpoint();
+        let was_held = *is_held;
+        *is_held = self.database.checkpoint()? > MAX_HELD_BYTES;
+        if *is_held && !was_held {
+            tracing::warn!("history.db-wal keeps growing until a long read ends, such as a backup or an audit");
+        }
+        Ok(())
+    }
+
+    /// Waits for batches, and meanwhile removes deleted text from the files when that is due. Returns `None` if the
+    /// writer should end.
+    fn next_batches(&mut self, scrub_at: &mut Option<Instant>) -> Option<Vec<Batch>> {
         while scrub_at.is_some_and(|at| self.queue.wait_until(at)) {
             self.queue.note_checkpoint();
+            let scrubbed = self.database.scrub();
             // A long read, such as a backup, still needs the old pages.
-            *scrub_at = (self.database.scrub() != Ok(true)).then(|| Instant::now() + SCRUB_DELAY);
+            *scrub_at = (scrubbed != Ok(true)).then(|| Instant::now() + SCRUB_DELAY);
+            if let Err(error) = scrubbed
+                && !self.persist(&[], Err(error))
+            {
+                return None;
+            }
         }
         self.queue.take()
     }
 
-    /// Writes the batches, with as many attempts as necessary. Returns false if the store was closed before one
+    /// Takes the outcome of a first attempt to write the batches, or of a checkpoint if there are none. Reports a
+    /// failure, and tries again as often as necessary. Returns false if the store was closed before an attempt
     /// succeeded.
-    fn write(&mut self, batches: &[Batch]) -> bool {
+    fn persist(&mut self, batches: &[Batch], mut tried: rusqlite::Result<()>) -> bool {
         let mut wait = FIRST_RETRY;
         let mut told = None;
-        let mut tried = self.attempt(batches, false);
+        let mut may_have_gaps = false;
         let mut is_closed = false;
         loop {
             // The check comes after the write: if a file was deleted before the write ended, the batches are not safe.
-            let lost = self.footing.check().err();
-            let trouble = match (&lost, &tried) {
-                (None, Ok(())) => break,
+            let trouble = match (self.footing.check(), &tried) {
+                (Ok(()), Ok(())) => break,
                 // No retry would succeed.
-                (None, Err(error)) if columns::shows_damage(error) => {
+                (Ok(()), Err(error)) if columns::shows_damage(error) => {
                     self.queue.close();
                     self.damage.report(&error.to_string());
                     return false;
                 }
-                (None, Err(error)) => reason(error),
-                (Some(lost), _) => lost.to_string(),
+                (Ok(()), Err(error)) => reason(error),
+                (Err(lost), _) => lost.to_string(),
             };
-            if told.as_ref() != Some(&lost) {
+            // The reason can change, and whoever has followed the first remedy needs to hear the next.
+            if told.as_ref() != Some(&trouble) {
                 tracing::info!(trouble, "a write failed");
-                self.tell(Event::WriteFailed { reason: trouble });
-                told = Some(lost);
+                self.tell(Event::WriteFailed { reason: trouble.clone() });
+                told = Some(trouble);
             }
             if is_closed {
                 return false;
@@ -173,8 +185,9 @@ impl Writer {
             // A person who has just made room may leave at once, so closing gets one last attempt.
             is_closed = !self.queue.pause(wait);
             wait = (wait * 2).min(LAST_RETRY);
-            if tried.is_err() {
-                tried = self.attempt(batches, true);
+            if let Err(error) = &tried {
+                may_have_gaps |= may_leave_gaps(error);
+                tried = self.clear_write_ahead_log(may_have_gaps).and_then(|()| self.attempt(batches));
             }
         }
         if told.is_some() {
@@ -185,12 +198,18 @@ impl Writer {
         true
     }
 
-    fn attempt(&mut self, batches: &[Batch], again: bool) -> rusqlite::Result<()> {
+    /// Empties the write-ahead log before a retry, which also makes room. A reader prevents that, but holds up the
+    /// retry only if the log may have gaps on disk, which would hide all later commits after a loss of power.
+    fn clear_write_ahead_log(&self, may_have_gaps: bool) -> rusqlite::Result<()> {
+        if !may_have_gaps {
+            return self.database.scrub().map(drop);
+        }
+        if self.database.rewrite()? { Ok(()) } else { Err(busy()) }
+    }
+
+    fn attempt(&mut self, batches: &[Batch]) -> rusqlite::Result<()> {
         #[cfg(test)]
         self.limit_pages()?;
-        if again && !self.database.rewrite()? {
-            return Err(busy());
-        }
         let began = Instant::now();
         self.queue.note_begun(began);
         if self.database.commit(batches)? {
@@ -217,6 +236,16 @@ impl Writer {
 
 fn busy() -> rusqlite::Error {
     rusqlite::Error::SqliteFailure(rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_BUSY), None)
+}
+
+/// Returns false if an error certainly was no failed sync, after which the system forgets what is not on disk yet. SQLite
+/// reports a sync that fails for lack of room as an I/O error, and not as a full disk.
+fn may_leave_gaps(error: &rusqlite::Error) -> bool {
+    use rusqlite::ErrorCode::{DatabaseBusy, DatabaseLocked, DiskFull};
+    let Some(error) = error.sqlite_error() else { return true };
+    // The index of the write-ahead log is never synced, and a full disk keeps it from growing too.
+    let is_index_full = error.extended_code == rusqlite::ffi::SQLITE_IOERR_SHMSIZE;
+    !is_index_full && !matches!(error.code, DiskFull | DatabaseBusy | DatabaseLocked)
 }
 
 /// Describes a failed write and its remedy.

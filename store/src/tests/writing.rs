@@ -121,6 +121,47 @@ fn a_full_disk_is_told_loses_nothing_and_is_told_again_when_it_has_room() {
 }
 
 #[test]
+fn a_freed_disk_recovers_beside_an_open_query() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    write(&opened, lines(1, 1, &["before"]));
+    let person = Connection::open(directory.path().join("history.db")).unwrap();
+    person.execute_batch("BEGIN").unwrap();
+    person.query_row("SELECT count(*) FROM entries", [], |_| Ok(())).unwrap();
+    opened.store.max_pages.store(1, Ordering::SeqCst);
+    opened.store.submit(lines(2, 2, &[&"x".repeat(50_000)])).unwrap();
+    assert!(matches!(next(&opened.events), Event::WriteFailed { .. }));
+
+    opened.store.max_pages.store(u32::MAX - 1, Ordering::SeqCst);
+    assert_eq!(next(&opened.events), Event::Recovered);
+    wait_written(&opened.events, 2);
+}
+
+#[test]
+fn a_failure_is_told_again_when_its_reason_changes() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let person = Connection::open(directory.path().join("history.db")).unwrap();
+    person.execute_batch("BEGIN IMMEDIATE").unwrap();
+    opened.store.max_pages.store(1, Ordering::SeqCst);
+    opened.store.submit(lines(1, 1, &[&"x".repeat(50_000)])).unwrap();
+    assert!(matches!(next(&opened.events), Event::WriteFailed { reason } if reason.contains("sqlite3")));
+    person.execute_batch("ROLLBACK").unwrap();
+    assert!(matches!(next(&opened.events), Event::WriteFailed { reason } if reason.contains("make room")));
+}
+
+#[test]
+fn the_write_ahead_log_stays_short() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let text = "x".repeat(60_000);
+    for index in 1..=200 {
+        write(&opened, lines(index, index, &[&text]));
+        assert!(fs::metadata(directory.path().join("history.db-wal")).unwrap().len() < 5 << 20);
+    }
+}
+
+#[test]
 fn a_store_is_closed_although_the_disk_is_full() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
