@@ -56,6 +56,8 @@ pub enum Capacity {
     Unread,
     /// The messages that wait for a quorum, by their number or their bytes.
     Unconfirmed,
+    /// The bytes of the file system that holds this member's data directory, whoever has written them.
+    Disk,
 }
 
 /// Returns the part of a limit that is used.

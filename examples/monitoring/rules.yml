@@ -215,7 +215,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
-          description: Run folkmoot doctor at that member. It says how to make room.
+          description: For the limit disk, free some space. For any other, folkmoot doctor there says how to make room.
 
       # The wait leaves time for a rolling restart.
       - alert: FolkmootMembersLackLocks

@@ -157,7 +157,7 @@ tests:
           - exp_labels: { severity: warning, group: crew, instance: alice, limit: files }
             exp_annotations:
               summary: alice has used 80% of its limit files
-              description: Run folkmoot doctor at that member. It says how to make room.
+              description: For the limit disk, free some space. For any other, folkmoot doctor there says how to make room.
       - eval_time: 9m
         alertname: FolkmootIsNearALimit
 

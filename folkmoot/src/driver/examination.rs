@@ -20,7 +20,7 @@ use super::calls::Context;
 use super::findings::host_findings;
 use super::monitor::Monitor;
 use super::outputs::Outputs;
-use crate::platform::{free_inodes, free_space};
+use crate::platform::{free_inodes, free_space, used_space_ratio};
 use crate::status::finding::{Finding, FindingKind};
 use crate::status::{capacity, defects, files, laptops, voters};
 use crate::storage::Storage;
@@ -39,9 +39,27 @@ pub(crate) struct Examination {
 
 /// What is left on the file system of the data directory.
 #[derive(Default)]
-struct FreeSpace {
+pub(crate) struct FreeSpace {
     bytes: Option<u64>,
     inodes: Option<u64>,
+    /// The used part of its bytes, where 1 is all of them.
+    pub(crate) used_ratio: Option<f64>,
+}
+
+impl FreeSpace {
+    /// Measures on another thread, because a disk may hang. Without a disk or an answer, everything is unknown.
+    pub(crate) fn measure(storage: Option<&Storage>) -> impl Future<Output = Self> + Send + use<> {
+        let path = storage.map(|storage| storage.details().path);
+        async move {
+            let Some(path) = path else { return Self::default() };
+            let measure = move || Self {
+                bytes: free_space(&path),
+                inodes: free_inodes(&path),
+                used_ratio: used_space_ratio(&path),
+            };
+            timeout(DISK_TIMEOUT, spawn_blocking(measure)).await.and_then(Result::ok).unwrap_or_default()
+        }
+    }
 }
 
 impl Examination {
@@ -50,17 +68,12 @@ impl Examination {
         let count_missing = |request| cx.member.file_copies().count_missing(request, cx.now);
         let missing = cx.outputs.replies.ask(Caller::FilesCounted, count_missing);
         let storage = cx.outputs.storage.as_ref();
-        let path = storage.map(|storage| storage.details().path);
         let base = OptionFuture::from(storage.map(Storage::log_base));
-        let free = async move {
-            let path = path?;
-            let measure = move || FreeSpace { bytes: free_space(&path), inodes: free_inodes(&path) };
-            timeout(DISK_TIMEOUT, spawn_blocking(measure)).await?.ok()
-        };
+        let free = FreeSpace::measure(storage);
         async move {
             let (free, base, missing) = futures::join!(free, timeout(DISK_TIMEOUT, base), missing);
             Self {
-                free: free.unwrap_or_default(),
+                free,
                 // The disk may have timed out, or there may be none.
                 log_base: base.flatten().flatten(),
                 missing_files: missing.unwrap_or(None),

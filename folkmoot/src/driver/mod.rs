@@ -67,7 +67,7 @@ pub(crate) use self::audit::StateAudit;
 use self::backpressure::Pressure;
 pub(crate) use self::callers::{Caller, Kind};
 pub(crate) use self::calls::{Call, Context, Handle};
-pub(crate) use self::examination::Examination;
+pub(crate) use self::examination::{Examination, FreeSpace};
 pub(crate) use self::inputs::Inputs;
 use self::inputs::{Input, Open, Source};
 pub(crate) use self::layers::{Layers, Shared};

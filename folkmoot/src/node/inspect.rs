@@ -10,7 +10,7 @@ use overlay::PeerId;
 use store::AuditReport;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::driver::{Caller, FreeSpace};
 use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::storage::Storage;
@@ -144,7 +144,11 @@ impl Node {
     ///
     /// The member has left.
     pub async fn usage(&self) -> Result<Vec<(Capacity, f64)>, Ended> {
-        self.call(|cx| cx.usage()).await
+        let (mut usage, space) = self.call(|cx| (cx.usage(), FreeSpace::measure(cx.outputs.storage.as_ref()))).await?;
+        if let Some(ratio) = space.await.used_ratio {
+            usage.push((Capacity::Disk, ratio));
+        }
+        Ok(usage)
     }
 
     /// Returns the names of the people whom this member knows and who are away, the latest first.

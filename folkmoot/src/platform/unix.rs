@@ -57,6 +57,15 @@ pub fn free_space(directory: &Path) -> Option<u64> {
     statvfs(directory).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
+/// Returns the used part of a directory's disk, as `df` counts it: 1 means that this user can write no more.
+pub(crate) fn used_space_ratio(directory: &Path) -> Option<f64> {
+    let disk = statvfs(directory).ok()?;
+    // The blocks that are reserved for root count neither as used nor as available.
+    let used = disk.f_blocks.saturating_sub(disk.f_bfree);
+    let usable = used.saturating_add(disk.f_bavail);
+    if usable == 0 { None } else { Some(used as f64 / usable as f64) }
+}
+
 /// Returns the files that this user may still create there. Some file systems, such as Btrfs, do not count them.
 pub(crate) fn free_inodes(directory: &Path) -> Option<u64> {
     statvfs(directory).ok().filter(|disk| disk.f_files > 0).map(|disk| disk.f_favail)

@@ -40,6 +40,10 @@ pub fn free_space(_: &Path) -> Option<u64> {
     None
 }
 
+pub(crate) fn used_space_ratio(_: &Path) -> Option<f64> {
+    None
+}
+
 pub(crate) fn free_inodes(_: &Path) -> Option<u64> {
     None
 }

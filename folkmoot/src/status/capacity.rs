@@ -17,13 +17,15 @@ const MIN_FREE_BYTES: u64 = 32 << 20;
 /// The same for inodes. Each shared file takes some, and so does a restart.
 const MIN_FREE_INODES: u64 = 128;
 
+const FREE_SPACE: &str = "free some space there, discard files that `folkmoot files` lists, or, in a group with \
+    --voters, limit the history with --keep";
+
 pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
     (free_bytes < MIN_FREE_BYTES).then(|| Finding {
         kind: FindingKind::NearLimit,
         members: vec![me.clone()],
         problem: format!("{me} has only {} free on the disk of its data directory", chat::file::size(free_bytes)),
-        remedy: "free some space there, discard files that `folkmoot files` lists, or, in a group with --voters, limit \
-                 the history with --keep",
+        remedy: FREE_SPACE,
     })
 }
 
@@ -124,6 +126,7 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
             "unconfirmed messages",
             "get the quorum back, as `doctor` advises; at the limit, new messages are refused",
         ),
+        Capacity::Disk => ("disk", "its data directory", FREE_SPACE),
         _ => ("other", "something else", "see the limits in the manual"),
     }
 }

@@ -5,9 +5,9 @@
 use std::fs;
 use std::process::Command;
 
-use mesh_tests::http::Visitor;
+use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Outcome, Process, program};
+use mesh_tests::{Cluster, Outcome, Process, ports, program};
 use serde_json::{Value, json};
 
 use super::hosting::host_launch;
@@ -60,17 +60,11 @@ fn a_member_with_a_failed_disk_relies_on_the_others_for_a_change_but_fails_its_b
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
-    if !Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success()) {
+    if !can_mount() {
         return testkit::skip("a mount namespace needs root");
     }
     let mesh = Cluster::durable(&[]);
-    let script = "mkdir disk; mount -t tmpfs -o size=40m,nr_inodes=200 none disk; echo $$
-        exec $0 --name alice --port 0 --json --data-dir disk/data --control alice.sock";
-    let mut unshare = mesh.home().command("unshare");
-    unshare.args(["--mount", "sh", "-ec", script]).arg(program::node());
-    let alice = Process::spawn("alice", &mut unshare);
-    let filler = format!("/proc/{}/cwd/disk/filler", alice.line("with its process id", |_| true));
-    eventually("it is healthy", || mesh.run("alice", &["doctor"]).code == 0);
+    let (_alice, filler) = start_on_a_small_disk(&mesh, "");
 
     fs::write(&filler, vec![0; 16 << 20]).unwrap();
     let report = mesh.run("alice", &["doctor"]);
@@ -87,6 +81,45 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
         let report = mesh.run("bob", &["doctor"]).stdout.concat();
         report.matches("on alice: alice has only").count() == 2 && report.contains("inodes")
     });
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn the_metrics_show_a_full_disk_before_a_write_fails() {
+    if !can_mount() {
+        return testkit::skip("a mount namespace needs root");
+    }
+    let mesh = Cluster::durable(&[]);
+    let page = ports::free();
+    let (_alice, filler) = start_on_a_small_disk(&mesh, &format!("--web {page}"));
+    let used_ratio = || {
+        let metrics = exchange(page, b"GET /metrics HTTP/1.0\r\n\r\n").body;
+        let is_of_disk =
+            |line: &&str| line.starts_with("folkmoot_limit_used_ratio") && line.contains(r#"limit="disk""#);
+        let (_, value) = metrics.lines().find(is_of_disk).expect("the metric is there").rsplit_once(' ').unwrap();
+        value.parse::<f64>().unwrap()
+    };
+    assert!(used_ratio() < 0.1);
+    fs::write(&filler, vec![0; 34 << 20]).unwrap();
+    assert!((0.85..0.95).contains(&used_ratio()));
+}
+
+fn can_mount() -> bool {
+    Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success())
+}
+
+/// Starts alice on a disk of 40 MiB. Also returns the path of a file by which a test can fill that disk.
+fn start_on_a_small_disk(mesh: &Cluster, options: &str) -> (Process, String) {
+    let script = format!(
+        "mkdir disk; mount -t tmpfs -o size=40m,nr_inodes=200 none disk; echo $$
+        exec $0 --name alice --port 0 --json --data-dir disk/data --control alice.sock {options}"
+    );
+    let mut unshare = mesh.home().command("unshare");
+    unshare.args(["--mount", "sh", "-ec", &script]).arg(program::node());
+    let alice = Process::spawn("alice", &mut unshare);
+    let filler = format!("/proc/{}/cwd/disk/filler", alice.line("with its process id", |_| true));
+    eventually("it is healthy", || mesh.run("alice", &["doctor"]).code == 0);
+    (alice, filler)
 }
 
 fn assert_fails(outcome: &Outcome, reason: &str) {
