@@ -128,7 +128,7 @@ impl Group {
 
     /// Returns false while this member's disk hangs or fails, and once it has begun to leave.
     pub fn is_fit(&self) -> bool {
-        self.engine.members.election().may_lead()
+        self.engine.members.election().may_lead() && !self.engine.layers.checkup.is_last_resort()
     }
 
     /// Returns true if this member lacks entries that its leader has confirmed, or the state that they lead to.
@@ -140,7 +140,8 @@ impl Group {
         (follows && layers.lag.is_behind(now)) || saved.is_restoring()
     }
 
-    /// Checks that a rollout may go on to the next host. Without fixed voters a leader and a quorum are enough.
+    /// Checks that a rollout may go on to the next host. Without fixed voters, a leader, a quorum and a disk that
+    /// has not failed are enough.
     ///
     /// # Errors
     ///
@@ -155,6 +156,8 @@ impl Group {
         require(!self.has_diverged(), Unready::Diverged)?;
         // A voter whose disk may have lost writes does not count towards a quorum, so no other voter can be spared.
         require(!is_seated || log.doubt_of(log.me()).is_none(), Unready::InDoubt)?;
+        // The disk comes before the leader and the quorum, because its failure may be what has cost them.
+        require(!log.disk_state().has_failed, Unready::Disk)?;
         require(self.leader().is_some(), Unready::NoLeader)?;
         require(self.has_quorum(), Unready::NoQuorum)?;
         if self.charter().is_none() {
@@ -162,10 +165,9 @@ impl Group {
         }
 
         // Fixed voters do not shrink when a host stops. The quorum will then depend on this member, which must
-        // therefore be staying, able to store entries, and up to date.
+        // therefore be staying and up to date.
         let Engine { layers, saved, .. } = &self.engine;
         require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
-        require(!log.disk_state().has_failed, Unready::Disk)?;
         // A log without a configuration has not even learnt who the voters are. An *overwhelmed* disk is given more to
         // write than it can take.
         let is_current = layers.lag.is_current(log, now) && log.config().is_some();

@@ -300,8 +300,8 @@ impl<P: Peer> Log<P> {
 
     /// Begins a takeover: a person has said that the [missing voters](Self::missing_voters), exactly `lost`, are dead.
     /// The reachable members go on without them, in a new regime. Returns false if no voter is missing, if `lost`
-    /// differs, if this peer is not the elected leader, if [disks are lacking](Self::disks_lacking), or if a voter of
-    /// an earlier takeover from this history is in reach.
+    /// differs, if this peer is not the elected leader, if its disk has failed, if
+    /// [disks are lacking](Self::disks_lacking), or if a voter of an earlier takeover from this history is in reach.
     pub fn takeover(&mut self, lost: &[P], now: Instant) -> bool {
         let missing = self.missing_voters();
         let mut lost = lost.to_vec();
@@ -309,7 +309,9 @@ impl<P: Peer> Log<P> {
         // This peer is about to hand over to that voter. A rival takeover would leave each side without its quorum.
         let is_superseded = self.peers.successor(self.replica.history(), &self.replica).is_some();
         let leads = self.peers.is_elected() && !is_superseded && !self.peers.is_suspended && self.breach.is_none();
-        let may = leads && !missing.is_empty() && missing == lost && self.disks_lacking() == 0;
+        // Without its own disk, the takeover would wait, and happen at some later time that nobody has chosen.
+        let has_disks = self.disks_lacking() == 0 && !self.peers.has_failed_disk(self.me());
+        let may = leads && !missing.is_empty() && missing == lost && has_disks;
         if may {
             self.step(now, |log| log.proposer().prepare(Attempt::Takeover));
         }

@@ -87,6 +87,11 @@ impl<P: Peer> Log<P> {
         if peer == self.peers.me() { Some(self.disk_state()) } else { self.peers.disks().get(&peer).copied() }
     }
 
+    /// Returns true if this member's disk has failed, or a reachable member has reported that of its own.
+    pub fn has_failed_disk(&self, peer: P) -> bool {
+        self.peers.has_failed_disk(peer)
+    }
+
     /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).
     pub fn fixed_voters(&self) -> Option<usize> {
         let founders = self.peers.founders.as_ref()?;

@@ -66,6 +66,10 @@ impl Unchecked {
         if !are_names_right {
             return Err(GiveUpError::Refused(TakeoverError::Others(missing)));
         }
+        // A leader whose disk has failed begins no takeover, so waiting for one would be in vain.
+        if group.believes_to_lead() && log.has_failed_disk(log.me()) {
+            return Err(GiveUpError::Unfinished(Vec::new()));
+        }
 
         let mut lost = log.missing_voters();
         // At the leader, the names have always sufficed, even if a missing voter has gone over to a later history.

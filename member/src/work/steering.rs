@@ -124,11 +124,14 @@ impl Work {
         // Other members do this whenever they announce their candidacy.
         self.peers.expire(&group.history().log().voters(), now.instant);
         // An observer still comes to lead when it is alone, or when everybody has passed their turn.
-        if self.may_move(group, now.instant)
-            && let Some(heir) = succession::best_heir(&self.others(group, now.instant))
-        {
-            self.hand_over(heir.rank.peer, group, now);
-            return true;
+        if self.may_move(group, now.instant) {
+            let mut heirs = self.others(group, now.instant);
+            // A member whose disk has failed would pass the lead back, and nobody would admit newcomers meanwhile.
+            heirs.retain(|heir| !group.history().log().has_failed_disk(heir.rank.peer));
+            if let Some(heir) = succession::best_heir(&heirs) {
+                self.hand_over(heir.rank.peer, group, now);
+                return true;
+            }
         }
         let may_work = false;
         group.steer(Willingness::Passes, may_work, now)

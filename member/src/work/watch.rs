@@ -90,7 +90,9 @@ fn explain<'a>(
 ) -> String {
     // Without a quorum nobody gets the lease, so the members' own troubles are beside the point.
     if !group.has_quorum() {
-        return "there is no quorum".into();
+        let has_failed_disks = !group.history().log().failed_voters().is_empty();
+        let disks = if has_failed_disks { ", and a voter's disk is full or has failed" } else { "" };
+        return format!("there is no quorum{disks}");
     }
     let Some(leader) = group.leader() else { return "there is no leader".into() };
     let leaders_state = match leaders_candidacy {

@@ -11,6 +11,8 @@
 //! | unproven | it has yet to show that it keeps up | it fills a vacancy, but displaces no leader |
 //! | fit | none of these | it takes the lead by its rank |
 //!
+//! If every disk in reach has failed, one of the broken members leads as a [last resort](last_resort).
+//!
 //! An idle member always looks healthy, so fitness has to be *proved* by measurements. And a member that was unfit is
 //! on *probation*: it stays unproven for a while, and for longer each time that its trouble has cost it the lead.
 //!
@@ -23,6 +25,7 @@
 //! its own fault. A *trial* is a burst of data by which it proves its bandwidth.
 
 mod disk;
+mod last_resort;
 mod links;
 
 use std::time::{Duration, Instant};
@@ -30,6 +33,7 @@ use std::time::{Duration, Instant};
 use overlay::PeerId;
 use tracing::info;
 
+use self::last_resort::{LastResort, Situation};
 use self::links::Backlog;
 use super::integrity::Integrity;
 use super::lag::Lag;
@@ -73,6 +77,7 @@ pub(crate) struct Checkup {
     pub(crate) is_machine_blocked: bool,
     pub(crate) integrity: Integrity,
     probation: Probation,
+    last_resort: LastResort,
 }
 
 impl Checkup {
@@ -93,6 +98,7 @@ impl Checkup {
             is_machine_blocked: false,
             integrity: Integrity::default(),
             probation: Probation::default(),
+            last_resort: LastResort::default(),
         }
     }
 
@@ -124,11 +130,12 @@ impl Checkup {
             self.probation.handle_unfit(self.own.is_congested, now);
         }
 
-        let could_lead = self.can_lead();
+        let was_eligible = self.is_eligible();
         let is_disk_proven = self.review_disk(members, cx);
         self.review_integrity(members, cx);
-        if could_lead != self.can_lead() {
-            members.election_mut().handle_fit(self.can_lead(), now);
+        self.review_last_resort(members, cx);
+        if was_eligible != self.is_eligible() {
+            members.election_mut().handle_fit(self.is_eligible(), now);
         }
 
         self.ping_suspects(members, cx);
@@ -173,6 +180,16 @@ impl Checkup {
         self.probation.delay(self.timeout, now)
     }
 
+    /// Returns true if this member stands for election although its disk has failed. It must then hold no lease.
+    pub(crate) fn is_last_resort(&self) -> bool {
+        self.last_resort.is_needed()
+    }
+
+    /// Returns true if the election may choose this member.
+    fn is_eligible(&self) -> bool {
+        self.can_lead() || self.is_last_resort()
+    }
+
     /// Returns false if this member could not even lead the log, because it cannot store entries, or is *outvoted*: too
     /// many voters have confirmed other entries than it has. A member whose state machine has stopped still can, and
     /// does so if all are broken, because one bad entry should not stop the chat.
@@ -193,6 +210,24 @@ impl Checkup {
             self.probation.handle_fit();
             Fitness::Fit
         }
+    }
+
+    fn review_last_resort(&mut self, members: &Members, cx: &Context) {
+        let log = cx.timeline.history().log();
+        // A member whose log has halted or is outvoted has no history to give to a newcomer.
+        let lacks_only_a_disk = self.disk_trouble.is_some() && log.breach().is_none() && !self.integrity.is_outvoted;
+        if !lacks_only_a_disk {
+            self.last_resort = LastResort::default();
+            return;
+        }
+        // A member that has restarted cannot lead until a leader has admitted it again.
+        let is_able = |peer: &PeerId| members.lists_run_of(*peer) && !log.has_failed_disk(*peer);
+        let situation = Situation {
+            has_leader: members.election().leader().is_some(),
+            leads_alone: members.election().is_leader() && members.partners().is_empty(),
+            has_able_peer: members.partners().iter().any(is_able),
+        };
+        self.last_resort.review(situation, self.timeout, cx.now.instant);
     }
 
     fn review_integrity(&mut self, members: &Members, cx: &Context) {

@@ -390,13 +390,16 @@ impl Layers {
         let has_pre_votes = self.pre_vote.allows_ballot(self.patience / 2, members, log, now);
         // A member that has just started also waits for the other voters' answers, because one of them may refuse it as
         // removed.
-        log.hold_back(awaits_answers || !has_pre_votes, now);
+        // A last resort could not store its promise, so it leaves the log alone.
+        log.hold_back(awaits_answers || !has_pre_votes || self.checkup.is_last_resort(), now);
     }
 
     /// Tells the lease whether this member wants it, and makes the change to the log that the lease asks for.
     fn review_lease(&mut self, record: Record, intent: Intent, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
-        let releases = intent == Intent::Leave || self.withholds_lease || self.handover.is_pending();
+        // Voters grant a lease without writing anything, so they would go on granting it although all disks have failed.
+        let may_work = !self.withholds_lease && !self.checkup.is_last_resort();
+        let releases = intent == Intent::Leave || !may_work || self.handover.is_pending();
         let wish = Wish { releases, has_quorum: cx.timeline.has_quorum() };
         let log = cx.timeline.history().log();
         // The lease takes a note for confirmed once the confirmed log has this length.

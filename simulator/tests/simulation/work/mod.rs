@@ -9,6 +9,7 @@ mod cron;
 mod culprits;
 mod heavy;
 mod keys;
+mod last_resort;
 mod readiness;
 mod rollouts;
 mod site;
