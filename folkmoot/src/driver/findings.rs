@@ -18,7 +18,9 @@ use transport::Mesh;
 use super::outputs::Outputs;
 use crate::status::diagnosis::{Host, blame_secrets, diagnose, missed_secret};
 use crate::status::finding::Finding;
-use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, outage, voters, work};
+use crate::status::{
+    accounts, bottlenecks, capacity, defects, disks, files, foreigners, hooks, locks, outage, voters, work,
+};
 
 /// How this member was told to join its group, and what its dials have met.
 pub(super) struct Joining<'a> {
@@ -38,6 +40,7 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     let missing_for_quorum = if group.has_quorum() { None } else { Some(group.missing_voters()) };
     let mut findings = diagnose(&hosts(group, outputs.mesh()), missing_for_quorum);
     voters::blame_missing(&mut findings, group);
+    disks::blame_failed(&mut findings, group);
     if !group.missing_voters().is_empty() {
         // The missing voters may be running, and only refuse this member's secret. A takeover would be wrong then.
         blame_secrets(&mut findings, joining.other_secrets);

@@ -11,7 +11,7 @@ use super::Node;
 use crate::driver::{Caller, Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
-use crate::status::{coverage, foreigners, laptops, setup};
+use crate::status::{coverage, disks, foreigners, laptops, setup};
 use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
@@ -102,6 +102,11 @@ impl Doctor<'_> {
                 findings
             })
             .await
+    }
+
+    /// Returns which disks have failed and what to do, if there are any while the group has no quorum.
+    pub async fn explain_failed_disks(self) -> Result<Option<String>, Ended> {
+        self.node.call(|cx| disks::explain_lost_quorum(cx.member.group())).await
     }
 
     /// Adds what the other members find on their own hosts.

@@ -179,8 +179,13 @@ fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> String {
         Some(DialError::Busy) => Some(format!("try again, or raise {JOIN_TIMEOUT}")),
         _ => None,
     };
-    let otherwise = || format!("check {LEADER}, and that a member of the same group listens there");
-    attempts.iter().find_map(remedy).unwrap_or_else(otherwise)
+    if let Some(remedy) = attempts.iter().find_map(remedy) {
+        remedy
+    } else if attempts.iter().any(|(_, error)| error.is_none()) {
+        "run `folkmoot doctor` there, to see whether the group lacks a leader or a working disk".into()
+    } else {
+        format!("check {LEADER}, and that a member of the same group listens there")
+    }
 }
 
 /// Joins the outcomes for all addresses to one line for a person. `unadmitted` describes one without an error.

@@ -7,6 +7,7 @@ pub mod cluster;
 pub(crate) mod coverage;
 pub(crate) mod defects;
 pub(crate) mod diagnosis;
+pub(crate) mod disks;
 pub(crate) mod files;
 pub(crate) mod finding;
 pub(crate) mod foreigners;

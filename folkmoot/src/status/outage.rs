@@ -160,7 +160,7 @@ fn two_histories(split: &Split<PeerId>, group: &Group) -> Finding {
     Finding { kind: FindingKind::NoQuorum, members: [new_hosts, old_hosts].concat(), problem, remedy: CHOOSE_A_HISTORY }
 }
 
-fn sorted_names(peers: &[PeerId], group: &Group) -> Vec<Name> {
+pub(super) fn sorted_names(peers: &[PeerId], group: &Group) -> Vec<Name> {
     let mut names: Vec<_> = peers.iter().map(|peer| group.name_of(*peer)).collect();
     names.sort();
     names

@@ -121,6 +121,9 @@ pub(crate) enum CommandError {
          --locks if the group has locks"
     )]
     TooFewDisks(usize),
+    /// An error for lack of a quorum, and the disks that have failed, with their remedy.
+    #[error("{1}; meanwhile, {0}")]
+    BesideFailedDisks(Box<Self>, String),
     /// A refused takeover, and a finding about another group or history in reach.
     #[error("{0}; {1}")]
     BesideForeigners(Box<Self>, String),

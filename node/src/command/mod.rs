@@ -15,6 +15,7 @@ pub(crate) mod chosen_name;
 pub(crate) mod definition;
 pub(crate) mod doctor;
 mod error;
+pub(crate) mod failed_disks;
 mod fields;
 mod file_names;
 mod files;
@@ -264,7 +265,8 @@ impl Command {
         if command.grants_access() {
             reread::reread_secrets().await;
         }
-        command.dispatch(room.as_deref(), user, node).await
+        let outcome = command.dispatch(room.as_deref(), user, node).await;
+        failed_disks::explain(outcome, node).await
     }
 
     async fn dispatch(self, room: Option<&str>, user: Option<&User>, node: &Node) -> Outcome {

@@ -340,6 +340,9 @@ fn failure(error: &CommandError, wording: Wording) -> String {
         CommandError::NoProposal(_) | CommandError::SeveralOpenProposals(_) => {
             format!("{error}: @proposals lists them")
         }
+        CommandError::BesideFailedDisks(error, disks) => {
+            format!("{}; meanwhile, {}", escape(disks), failure(error, wording))
+        }
         CommandError::Takeover(_)
         | CommandError::TooFewDisks(_)
         | CommandError::BesideForeigners(..)

@@ -32,7 +32,7 @@ use transport::runtime::{UnixStream, sleep};
 use super::run::RunSlot;
 use crate::command::json::{Object, Wishes, answer, failure, line};
 use crate::command::wire::{Concluded, Guard, Kind};
-use crate::command::{CommandError, Held, LockRequest, Promises};
+use crate::command::{CommandError, Held, LockRequest, Promises, failed_disks};
 use crate::platform::socket::has_peer_exited;
 use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 
@@ -154,13 +154,13 @@ impl Holdings {
         let done = || answer(Kind::Reply, wishes, Object([]));
         let confirmed = |confirmed| answer(Kind::Reply, wishes, Concluded { confirmed: Some(confirmed) });
         let run = self.0.borrow().run.clone();
-        match command {
+        let answered = match command {
             Held::Lead => self.lead(wishes, node).await,
             Held::Lock(request) => self.lock(request, wishes, node).await,
-            Held::Resume(handle, promises) => {
-                let lock = node.sessions().resume_lock(handle).await?;
-                self.keep(lock, promises, wishes, node).await
-            }
+            Held::Resume(handle, promises) => match node.sessions().resume_lock(handle).await {
+                Ok(lock) => self.keep(lock, promises, wishes, node).await,
+                Err(error) => Err(error.into()),
+            },
             Held::Release(failure) => Ok(answer(Kind::Reply, wishes, self.release(failure).await?)),
             // A handle usually comes from an earlier connection, but it may also be that of this one's own lock.
             Held::ReleaseEarlier(handle) if self.0.borrow().handle == Some(handle) => {
@@ -171,12 +171,13 @@ impl Holdings {
                 self.handle_alive();
                 Ok(done())
             }
-            Held::Once(request) => Ok(answer(Kind::Reply, wishes, run.claim(request, node).await?)),
+            Held::Once(request) => run.claim(request, node).await.map(|claimed| answer(Kind::Reply, wishes, claimed)),
             Held::ResumeRun(name, claim) => run.resume(name, claim, node).await.map(|()| done()),
             Held::Finish(code) => run.finish(code).await.map(confirmed),
             Held::Withdraw(withdrawal) => run.withdraw(withdrawal, node).await.map(confirmed),
             Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
-        }
+        };
+        failed_disks::explain(answered, node).await
     }
 
     /// Refuses a command that would give the connection a second guard or a second run. News and `release` do not say

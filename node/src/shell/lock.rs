@@ -143,6 +143,9 @@ async fn why_not_granted(path: &Path) -> &'static str {
         member.heard.next().await?.reply::<Value>().ok()
     };
     match timeout(QUIET_WAIT, ask_status).await.flatten() {
+        Some(status) if status["quorum"] == false && status["failed_voters"][0].is_string() => {
+            "the member has no quorum, and a voter's disk is full or has failed: run `folkmoot doctor`"
+        }
         Some(status) if status["quorum"] == false => "the member has no quorum: run `folkmoot doctor`",
         Some(status) if status["locks"]["begun"] == false => {
             "locks do not work in this group yet: `folkmoot doctor` says what they are waiting for"

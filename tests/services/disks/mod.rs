@@ -1,5 +1,6 @@
-//! Voters whose data directories are damaged, outdated or restored.
+//! Voters whose data directories are full, damaged, outdated or restored.
 
+mod failing;
 mod forgetting;
 mod given_up;
 mod random;

@@ -67,7 +67,7 @@ impl CommandError {
             Self::History(error) => history_code(error),
             Self::NeededVoter(_) | Self::BarsMajority(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
-            Self::BesideForeigners(refusal, _) => refusal.code(),
+            Self::BesideForeigners(refusal, _) | Self::BesideFailedDisks(refusal, _) => refusal.code(),
             Self::LeftBehind(_) => "left_behind",
             Self::StepDown(error) => step_down_code(error),
             Self::Claim(error) => claim_code(error),
