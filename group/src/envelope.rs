@@ -52,7 +52,7 @@ pub(crate) enum Envelope {
     Condition(Condition),
     /// Tag 7: a private message that has waited at the sender, with the name of an author who is no longer there.
     Private(Name, PrivateLine),
-    /// Tag 8, urgent, before anything else from a member with fixed voters: its stance, and true if it wants an answer.
+    /// Tag 8, urgent, before anything else from a strict member: its stance, and true if it wants an answer.
     Stance(Stance, bool),
     /// Tag 9, after each hello and with each condition, from a member that has tags.
     Tags(Tags),
@@ -72,7 +72,7 @@ pub(crate) enum Envelope {
     Probe(Probe),
     /// Tag 17, urgent: flow control for members that have fallen behind.
     Flow(FlowMessage<PeerId>),
-    /// Tag 18, urgent, before each stance, and from a voter once a second while its disk commits.
+    /// Tag 18, urgent, before each stance or first hello, and from a voter once a second while its disk commits.
     Testimony(Testimony),
     /// Tag 19, urgent, whenever it changes, and once a second while either end is in doubt.
     Doubt(DoubtReport),
@@ -192,10 +192,10 @@ pub(crate) mod tests {
     use crate::fitness::Fitness;
     use crate::lease::Outstanding;
     use crate::service::resize::CountSet;
-    use crate::service::{Charter, Level};
+    use crate::service::{Charter, Level, Origin};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 23] {
+    pub(crate) fn golden() -> [(Envelope, String); 24] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let state = DiskState { has_history: true, ..DiskState::default() };
         let disk = DiskReport { state, salvaged: None, former_id: Some(PeerId::new(uuid)) };
@@ -231,6 +231,10 @@ pub(crate) mod tests {
             (Envelope::Probe(Probe::Ping(second)), format!("02001000000000{one}00000000")),
             (Envelope::Probe(Probe::Echo(second, "a".into())), format!("02001000000003{one}00000000{one}61")),
             (Envelope::Stance(Stance::Blank(1.try_into().unwrap()), true), format!("02000800000002{one}01")),
+            (
+                Envelope::Stance(Stance::Restored(Origin(charter.clone())), false),
+                format!("02000800000004{one}{id}0100"),
+            ),
             (Envelope::Stance(Stance::Bound(charter), false), format!("02000800000003{one}{id}0100")),
             (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),
             (Envelope::Appointment, "02000a".into()),

@@ -306,6 +306,9 @@ impl Group {
         if recovered.has_damaged_store {
             self.engine.gate.bootstrap.forbid_founding();
         }
+        if let Some(origin) = recovered.origin {
+            self.engine.gate.bootstrap.recover(origin);
+        }
         // Members remember how many commits each other's disks have synced, and so notice one that was replaced by an
         // old copy.
         if let Some(record) = recovered.witness {

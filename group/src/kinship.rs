@@ -3,7 +3,7 @@
 //! A name proves nothing, and a secret may have changed. But an identity is made for one data directory, and so for one
 //! group. Every roster carries the register, which names the members of the past, so two parts of a group have an
 //! identity in common even if they have never met. The register needs no quorum, and outlasts takeovers and compaction.
-//! Fixed voters show no roster to a stranger, and are recognised by their founders instead.
+//! Fixed voters and restored groups show no roster to a stranger, and are recognised by their founders or their origin.
 //!
 //! Both questions are part of the released protocol, and neither says anything about the asker's history. This guards
 //! against a mistake. It is no proof against a former member, who knows all that is compared.
@@ -17,7 +17,7 @@ use crate::envelope::Envelope;
 use crate::message::{self, Incoming, Message};
 use crate::register::Register;
 use crate::service::bootstrap::Stance;
-use crate::service::{Charter, Relation};
+use crate::service::{Charter, Origin, Relation};
 
 /// How a peer's group relates to the remembered one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,12 +35,18 @@ pub enum Kinship {
 pub struct Kin {
     identities: BTreeSet<PeerId>,
     charter: Option<Charter>,
+    origin: Origin,
 }
 
 impl Kin {
     /// Collects what a data directory has stored. `members` are its own identity and those that it has met.
-    pub fn new(members: impl Iterator<Item = PeerId>, register: &Register, charter: Option<Charter>) -> Self {
-        Self { identities: members.chain(register.holders()).collect(), charter }
+    pub fn new(
+        members: impl Iterator<Item = PeerId>,
+        register: &Register,
+        charter: Option<Charter>,
+        origin: Origin,
+    ) -> Self {
+        Self { identities: members.chain(register.holders()).collect(), charter, origin }
     }
 
     /// Returns the frames to send to a peer, again and again until one of its own is [judged](Self::judge).
@@ -53,7 +59,14 @@ impl Kin {
     pub fn judge(&self, frame: Bytes) -> Option<Kinship> {
         let Incoming::Message(message) = message::read_frame(frame).ok()? else { return None };
         match *message {
-            Message::Envelope(Envelope::Stance(stance, _)) => stance.sealed().map(|theirs| self.judge_charter(theirs)),
+            Message::Envelope(Envelope::Stance(stance, _)) => match (&stance, &self.charter) {
+                (Stance::Restored(theirs), None) => Some(compare(&self.origin.0, &theirs.0)),
+                (Stance::Restored(_), Some(_)) => Some(Kinship::Other),
+                (_, Some(own)) => stance.sealed().map(|theirs| compare(own, theirs)),
+                (_, None) => stance.sealed().map(|_| Kinship::Other),
+            },
+            // The group from before a restore has the same identities, but it is another group now.
+            Message::Roster(_) if self.origin != Origin::default() => Some(Kinship::Other),
             Message::Roster(roster) => {
                 let present = roster.members().map(|(member, _)| member);
                 let is_same =
@@ -63,13 +76,12 @@ impl Kin {
             _ => None,
         }
     }
+}
 
-    fn judge_charter(&self, theirs: &Charter) -> Kinship {
-        let Some(own) = &self.charter else { return Kinship::Other };
-        match own.relation_of(theirs) {
-            _ if own.founders() == theirs.founders() => Kinship::Same,
-            Relation::Restored | Relation::OtherRestore => Kinship::Restored,
-            Relation::Original | Relation::Unrelated => Kinship::Other,
-        }
+fn compare(own: &Charter, theirs: &Charter) -> Kinship {
+    match own.relation_of(theirs) {
+        _ if own.founders() == theirs.founders() => Kinship::Same,
+        Relation::Restored | Relation::OtherRestore => Kinship::Restored,
+        Relation::Original | Relation::Unrelated => Kinship::Other,
     }
 }

@@ -9,7 +9,7 @@
 //! This file has the settings of such a member ([`Service`]), and what it asks of its *driver*, the code that does the
 //! I/O ([`Duty`]). The submodules are these:
 //!
-//! - Getting into a group: `charter`, `bootstrap`, `choice`, `obstacle` and `foreigners`.
+//! - Getting into a group: `charter`, `origin`, `bootstrap`, `choice`, `obstacle` and `foreigners`.
 //! - Changing it: `level` for the version of its rules, and `resize` for the number of voters.
 //! - Noticing a disk that was replaced by an old copy: `witness` and `lineage`.
 //! - Using it: `once` for jobs that run once, `machine` and `position` for replicated state, `tags` and `readiness`.
@@ -23,6 +23,7 @@ mod lineage;
 pub(crate) mod machine;
 mod obstacle;
 pub(crate) mod once;
+pub(crate) mod origin;
 mod position;
 mod readiness;
 pub(crate) mod resize;
@@ -46,6 +47,7 @@ pub(crate) use self::obstacle::Diagnosis;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
 pub use self::once::{MAX_AGE as MAX_KEY_AGE, MAX_CLAIM_WAIT};
+pub use self::origin::Origin;
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
 pub use self::resize::VotersError;
@@ -95,6 +97,8 @@ pub struct Service {
 pub enum Duty {
     /// Put this on the disk, if there is one, and then call [`Group::handle_stored`](crate::Group::handle_stored).
     Store(Charter),
+    /// The same for an origin, which is to come back in [`Recovered::origin`](crate::Recovered::origin).
+    StoreOrigin(Origin),
     /// From now on exactly these peers get no *links* (connections to this member), because they have another history.
     Refuse(BTreeSet<PeerId>),
     /// Close the link to this peer. Either side may dial again at once.

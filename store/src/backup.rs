@@ -1,7 +1,7 @@
 //! Backups: the decided entries and the unconfirmed chat of a data directory, as of one moment, in a database of their own.
 //!
 //! A backup has no identity and no votes, because a voter must never go back in time. Opened as the `history.db` of
-//! a new directory, it becomes a new member, and with fixed voters the first member of a new group.
+//! a new directory, it becomes a new member, and the first one of a new group.
 
 mod check;
 mod contents;
@@ -15,6 +15,7 @@ mod voters;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use group::service::{Charter, Machine};
 use history::RunningHash;
@@ -33,7 +34,7 @@ use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{charter, names, schema, unsigned, verify};
+use super::{charter, names, origin, schema, unsigned, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -212,10 +213,16 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Resul
     Ok(is_backup)
 }
 
-/// Replaces the charter, so that the restored group and the original refuse each other.
+/// Replaces the charter or the origin, so that the restored group and the original refuse each other.
 fn found_new_group(backup: &Connection) -> columns::Result<()> {
-    let Some(original) = charter::read(backup)?.filter(Charter::is_sealed) else { return Ok(()) };
-    Ok(charter::write(backup, &original.restored(label::taken_at(backup)?, last_hash(backup)?))?)
+    let hash = last_hash(backup)?;
+    if let Some(original) = charter::read(backup)?.filter(Charter::is_sealed) {
+        charter::write(backup, &original.restored(label::taken_at(backup)?, hash))?;
+    } else {
+        let original = origin::read(backup)?.unwrap_or_default();
+        origin::write(backup, &original.restored(SystemTime::now().into(), hash))?;
+    }
+    Ok(())
 }
 
 fn last_hash(backup: &Connection) -> columns::Result<RunningHash> {
@@ -271,6 +278,9 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         &Log { promised, bounds: LogBounds { last, decided, base, ..LogBounds::default() }, ..Log::default() },
     )?;
     target.execute_batch(schema::ADDITIONS)?;
+    if let Some(origin) = origin::read(source)? {
+        origin::write(target, &origin)?;
+    }
     if source.table_exists(None, "names")? {
         names::write(target, &names::read(source)?)?;
     }

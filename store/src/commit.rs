@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chat::Record;
 use group::Name;
-use group::service::{Charter, Level, WitnessRecord};
+use group::service::{Charter, Level, Origin, WitnessRecord};
 use history::{Op, Regime, Snapshot};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
@@ -14,7 +14,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, lineage, names, records, replaced, schema, witness};
+use super::{charter, lineage, names, origin, records, replaced, schema, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -24,6 +24,7 @@ const MAX_REMEMBERED: u32 = 256;
 pub(super) enum Chore {
     Charter(Charter),
     Delete(Expired),
+    Origin(Origin),
     /// A policy for the rest of this run.
     Replaced(Replaced),
     RunElsewhere(Incarnation),
@@ -128,6 +129,7 @@ impl Database {
                     policy.keeps_snapshots = true;
                 }
                 Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log, &mut displaced)?,
+                Chore::Origin(adopted) => origin::write(&transaction, adopted)?,
                 Chore::Replaced(replaced) => policy.replaced = *replaced,
                 Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,
                 Chore::Sync => {}

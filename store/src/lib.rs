@@ -69,6 +69,7 @@ mod log_bounds;
 mod messages;
 mod names;
 mod open;
+mod origin;
 mod patterns;
 pub mod platform;
 mod quarantine;

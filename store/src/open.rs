@@ -24,7 +24,7 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, charter, identity, inherited, lineage, names, records, salvage, witness};
+use super::{backup, charter, identity, inherited, lineage, names, origin, records, salvage, witness};
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
 
@@ -277,6 +277,7 @@ fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<R
         witness: witness::read(connection)?,
         commits: log.commits,
         lineage: lineage::read(connection)?,
+        origin: origin::read(connection)?,
         names: names::read(connection)?,
         displaced: displaced.sessions.clone(),
         former_id: former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id))),
@@ -331,11 +332,9 @@ fn check_structure(connection: &Connection, is_backup: bool) -> Result<Option<Ve
     Ok(lost)
 }
 
-/// Puts a fixed voter in doubt if it has had a synced mark. This is on disk before a new mark hides the loss.
+/// Puts the member in doubt if it has had a synced mark. This is on disk before a new mark hides the loss.
 fn note_missing_mark(connection: &Connection, log: &mut Log) -> Result<(), Trouble> {
-    if let Some(mut record) = witness::read(connection)?
-        && charter::read(connection)?.is_some()
-    {
+    if let Some(mut record) = witness::read(connection)? {
         warn!("the file `mark` is damaged or gone, so nothing shows whether history.db has lost commits");
         record.doubt();
         witness::write(connection, &record)?;

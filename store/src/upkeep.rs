@@ -2,7 +2,7 @@
 
 use futures::FutureExt as _;
 use group::HistoryError;
-use group::service::{Charter, WitnessRecord};
+use group::service::{Charter, Origin, WitnessRecord};
 use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::{Incarnation, PeerId};
 
@@ -36,6 +36,11 @@ impl Upkeep<'_> {
     /// Writes the charter. From then on, version 0.1.0 refuses the directory.
     pub fn save_charter(self, charter: Charter) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Charter(charter))
+    }
+
+    /// Writes the origin of a group without fixed voters.
+    pub fn save_origin(self, origin: Origin) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Origin(origin))
     }
 
     /// Writes the member's record as a witness. Unlike the other writes, it does not wait for the disk by itself.

@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::columns::{self, ENTRY, Result, Unread};
-use super::{charter, records, schema, unsigned};
+use super::{charter, origin, records, schema, unsigned};
 
 /// The weight of the entries that are checked in one step.
 const STEP_BYTES: usize = 1 << 20;
@@ -23,6 +23,7 @@ pub(super) fn all(connection: &Connection) -> Result<()> {
 pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
     let log = columns::log(connection)?;
     charter::read(connection)?;
+    origin::read(connection)?;
     columns::roster(connection)?;
     records::check(connection)?;
     each_row(connection, "SELECT idx FROM snapshot", |row| {

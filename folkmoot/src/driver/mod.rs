@@ -392,7 +392,7 @@ impl Driver {
             Done::ReadForPeer(read, Continuation::Start(start)) => member.handle_trimmed(read, &start, now),
             Done::ReadDisplaced(read, page) => member.group_mut().handle_displaced(read, page, now),
             Done::ReadLog(stored) => member.handle_stored_log(stored, now),
-            Done::CharterSaved => member.group_mut().handle_stored(now),
+            Done::StanceSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),
             // Trimming the log takes three jobs: measure what has expired, take it out of the search index, delete it.
             Done::Measured(used, expired) => {
@@ -481,7 +481,7 @@ impl Driver {
                 }
             }
             // `Storage` takes this output if there is a disk. Without one, there is nothing to wait for.
-            Output::Duty(Duty::Store(_)) => group.handle_stored(now),
+            Output::Duty(Duty::Store(_) | Duty::StoreOrigin(_)) => group.handle_stored(now),
             Output::Group(group::Output::Refused(reason)) => {
                 let failure = StartError::NameRefused { name: self.config.name.clone(), reason };
                 self.exit(ByeReason::Left, Some(failure));

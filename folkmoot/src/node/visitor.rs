@@ -83,9 +83,9 @@ impl Visitor {
     }
 
     fn kin(&self) -> Kin {
-        let Saved { identity, peers, restored, charter, .. } = &self.0;
+        let Saved { identity, peers, restored, recovered, charter, .. } = &self.0;
         let members = peers.iter().map(|(peer, _)| *peer).chain([identity.id()]);
-        Kin::new(members, &restored.register, charter.clone())
+        Kin::new(members, &restored.register, charter.clone(), recovered.origin.clone().unwrap_or_default())
     }
 }
 

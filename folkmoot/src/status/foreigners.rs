@@ -58,8 +58,11 @@ fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     } else {
         FindingKind::ForeignMembers
     };
+    // Among laptops, one that the restore has left behind often has a vote, so its kind does not show that.
+    let may_have_to_rejoin = is_laptop && kind == FindingKind::LeftBehind
+        || group.voter_view().is_among_laptops() && *relation == Relation::Restored;
     let remedy = match relation {
-        _ if is_laptop && kind == FindingKind::LeftBehind => {
+        _ if may_have_to_rejoin => {
             problem += &format!("; unless that is a drill, join it with `folkmoot open {name} --rejoin`");
             REJOIN
         }

@@ -5,7 +5,7 @@ use std::time::Instant;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
-use group::service::{Charter, Progress};
+use group::service::{Charter, Origin, Progress};
 use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
 use member::board::StoredLog;
 use member::state::Outcome;
@@ -32,6 +32,7 @@ pub(crate) enum Job {
     Delete(Expired),
     StrandReplaced,
     SaveCharter(Charter),
+    SaveOrigin(Origin),
     Sync,
     /// Sync, with no result for the member. The store measures how long that takes.
     Probe,
@@ -65,7 +66,7 @@ pub(crate) enum Done {
     Unindexed(Expired),
     /// False if nothing was deleted.
     Deleted(bool),
-    CharterSaved,
+    StanceSaved,
     MessagesSynced(u64),
     /// A private message from a member, with true if it is on the disk.
     Kept(PeerId, MessageId, bool),
@@ -89,6 +90,7 @@ impl Job {
             Self::Delete(_)
                 | Self::StrandReplaced
                 | Self::SaveCharter(_)
+                | Self::SaveOrigin(_)
                 | Self::Sync
                 | Self::Probe
                 | Self::SyncMessages { .. }
@@ -139,8 +141,11 @@ impl Job {
             }
             Self::Delete(expired) => then(upkeep.delete(expired), |done| Done::Deleted(done.is_some())),
             Self::StrandReplaced => then(upkeep.strand_replaced(), |_| Done::Nothing),
+            Self::SaveOrigin(origin) => {
+                then(upkeep.save_origin(origin), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
+            }
             Self::SaveCharter(charter) => {
-                then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
+                then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
             }
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
             Self::Probe => then(upkeep.sync(), |_| Done::Nothing),

@@ -124,6 +124,7 @@ impl Storage {
             Output::ReadLog(after) => self.push(Job::ReadLog(after)),
             Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
+            Output::Duty(Duty::StoreOrigin(origin)) => self.push(Job::SaveOrigin(origin)),
             Output::Duty(Duty::StoreWitness { record, is_urgent }) => {
                 self.store.upkeep().save_witness(record);
                 if is_urgent {

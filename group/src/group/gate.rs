@@ -17,7 +17,8 @@
 //!
 //! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
 //! Any other member blocks only peers whose hello names an outdated release. A group that is *restored* from a backup
-//! gets a new charter, so the hosts of the old group are foreigners to it.
+//! gets a new charter, so the hosts of the old group are foreigners to it. Without fixed voters, it gets a new *origin*
+//! instead, which takes the place of the charter here, and makes its members strict.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
 //! this member does if it is the one that cannot get in. See `docs/decisions/021-charter-and-pledges.md` and
@@ -77,7 +78,7 @@ pub(super) struct Gate {
     pub(super) resize: Resize,
     /// The counts of commits by which voters notice that one of their disks has gone back to an earlier state.
     pub(super) witness: Witness,
-    /// The members of other groups with fixed voters that this one has met lately, so that it can name them.
+    /// The members of other groups that this one has met lately, so that it can name them.
     pub(super) foreigners: Foreigners,
     /// True for an observer, a member that never votes, that is somebody's laptop and not an application's host.
     pub(super) is_laptop: bool,
@@ -96,7 +97,7 @@ pub(super) struct Gate {
     refused_until: BTreeMap<PeerId, Instant>,
     /// True if a refused peer may still have a link, which the driver must be told to close.
     has_links_to_close: bool,
-    /// The addresses whose refusal of this restored member has been logged, so that each is logged once.
+    /// The addresses at which this restored member has logged a refusal, so that each is logged once.
     warned_addresses: BTreeSet<Address>,
     /// The addresses of the other members of this member's own group, as of its last run.
     member_addresses: Vec<Address>,
@@ -167,10 +168,15 @@ impl Gate {
         self.bootstrap.stance().sealed()
     }
 
+    /// Returns what identifies this member's group: its charter, or its origin in that form.
+    pub(super) fn group(&self) -> Option<&Charter> {
+        self.bootstrap.stance().group()
+    }
+
     /// Returns true while this member may neither join nor found a group. Either it needs a charter and has none, or
     /// its group is not known ever to have had the number of voters that it was started with.
     pub(super) fn is_closed(&self) -> bool {
-        (self.bootstrap.is_strict() && self.charter().is_none()) || self.resize.mismatch().is_some()
+        (self.bootstrap.is_strict() && self.group().is_none()) || self.resize.mismatch().is_some()
     }
 
     /// Returns true if the other parts may see a peer.
@@ -320,11 +326,18 @@ impl Gate {
             self.witness.testify(*peer, outbox);
         }
         self.send_levels(to.clone(), outbox);
-        let stance = Envelope::Stance(self.bootstrap.stance().clone(), reply == Reply::Wanted);
-        outbox.multicast(to, Message::Envelope(stance));
+        let own = self.bootstrap.stance().clone();
+        if matches!(own, Stance::Restored(_)) && reply == Reply::Wanted {
+            // A member of 0.1.6 cannot read this stance, and would never answer. So the question follows in the stance
+            // of a blank member, which the others ignore after the true one.
+            outbox.multicast(to.clone(), Message::Envelope(Envelope::Stance(own, false)));
+            outbox.multicast(to, Message::Envelope(Envelope::Stance(Stance::Open, true)));
+        } else {
+            outbox.multicast(to, Message::Envelope(Envelope::Stance(own, reply == Reply::Wanted)));
+        }
     }
 
-    /// Has the driver store the charter that this member founds or adopts, once there is one.
+    /// Has the driver store the charter or origin that this member founds or adopts, once there is one.
     fn advance_bootstrap(&mut self, now: Instant) {
         // The first offer may come from a host that a restore has left behind. So the addresses that the operator gave
         // get time to answer, but not for ever, since one of them may be down.
@@ -334,14 +347,17 @@ impl Gate {
                 self.bootstrap.stop_waiting();
             }
         }
-        let Some(charter) = self.bootstrap.poll_store() else { return };
+        let Some(stance) = self.bootstrap.poll_store() else { return };
         let groups = self.bootstrap.groups_on_offer();
         if groups.len() > 1
-            && let Some(chosen) = groups.iter().find(|group| *group.charter == charter)
+            && let Some(chosen) = groups.iter().find(|group| Some(group.charter) == stance.group())
         {
             warn!("several groups answer, and this new member joins {}", self.describe_offer(chosen));
         }
-        self.duties.push_back(Duty::Store(charter));
+        match stance {
+            Stance::Bound(charter) => self.duties.push_back(Duty::Store(charter)),
+            unfixed => self.duties.extend(unfixed.origin().cloned().map(Duty::StoreOrigin)),
+        }
     }
 
     /// Names a group for the operator, by those of its members that offer its charter.
@@ -353,22 +369,27 @@ impl Gate {
         format!("the {} of {}", if charter.is_restored() { "restored group" } else { "group" }, members.join(", "))
     }
 
-    /// Refuses a peer that has shown another history, and remembers its group if that has fixed voters too.
+    /// Refuses a peer that has shown another history, and remembers its group if that is of the same kind.
     fn refuse_foreigner(&mut self, peer: &PeerInfo, stance: &Stance, cx: &mut Context) {
         let is_newly_refused = self.refuse(peer.id, REFUSAL, cx.now.instant);
         // A peer that restarts during its refusal gets a link again, which must be closed too.
         self.has_links_to_close |= self.blocked.get(&peer.id).is_some_and(|blocked| blocked.path == Path::Direct);
         let who = Foreigner::from(peer);
-        let Some((own, theirs)) = self.bootstrap.stance().sealed().zip(stance.sealed()) else {
+        let has_fixed_voters = self.charter().is_some();
+        let is_same_kind = has_fixed_voters == stance.sealed().is_some();
+        let (Some(own), Some(theirs), true) = (self.bootstrap.stance().group(), stance.group(), is_same_kind) else {
             if is_newly_refused {
                 warn!("{who} has another history, which a group with --voters refuses");
             }
             return;
         };
         let voters = self.bootstrap.counts_of(peer.id).map_or(theirs.founders().len(), |counts| counts.current.get());
-        let is_first_meeting = self.foreigners.meet(peer, theirs, voters, cx.now.instant);
+        let is_first_meeting = self.foreigners.meet(peer, theirs, has_fixed_voters.then_some(voters), cx.now.instant);
         if is_first_meeting && is_newly_refused {
             warn!("{who} is kept out, because it belongs to {}", own.relation_of(theirs));
+        }
+        if !has_fixed_voters {
+            return;
         }
         // The peer counts this group's voters, to tell whether both groups may be running the job that only one leader
         // should run. In a hello to a foreigner, the observer bit means that the sender has no vote.
@@ -376,6 +397,26 @@ impl Gate {
         let features = if log.voters().contains(&log.me()) { 0 } else { OBSERVER };
         let hello = Hello { version: env!("CARGO_PKG_VERSION").into(), features };
         cx.outbox.send(peer.id, Message::Envelope(Envelope::Hello(hello)));
+    }
+
+    /// Takes the hello of a blocked peer.
+    pub(super) fn handle_hello(&mut self, from: PeerId, hello: &Hello) {
+        // A member of another group says whether it votes there, by the observer bit. From the number of such voters,
+        // this member can tell its operator whether both groups may be running the job that only one leader should run.
+        self.foreigners.handle_role(from, hello.features & OBSERVER == 0);
+        // A newcomer of that release would wait in vain, and cannot say why.
+        if hello.version == "0.1.6"
+            && matches!(self.bootstrap.stance(), Stance::Restored(_))
+            && let Some(peer) = self.blocked_peer(from).map(Foreigner::from)
+            && self.is_first_warning_of(&peer.address)
+        {
+            warn!("{peer} runs version 0.1.6, which cannot join a restored group: upgrade that member");
+        }
+    }
+
+    /// Returns true once for each address.
+    fn is_first_warning_of(&mut self, address: &Address) -> bool {
+        self.warned_addresses.len() < MAX_REFUSED && self.warned_addresses.insert(address.clone())
     }
 
     /// Refuses a peer that is not known to understand this member's level, once it has had enough chances to say so.

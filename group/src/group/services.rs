@@ -58,12 +58,12 @@ impl Group {
         wants_quarantine.then_some(Duty::Quarantine)
     }
 
-    /// Notes that the charter of [`Duty::Store`] would survive a crash.
+    /// Notes that the charter of [`Duty::Store`], or the origin of [`Duty::StoreOrigin`], would survive a crash.
     pub fn handle_stored(&mut self, now: Now) {
         let engine = self.at(now);
         engine.gate.handle_stored(&mut engine.cx.outbox);
-        let is_sealed = engine.apply_fixed_voters();
-        if is_sealed {
+        engine.apply_fixed_voters();
+        if engine.gate.group().is_some() {
             // The wait for the other founders does not count against the time to join, which starts again. A founder
             // without an address to join through has nobody to ask, and so begins to lead. A *regime* identifies a
             // log's history, and a blank log has none.

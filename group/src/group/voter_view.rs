@@ -132,9 +132,9 @@ impl VoterView<'_> {
         self.group.history().log().voters().into_iter().any(|voter| self.group.engine.members.is_reached(voter))
     }
 
-    /// Returns the other groups with fixed voters whose members this one has refused lately.
+    /// Returns the other groups whose members this one has refused lately.
     pub fn foreign_groups(self, now: Instant) -> Vec<ForeignGroup> {
-        let Some(own) = self.group.charter() else { return Vec::new() };
+        let Some(own) = self.group.engine.gate.group() else { return Vec::new() };
         self.group.engine.gate.foreigners.groups(own, now)
     }
 }

@@ -2,12 +2,11 @@
 //!
 //! Paxos relies on a voter never forgetting what it has promised and accepted. A disk that was reverted, for example to
 //! a snapshot of its virtual machine, has forgotten, and yet looks whole. So each disk counts the commits that it has
-//! synced, and the fixed voters report their counts to the other members, which act as *witnesses*. A *run* is one
+//! synced, and the voters report their counts to the other members, which act as *witnesses*. A *run* is one
 //! lifetime of a member's process, and a [`Testimony`] is the message that carries the counts.
 //!
-//! The *voters* are the members that act as Paxos acceptors, and they are *fixed* in a group that was founded with
-//! `--voters`. A *commit* here is a transaction on the disk, and not the confirmation of a log entry. The *driver* is
-//! the code around this module that does the I/O.
+//! The *voters* are the members that act as Paxos acceptors. A *commit* here is a transaction on the disk, and not the
+//! confirmation of a log entry. The *driver* is the code around this module that does the I/O.
 //!
 //! 1. Voter c reports that it has synced 900 commits in its run 7, and a stores that.
 //! 2. Somebody reverts c's disk to a copy that was made at 600, and c starts run 8.
@@ -166,7 +165,7 @@ impl Witness {
         let has_count_grown = self.reported < self.own.synced;
         if has_count_grown && self.next_report.is_none_or(|due| due <= cx.now.instant) {
             self.next_report = Some(cx.now.instant + INTERVAL);
-            if log.fixed_voters().is_some() && log.voters().contains(&log.me()) {
+            if log.voters().contains(&log.me()) {
                 self.reported = self.own.synced;
                 for peer in members.peers().reachable() {
                     self.testify(peer, &mut cx.outbox);

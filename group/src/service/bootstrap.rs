@@ -18,6 +18,7 @@
 //! found a second group beside the third. The price is that a disk lost during the founding needs an operator's help.
 //!
 //! A blank member that meets a peer with a sealed charter adopts that instead. It is said to be *offered* the charter.
+//! It adopts the [`Origin`] of a restored group without fixed voters in the same way.
 //!
 //! `diagnosis` explains a founding that is stuck, and `model.rs` checks the protocol exhaustively. The decision is
 //! recorded in `docs/decisions/021-charter-and-pledges.md`.
@@ -33,12 +34,13 @@ use serde::{Deserialize, Serialize};
 
 use super::charter::{Charter, VoterCount};
 use super::choice::{self, Offer};
+use super::origin::{self, Origin};
 use super::resize::Counts;
 
 /// What a member is bound to, as it tells the others.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) enum Stance {
-    /// It has a history without fixed voters.
+    /// It has a history without fixed voters, which no restore has founded.
     Unfixed,
     /// It has no history, and joins a group of either kind.
     Open,
@@ -46,6 +48,8 @@ pub(crate) enum Stance {
     Blank(VoterCount),
     /// It has stored this charter, which is a pledge until it is sealed.
     Bound(Charter),
+    /// It belongs to a group without fixed voters that a restore has founded.
+    Restored(Origin),
 }
 
 /// One member's way to a sealed charter.
@@ -54,8 +58,8 @@ pub(crate) struct Bootstrap {
     me: PeerId,
     /// What this member is bound to. A charter appears here only once it is on disk.
     stance: Stance,
-    /// The charter on its way to the disk.
-    storing: Option<Charter>,
+    /// The next stance, whose charter or origin is on its way to the disk.
+    storing: Option<Stance>,
     /// `None` until the driver, the code that does the I/O, has resolved the addresses.
     seeds: Option<Vec<Seed>>,
     /// The stances of the reachable peers that have reported one.
@@ -104,10 +108,29 @@ impl Stance {
         if let Self::Bound(charter @ Charter { is_sealed: true, .. }) = self { Some(charter) } else { None }
     }
 
+    /// Returns the origin, if the member belongs to a group without fixed voters.
+    pub(crate) fn origin(&self) -> Option<&Origin> {
+        match self {
+            Self::Unfixed => Some(&origin::FIRST),
+            Self::Restored(origin) => Some(origin),
+            Self::Open | Self::Blank(_) | Self::Bound(_) => None,
+        }
+    }
+
+    /// Returns what identifies the member's group, if it has one: the sealed charter, or the origin in that form.
+    pub(crate) fn group(&self) -> Option<&Charter> {
+        self.sealed().or(self.origin().map(|origin| &origin.0))
+    }
+
+    /// Returns true if the member's group refuses all peers that do not show this same stance.
+    fn is_exclusive(&self) -> bool {
+        self.sealed().is_some() || matches!(self, Self::Restored(_))
+    }
+
     /// Returns the number of voters that the member insists on, or the number of founders in its charter.
     fn voters(&self) -> Option<usize> {
         match self {
-            Self::Unfixed | Self::Open => None,
+            Self::Unfixed | Self::Open | Self::Restored(_) => None,
             Self::Blank(voters) => Some(voters.get()),
             Self::Bound(charter) => Some(charter.founders.len()),
         }
@@ -132,6 +155,13 @@ impl Bootstrap {
             joins_only: false,
             failed: BTreeSet::new(),
             search: Search::Idle,
+        }
+    }
+
+    /// Takes the origin that the disk has kept. A member that insists on fixed voters has no use for it.
+    pub(crate) fn recover(&mut self, origin: Origin) {
+        if matches!(self.stance, Stance::Open | Stance::Unfixed) {
+            self.stance = if origin == *origin::FIRST { Stance::Unfixed } else { Stance::Restored(origin) };
         }
     }
 
@@ -168,9 +198,13 @@ impl Bootstrap {
 
     /// Takes the stance that a peer has reported.
     pub(crate) fn handle_report(&mut self, from: PeerId, stance: Stance) {
-        // Reports may overtake each other on a relay, and a charter that is sealed stays so.
-        let is_stale = self.reports.get(&from).is_some_and(|known| known.sealed().is_some());
-        let is_malformed = matches!(&stance, Stance::Bound(charter) if !charter.is_sound());
+        // Reports may overtake each other on a relay, and a sealed charter or a new origin is for good.
+        let is_stale = self.reports.get(&from).is_some_and(Stance::is_exclusive);
+        let is_malformed = match &stance {
+            Stance::Bound(charter) => !charter.is_sound(),
+            Stance::Restored(origin) => !origin.0.is_restored(),
+            Stance::Unfixed | Stance::Open | Stance::Blank(_) => false,
+        };
         if !is_stale && !is_malformed {
             self.reports.insert(from, stance);
         }
@@ -193,26 +227,30 @@ impl Bootstrap {
         }
     }
 
-    /// Records that the charter from [`poll_store`](Self::poll_store) is on disk. The others must not hear of it
+    /// Records that the stance from [`poll_store`](Self::poll_store) is on disk. The others must not hear of it
     /// earlier: if a crash undid a pledge that they had counted, this member could pledge again, and help to seal a
     /// second charter.
     pub(crate) fn handle_stored(&mut self) {
-        if let Some(charter) = self.storing.take() {
-            self.stance = Stance::Bound(charter);
+        if let Some(stance) = self.storing.take() {
+            self.stance = stance;
         }
     }
 
-    /// Returns the next charter to put on the disk: an adopted one, a pledge, or the sealed form of a pledge.
-    pub(crate) fn poll_store(&mut self) -> Option<Charter> {
+    /// Returns the next stance to put on the disk: an adopted one, a pledge, or the sealed form of a pledge.
+    pub(crate) fn poll_store(&mut self) -> Option<Stance> {
         // One write at a time, or a second pledge could follow the first. A member with a history has nothing to store.
-        if self.storing.is_some() || self.stance.sealed().is_some() || self.stance == Stance::Unfixed {
+        if self.storing.is_some() || self.stance.group().is_some() {
             return None;
         }
         if self.search == Search::Idle && self.is_choosing() {
             self.search = Search::Waiting;
         }
         // While an existing group is on offer, this member founds none, even if it cannot choose yet.
-        self.storing = if self.is_choosing() { self.choice() } else { self.sealed_pledge().or_else(|| self.pledge()) };
+        self.storing = if self.is_choosing() {
+            self.choice()
+        } else {
+            self.sealed_pledge().or_else(|| self.pledge()).map(Stance::Bound)
+        };
         self.storing.clone()
     }
 
@@ -234,10 +272,14 @@ impl Bootstrap {
         self.counts_of(peer).is_some_and(|counts| counts.accepted.contains(voters))
     }
 
-    /// Returns true if this member deals only with peers that have its sealed charter. That is so if it insists on
-    /// fixed voters, has a charter, or has ever been offered one. Such a member is called *strict*.
+    /// Returns true if this member deals only with peers that have its sealed charter or its origin. Such a member is
+    /// called *strict*.
     pub(crate) fn is_strict(&self) -> bool {
-        self.stance.voters().is_some() || self.search != Search::Idle
+        match self.stance {
+            Stance::Unfixed => false,
+            Stance::Open => self.search != Search::Idle,
+            Stance::Blank(_) | Stance::Bound(_) | Stance::Restored(_) => true,
+        }
     }
 
     /// Returns true if this member is blank, and a peer in reach offers it a charter.
@@ -277,14 +319,13 @@ impl Bootstrap {
     /// Returns true if this member may exchange more than stances with a peer.
     pub(crate) fn accepts(&self, peer: PeerId) -> bool {
         // Any other peer may belong to another history, which must never mix with this one.
-        !self.is_strict() || (self.stance.sealed().is_some() && self.reports.get(&peer) == Some(&self.stance))
+        !self.is_strict() || (self.stance.is_exclusive() && self.reports.get(&peer) == Some(&self.stance))
     }
 
-    /// Returns true if this member and a peer both have a history, and these can never be merged: their charters
-    /// differ, or only one of them has fixed voters.
+    /// Returns true if this member and a peer both have a history, and these can never be merged: their charters or
+    /// origins differ, or only one of them has fixed voters.
     pub(crate) fn is_foreign(&self, theirs: &Stance) -> bool {
-        let has_history = |stance: &Stance| *stance == Stance::Unfixed || stance.sealed().is_some();
-        has_history(&self.stance) && has_history(theirs) && self.stance != *theirs
+        self.stance.group().is_some() && theirs.group().is_some() && self.stance != *theirs
     }
 
     fn is_blank(&self) -> bool {
@@ -292,14 +333,19 @@ impl Bootstrap {
     }
 
     /// Returns the charters that a blank member may adopt. These are the sealed ones whose groups have, or have had,
-    /// the number of voters that it insists on, if any.
+    /// the number of voters that it insists on. If it insists on none, origins count too.
     fn offers(&self) -> Vec<Offer<'_>> {
         if !self.is_blank() {
             return Vec::new();
         }
+        // A member joins an ordinary group without adopting anything. But if a restored one answers too, that may be a
+        // drill, so it has to choose between the two.
+        let weighs_origins =
+            self.stance == Stance::Open && self.reports.values().any(|theirs| matches!(theirs, Stance::Restored(_)));
         let mut offers = Vec::new();
         for (&from, theirs) in &self.reports {
-            let Some(charter) = theirs.sealed() else { continue };
+            let on_offer = if weighs_origins { theirs.group() } else { theirs.sealed() };
+            let Some(charter) = on_offer else { continue };
             // A charter shows only the number of founders. If the group was resized since, the peer says so separately.
             let founders = charter.founders.len();
             if self.stance.voters().is_none_or(|wanted| wanted == founders || self.vouches(from, wanted)) {
@@ -310,19 +356,23 @@ impl Bootstrap {
         offers
     }
 
-    /// Returns the charter to adopt, once it is time to choose.
+    /// Returns the stance to adopt, once it is time to choose.
     ///
     /// The choice is final, and the first offer may come from the wrong group, such as a host that a restore from a
     /// backup has left behind. So this member waits until each seed has answered or failed. If no seed offers a
     /// charter, they get their whole time, because the one that does may be starting just now.
-    fn choice(&self) -> Option<Charter> {
+    fn choice(&self) -> Option<Stance> {
         let offers = self.offers();
         let is_settled = |seed: &Seed| match seed.peer {
             Some(peer) => peer == self.me || self.reports.contains_key(&peer),
             None => self.failed.contains(&seed.address),
         };
         let has_heard_all = offers.iter().any(|offer| offer.is_listed) && self.seeds.iter().flatten().all(is_settled);
-        if has_heard_all || self.search == Search::Overdue { choice::choose(&offers).cloned() } else { None }
+        if !has_heard_all && self.search != Search::Overdue {
+            return None;
+        }
+        let chosen = choice::choose(&offers)?;
+        self.reports.values().find(|theirs| theirs.group() == Some(chosen)).cloned()
     }
 
     /// Returns the sealed form of this member's pledge, once all founders are known to have made it.

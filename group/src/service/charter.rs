@@ -177,7 +177,7 @@ pub enum Relation {
     Original,
     /// That group was restored from a backup of this one, for good or as a drill.
     Restored,
-    /// Both were restored, from different backups that go back to one group.
+    /// Different restores have founded the two, from backups that go back to one group.
     OtherRestore,
     /// It was founded separately.
     Unrelated,
@@ -188,7 +188,7 @@ impl fmt::Display for Relation {
         f.write_str(match self {
             Self::Original => "the group from before the restore",
             Self::Restored => "a group that was restored from a backup of this one",
-            Self::OtherRestore => "a group that was restored from another backup",
+            Self::OtherRestore => "a group that another restore has founded",
             Self::Unrelated => "a group with another history",
         })
     }

@@ -4,7 +4,7 @@
 //! *foreigner*, a peer that shows another. Suppose that Ana has restored a backup on new hosts, which founds a new
 //! group, and that the old hosts b and c come back. They are kept out, but Ana has to learn that they exist. Above all,
 //! two of three are a quorum, so they may be running the same job as the restored group. This module only keeps the
-//! list, and `group/gate.rs` does the refusing.
+//! list, and `group/gate.rs` does the refusing. Among groups without fixed voters, the *origin* stands for the charter.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,7 +22,7 @@ const MEMORY: Duration = Duration::from_secs(45);
 /// The most foreigners that are remembered. Further ones are refused without being named.
 const MAX_FOREIGNERS: usize = 1_024;
 
-/// A member of another group with fixed voters.
+/// A member of another group.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Foreigner {
     /// The name that it was started with.
@@ -31,14 +31,14 @@ pub struct Foreigner {
     pub address: Address,
 }
 
-/// What is in reach of another group with fixed voters.
+/// What is in reach of another group, which has fixed voters if this member's has.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ForeignGroup {
     /// What it is to this member's group.
     pub relation: Relation,
     /// Its members, sorted by name.
     pub members: Vec<Foreigner>,
-    /// True if they suffice for a quorum. A member that has not said whether it votes counts as a voter.
+    /// True if they suffice for a quorum of fixed voters. A member that has not said whether it votes counts as a voter.
     pub may_have_quorum: bool,
 }
 
@@ -50,8 +50,8 @@ pub(crate) struct Foreigners(BTreeMap<PeerId, Meeting>);
 struct Meeting {
     foreigner: Foreigner,
     charter: Charter,
-    /// The number of voters in its group.
-    voters: usize,
+    /// The number of voters in its group, if that is fixed.
+    voters: Option<usize>,
     /// True unless it has said that it has no vote.
     may_vote: bool,
     expires_at: Instant,
@@ -59,8 +59,8 @@ struct Meeting {
 
 impl Foreigners {
     /// Notes that a peer has shown another charter. Returns true if that is news. `voters` is the number of voters in
-    /// the peer's group.
-    pub(crate) fn meet(&mut self, peer: &PeerInfo, charter: &Charter, voters: usize, now: Instant) -> bool {
+    /// the peer's group, if that is fixed.
+    pub(crate) fn meet(&mut self, peer: &PeerInfo, charter: &Charter, voters: Option<usize>, now: Instant) -> bool {
         self.0.retain(|_, meeting| now < meeting.expires_at);
         // The old entry goes first, so that a known foreigner is refreshed even when the list is full.
         let earlier = self.0.remove(&peer.id);
@@ -109,7 +109,7 @@ impl Foreigners {
                 members: group.iter().map(|meeting| meeting.foreigner.clone()).collect(),
                 // They may disagree about their group's number of voters. A majority by any one's number deserves a
                 // warning.
-                may_have_quorum: group.iter().any(|meeting| voting > meeting.voters / 2),
+                may_have_quorum: group.iter().filter_map(|meeting| meeting.voters).any(|voters| voting > voters / 2),
             }
         };
         meetings.chunk_by(|a, b| a.charter == b.charter).map(describe).collect()

@@ -38,7 +38,7 @@ impl<P: Peer> Log<P> {
         Some(split)
     }
 
-    /// Returns the Unix time of the last takeover or restore among fixed voters, by the clock of its leader.
+    /// Returns the Unix time of the last takeover or restore, by the clock of its leader.
     pub fn last_takeover_time(&self) -> Option<Duration> {
         // The id of the history still has the stamp from before its takeover. The ballots after it have a new one.
         let is_taken_over = self.regime()?.unstamped().number > 0;

@@ -100,6 +100,12 @@ fn one_message_costs_four_frames_for_each_receiver_and_one_commit_for_each_membe
     let mut world = on_a_fast_network(1);
     world.give_disks(1.0);
     let (mut world, hosts) = five(world);
+    // At most once a second, each voter also tells the others how many commits its disk has.
+    world.say(hosts[1], 64);
+    world.run(MS * 100);
+    assert_eq!(frames(&world), [("Accept", 4), ("Accepted", 4), ("Beat", 4), ("Envelope", 5 * 4), ("Lines", 4)]);
+
+    world.forget_counts();
     let before: Vec<_> = hosts.iter().map(|host| world.commits(*host)).collect();
     world.say(hosts[1], 64);
     world.run(MS * 100);

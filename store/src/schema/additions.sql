@@ -96,3 +96,10 @@ CREATE TABLE IF NOT EXISTS lineage (
   bytes BLOB NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
+
+-- What tells a restored group without fixed voters from the group that its backup came from.
+CREATE TABLE IF NOT EXISTS origin (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  bytes BLOB NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;

@@ -194,6 +194,34 @@ fn after_a_takeover_the_others_rejoin_but_the_lost_laptop_cannot() {
 }
 
 #[test]
+fn a_laptop_follows_its_restored_group_although_the_secret_is_the_same() {
+    let [ana, ben] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let old = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let joined = mesh.start(invited(&ben, mesh.launch("ben"), &old));
+    let old_id = joined.id();
+    place_of(joined, &joined.say("before"));
+    joined.leave();
+    let saved = ana.saved(mesh.group());
+    let backup = mesh.path("backup.db");
+    assert_eq!(ana.run(&format!("backup {}", backup.display())).code, 0);
+    mesh.peer("ana").leave();
+    let secret = fs::read(saved.join("secret")).unwrap();
+    fs::remove_dir_all(&saved).unwrap();
+    mesh.home().output(&format!("restore backup.db --data-dir {}", saved.display()));
+    let secret_file = ana.receive(&String::from_utf8(secret).unwrap());
+    mesh.start(ana.open(mesh.launch("ana")).with("--secret-file", secret_file)).ready();
+    eventually("the takeover", || ana.run("takeover ana").code == 0);
+    let new = ana.run("invite").stdout.concat();
+
+    let back = mesh.start(invited(&ben, mesh.launch("ben"), &new).switch("--rejoin"));
+    assert_ne!(back.id(), old_id);
+    back.hears("before");
+    place_of(back, &back.say("after"));
+    back.process().complaint("where the old history is", |line| line.contains("your earlier history is kept in"));
+}
+
+#[test]
 fn a_wrong_invitation_changes_nothing_in_either_group() {
     let [ana, eve] = [User::new(), User::new()];
     let mut mesh = Cluster::empty();
@@ -215,7 +243,7 @@ fn a_wrong_invitation_changes_nothing_in_either_group() {
     let rejoin = |invitation: &str| invited(&ana, launch.clone(), invitation).switch("--rejoin");
     assert_says(&ana.open(launch.clone()).switch("--rejoin").run(), 2, "give --invite-file");
     assert_says(&rejoin(&foreign[..60]).run(), 2, "copy the whole line");
-    assert_says(&rejoin(&own).run(), 2, "the secret that you already have");
+    assert_says(&rejoin(&own).with("--join-timeout", "500ms").run(), 2, "the secret that you already have");
     assert_says(&rejoin(&format!("**paste this:**\n{foreign}\neve> ")).run(), 2, "another group named");
     assert_eq!(history(stranger).len(), 1);
     assert_eq!(stranger.count(|event| event["name"] == "ana" || event["text"] == "ours"), 0);

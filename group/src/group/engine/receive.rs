@@ -19,7 +19,7 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::{Envelope, OBSERVER};
+use crate::envelope::Envelope;
 use crate::extension::Extension;
 use crate::group::gate::Reply;
 use crate::group::layers::is_outdated;
@@ -85,25 +85,18 @@ impl Engine {
             // voters.
             Envelope::Levels(levels) => self.gate.upgrade.handle_report(from, levels),
             Envelope::Counts(counts) => self.gate.bootstrap.handle_counts(from, counts),
-            // A testimony has counts of disk commits, by which fixed voters notice a disk that was replaced by an old
-            // copy.
-            Envelope::Testimony(testimony) if self.gate.charter().is_some() => {
-                self.gate.witness.handle_testimony(from, testimony, &mut self.cx);
-            }
+            // A testimony has counts of disk commits, by which voters notice a disk that was replaced by an old copy.
+            Envelope::Testimony(testimony) => self.gate.witness.handle_testimony(from, testimony, &mut self.cx),
             _ => {}
         }
     }
 
     /// Handles any other frame from a blocked peer. It reaches no part but the gate.
     fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
-        // A member of another group says in its hello whether it votes there. From the number of such voters, this
-        // member can tell its operator whether both groups may be running the job that only one leader should run.
         if let Some(Incoming::Message(message)) = incoming
             && let Message::Envelope(Envelope::Hello(hello)) = *message
         {
-            // In a hello to another group, the observer bit means that the sender has no vote.
-            let is_voter = hello.features & OBSERVER == 0;
-            self.gate.foreigners.handle_role(from, is_voter);
+            self.gate.handle_hello(from, &hello);
         }
     }
 
@@ -182,9 +175,13 @@ impl Engine {
                 self.refuse_outdated(from, &hello.version);
             }
             Message::Envelope(envelope) => {
-                // Hellos are repeated, so this repairs a report of the levels that a relay has lost.
-                if matches!(envelope, Envelope::Hello(_)) && self.gate.charter().is_some() {
-                    self.gate.send_levels(vec![from], &mut cx.outbox);
+                // Hellos are repeated, so this repairs a report of the levels or a testimony that a relay has lost.
+                if matches!(envelope, Envelope::Hello(_)) {
+                    if self.gate.charter().is_some() {
+                        self.gate.send_levels(vec![from], &mut cx.outbox);
+                    } else {
+                        self.gate.witness.testify(from, &mut cx.outbox);
+                    }
                 }
                 self.layers.handle_envelope(from, envelope, members, cx);
             }

@@ -33,6 +33,10 @@ impl Engine {
     /// Tells all parts that a peer is reachable.
     pub(crate) fn add_peer(&mut self, peer: PeerInfo, path: Path) {
         let id = peer.id;
+        // A strict gate has sent this with its stance. It must come before the hello, on which an admission waits.
+        if !self.gate.bootstrap.is_strict() {
+            self.gate.witness.testify(id, &mut self.cx.outbox);
+        }
         self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
         self.members.handle_reachable(peer, path, &mut self.cx);
         self.drain_members();
@@ -50,9 +54,9 @@ impl Engine {
         self.requests.handle_lost(peer);
     }
 
-    /// Switches all parts to fixed voters if the charter is sealed, and returns true if it is.
-    pub(crate) fn apply_fixed_voters(&mut self) -> bool {
-        let Some(charter) = self.gate.charter() else { return false };
+    /// Switches all parts to fixed voters if the charter is sealed.
+    pub(crate) fn apply_fixed_voters(&mut self) {
+        let Some(charter) = self.gate.charter() else { return };
         let history = self.cx.timeline.history_mut();
         let me = self.members.me();
         let now = self.cx.now.instant;
@@ -71,13 +75,12 @@ impl Engine {
         let lease_holder = PeerId::new(run_of(me).session().uuid());
         self.layers.leasing.fix_voters(lease_holder, self.gate.stopping);
         self.layers.handover.allow_for_stopping(self.gate.stopping);
-        true
     }
 
     /// Adds the peers that the gate lets through, and blocks those that must prove themselves again. Returns false
     /// while this member may not join a group.
     pub(super) fn update_gate(&mut self) -> bool {
-        // The gate is *strict* if this member deals only with peers that have its sealed charter.
+        // The gate is *strict* if this member deals only with peers that have its sealed charter or its origin.
         let was_strict = self.gate.bootstrap.is_strict();
         // A member that has a roster without being strict is in a group without fixed voters, which the gate records.
         if self.members.roster().is_some() {

@@ -13,7 +13,7 @@
 use overlay::{Address, DialError, PeerId, Refusal};
 use tracing::warn;
 
-use super::{Gate, LOG_TARGET, MAX_REFUSED};
+use super::{Gate, LOG_TARGET};
 use crate::group::context::Context;
 use crate::group::membership::Membership;
 use crate::service::{Charter, Diagnosis, Obstacle, Relation};
@@ -68,13 +68,12 @@ impl Gate {
         // A host of the old group may refuse a restored member without ever showing its charter: it may have met an
         // earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts, which is
         // known by the addresses of its members.
-        let is_restored = self.charter().is_some_and(Charter::is_restored);
+        let is_restored = self.group().is_some_and(Charter::is_restored);
         if !is_restored || self.member_addresses.contains(address) {
             return error;
         }
         let why = "it is from before the restore, or its list of allowed members lacks this id";
-        if self.warned_addresses.len() < MAX_REFUSED && !self.warned_addresses.contains(address) {
-            self.warned_addresses.insert(address.clone());
+        if self.is_first_warning_of(address) {
             warn!(target: LOG_TARGET, "the member at {address} refuses this one: {why}");
         }
         DialError::Connect(why.into())
@@ -105,17 +104,17 @@ impl Gate {
             return false;
         }
         if self.relation_of(peer) == Some(Relation::Restored) {
-            // This member was left behind by a restore. A laptop, which never votes, goes on, so that its owner can
+            // This member was left behind by a restore. A laptop goes on, so that its owner can
             // read the advice and export the chat.
             return !self.is_laptop;
         }
         // A restored member goes on, because it may have the only copy of the history.
-        !self.charter().is_some_and(Charter::is_restored)
+        !self.group().is_some_and(Charter::is_restored)
     }
 
-    /// Returns what a foreigner's group is to this member's, if both have a charter.
+    /// Returns what a foreigner's group is to this member's, if both are of the same kind.
     fn relation_of(&self, peer: PeerId) -> Option<Relation> {
-        Some(self.charter()?.relation_of(self.foreigners.charter_of(peer)?))
+        Some(self.group()?.relation_of(self.foreigners.charter_of(peer)?))
     }
 }
 

@@ -1,8 +1,8 @@
 //! Carries the messages by which a voter recovers whose disk may have lost writes.
 //!
 //! Suppose that voters a and b confirm an entry while c is down, and b's virtual machine is then reverted to a
-//! snapshot. Together with c, b would be a majority that has never heard of the entry. So in a group with fixed voters,
-//! a voter that may have forgotten is *in doubt*, and does not vote until these steps are complete:
+//! snapshot. Together with c, b would be a majority that has never heard of the entry. So a voter that may have
+//! forgotten is *in doubt*, and does not vote until these steps are complete:
 //!
 //! 1. b announces its doubt, with a fresh number.
 //! 2. The leader takes a new ballot (a Paxos proposal number), and names it in an *inquiry* that repeats b's number.
@@ -12,9 +12,9 @@
 //! [`DoubtReport`] of three parts: the sender's doubt, the receiver's doubt as the sender knows it, and any inquiry.
 //! Reports can be lost, so members repeat them while they know of any doubt. A healthy group sends nothing.
 //!
-//! A *voter* is a Paxos acceptor, and voters are *fixed* if the group was founded with `--voters`. The fresh number
-//! shows that the ballot was chosen after the doubt began. That ballot is meant to outbid any promise that b has
-//! forgotten. Merely announcing the doubt would not do, because the announcement can be lost.
+//! A *voter* is a Paxos acceptor. The fresh number shows that the ballot was chosen after the doubt began. That ballot
+//! is meant to outbid any promise that b has forgotten. Merely announcing the doubt would not do, because the
+//! announcement can be lost.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -47,9 +47,6 @@ impl Doubts {
     /// Passes a peer's report to the log, and corrects the peer if it wrongly takes this member to be in doubt.
     pub(super) fn handle_report(&mut self, from: PeerId, theirs: DoubtReport, cx: &mut Context) {
         let history = cx.timeline.history_mut();
-        if history.log().fixed_voters().is_none() {
-            return;
-        }
         if let Some(inquiry) = theirs.inquiry {
             history.log_mut().handle_inquiry(from, inquiry);
         }

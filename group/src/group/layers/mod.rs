@@ -381,17 +381,19 @@ impl Layers {
         let now = cx.now.instant;
         let awaits_answers = self.suspension.awaits_answers(members, cx);
         let log = cx.timeline.history_mut().log_mut();
-        if log.fixed_voters().is_some() {
-            // Ballots are the fencing tokens. With the time in them, a group that is restored from a backup gets tokens
-            // above those that were issued after the backup.
-            log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
-        }
+        // Ballots are the fencing tokens. With the time in them, a group that is restored from a backup, or that starts
+        // again without disks, gets tokens above those that it has forgotten.
+        log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
         self.pre_vote.follow_election(members, now);
         let has_pre_votes = self.pre_vote.allows_ballot(self.patience / 2, members, log, now);
+        // The log of a member in doubt must hear from all who may know more. It hears only from those in the roster.
+        let awaits_admissions =
+            log.fixed_voters().is_none() && log.doubt_of(log.me()).is_some() && members.meets_strangers();
         // A member that has just started also waits for the other voters' answers, because one of them may refuse it as
         // removed.
+        let must_wait = awaits_answers || awaits_admissions || !has_pre_votes;
         // A last resort could not store its promise, so it leaves the log alone.
-        log.hold_back(awaits_answers || !has_pre_votes || self.checkup.is_last_resort(), now);
+        log.hold_back(must_wait || self.checkup.is_last_resort(), now);
     }
 
     /// Tells the lease whether this member wants it, and makes the change to the log that the lease asks for.

@@ -36,7 +36,7 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
 use crate::name::Name;
-use crate::service::{Lineage, WitnessRecord};
+use crate::service::{Lineage, Origin, WitnessRecord};
 
 /// The pause between attempts to take over from former ids. It is longer than a takeover waits for answers, so that the
 /// next attempt does not interrupt the last.
@@ -68,6 +68,8 @@ pub struct Recovered {
     pub commits: u64,
     /// The earlier runs on this disk. `None` if the driver does not record them.
     pub lineage: Option<Lineage>,
+    /// The origin that a restore has given the group, or that the member has [adopted](crate::service::Duty::StoreOrigin).
+    pub origin: Option<Origin>,
     /// True if the disk has set a damaged store aside. The member may then join a group with a fixed number of voters,
     /// but founds none.
     pub has_damaged_store: bool,

@@ -41,7 +41,7 @@ impl Bootstrap {
             let Some(their_voters) = theirs.voters() else {
                 // A peer without any history may still adopt a charter. One with an ordinary group's history never
                 // will.
-                let is_hopeless = *theirs == Stance::Unfixed;
+                let is_hopeless = theirs.origin().is_some();
                 return Some(Diagnosis { obstacle: Obstacle::Unfixed(address.clone()), is_hopeless });
             };
             // A stance gives the number of founders, but the group may have been resized to this member's number since.

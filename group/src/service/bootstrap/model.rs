@@ -98,10 +98,10 @@ fn next_stance(me: &Member, left: &Belief<'_>, right: &Belief<'_>, address: &Add
     for (id, stance) in [left.report, right.report].into_iter().flatten() {
         bootstrap.handle_report(id, stance.clone());
     }
-    let charter = bootstrap.poll_store()?;
+    let stance = bootstrap.poll_store()?;
     // The write is under way here, which the model's states do not show, so two rules about that time are asserted.
     let warns = bootstrap.obstacle().is_some_and(|diagnosis| matches!(diagnosis.obstacle, Obstacle::Interrupted(_)));
-    assert!(!(charter.is_sealed && warns), "a complete founding is called interrupted");
+    assert!(!(stance.sealed().is_some() && warns), "a complete founding is called interrupted");
     assert_eq!(bootstrap.stance(), &me.disk, "a stance is told before it is on disk");
     bootstrap.handle_stored();
     Some(bootstrap.stance().clone())

@@ -239,6 +239,14 @@ impl<P: Peer> Proposer<'_, P> {
             preparing.postpone(self.clock.now);
             return Need::Nothing;
         }
+        // Without fixed voters, an old copy of a disk may name this peer as the only voter. Its own promise would then
+        // be a quorum, although the others have long gone on.
+        let may_be_outdated = self.peers.founders.is_none() && self.lead.doubted.contains_key(&self.peers.me());
+        if may_be_outdated
+            && (!self.peers.has_heard_everybody(self.clock.now) || takeover::must_catch_up(self.replica, self.peers))
+        {
+            return Need::Nothing;
+        }
         if !preparing.may_choose(self.peers, self.clock.now) {
             return Need::Nothing;
         }

@@ -15,8 +15,7 @@
 //! announcement only delays the recovery.
 //!
 //! All voters must promise, because an absent one may be the only one that remembers what the voter in doubt helped
-//! to choose. There is one exception to the rule above: a voter follows a leader that is too old to make inquiries,
-//! with a warning, or it could never recover.
+//! to choose. A quorum of the other voters is enough without it, so the recovery need not wait for every absent voter.
 
 use std::collections::BTreeMap;
 

@@ -22,11 +22,10 @@ Until then its pages carry no text. Remove those who have left since the backup.
 
 const NEW_GROUP: &str = "\
 This founds a new group. Members with an old data directory are kept out, and `folkmoot doctor`
-names them. A laptop comes back with `folkmoot open GROUP --rejoin` and a new invitation.
-Give a drill a secret of its own, because two restores of this backup would form one group.";
+names them. A laptop comes back with `folkmoot open GROUP --rejoin` and a new invitation.";
 
-const SAME_GROUP: &str =
-    "If this is a drill, keep it from ever reaching the live group, whose history it would replace.";
+const DRILL_OF_FIXED_VOTERS: &str =
+    "Give a drill a secret of its own, because two restores of this backup would form one group.";
 
 const NOT_CURRENT: &str = "the backup could not be shown to be current when it was taken, so it may lack changes \
                            that the group had confirmed by then";
@@ -69,8 +68,10 @@ impl Report<'_> {
             lines.push(String::new());
             lines.extend(WHAT_RETURNS.lines().map(String::from));
             lines.push(String::new());
-            let others = if self.contents.has_fixed_voters { NEW_GROUP } else { SAME_GROUP };
-            lines.extend(others.lines().map(String::from));
+            lines.extend(NEW_GROUP.lines().map(String::from));
+            if self.contents.has_fixed_voters {
+                lines.push(DRILL_OF_FIXED_VOTERS.into());
+            }
         }
         lines.iter().map(|line| escape(line)).collect::<Vec<_>>().join("\n")
     }

@@ -49,7 +49,7 @@ pub(super) async fn examine(
     joining::check_place(&config)?;
     let mut visitor = Visitor::read(&saved.directory).await?;
     // A restored group usually keeps its secret, so only a visit tells it from the saved one.
-    let may_be_restored = |secret: &Secret| visitor.has_fixed_voters() && former_secrets::holds(secret_file, secret);
+    let may_be_restored = |secret: &Secret| former_secrets::holds(secret_file, secret);
     if !may_be_restored(&secret) {
         check_is_new(&secret, secret_file, &config.group)?;
     }
@@ -69,7 +69,12 @@ pub(super) async fn examine(
     }
     // Without a history there is nothing to recognise the group by, and nothing to disclose.
     let is_blank = visitor.is_blank() && !visitor.has_fixed_voters();
-    let kinship = if is_blank { Kinship::Same } else { visitor.visit(&config).await? };
+    let visited = if is_blank { Ok(Kinship::Same) } else { visitor.visit(&config).await };
+    // Laptops are seldom restored, so if nobody answers, their old invitation is the likelier mistake.
+    if visited.is_err() && !visitor.has_fixed_voters() {
+        check_is_new(&secret, secret_file, &config.group)?;
+    }
+    let kinship = visited?;
     if kinship == Kinship::Same {
         check_is_new(&secret, secret_file, &config.group)?;
         check_order(&secret, secret_file, &visitor, &config.group)?;
@@ -82,7 +87,8 @@ fn check_is_new(secret: &Secret, secret_file: &Path, group: &str) -> Result<(), 
     if former_secrets::holds(secret_file, secret) {
         return Err(Failure::Arguments(format!(
             "this invitation has the secret that you already have: ask for one that was made after `folkmoot open \
-             {group} --new-secret`, or leave out --rejoin to resume"
+             {group} --new-secret`, or leave out --rejoin to resume; to follow a group that was restored, try again \
+             while its inviter is online"
         )));
     }
     match former_secrets::find(secret_file, secret) {

@@ -68,9 +68,12 @@ impl Disks {
         self.disks.insert(peer, Disk { contents, ..Disk::default() });
     }
 
-    /// Returns the peers whose disks have a charter.
-    pub(super) fn chartered(&self) -> impl Iterator<Item = PeerId> {
-        self.disks.iter().filter(|(_, disk)| disk.contents.charter.is_some()).map(|(peer, _)| *peer)
+    /// Returns the peers whose disks have a charter or a history.
+    pub(super) fn in_groups(&self) -> impl Iterator<Item = PeerId> {
+        self.disks
+            .iter()
+            .filter(|(_, disk)| disk.contents.charter.is_some() || !disk.contents.log.is_empty())
+            .map(|(peer, _)| *peer)
     }
 
     pub(super) fn get_mut(&mut self, peer: PeerId) -> Option<&mut Disk> {

@@ -91,6 +91,10 @@ impl Driver<'_> {
     fn carry_out_duty(&mut self, duty: Duty) {
         match duty {
             Duty::Store(charter) => self.submit(Job::Charter(charter)),
+            Duty::StoreOrigin(origin) if self.disks.get(self.process.info.id).is_some() => {
+                self.submit(Job::Origin(origin))
+            }
+            Duty::StoreOrigin(_) => self.input_after(Duration::ZERO, Input::Stored),
             Duty::Refuse(peers) => self.refuse(peers),
             Duty::Disconnect(peer) => self.disconnect(peer),
             Duty::StoreWitness { record, is_urgent } => {

@@ -53,7 +53,7 @@ pub enum Mutation {
     FreeFounding,
     /// A member that starts again has forgotten that the voters are fixed.
     ForgottenCharter,
-    /// A restored member keeps the charter of its backup, as in version 0.1.3.
+    /// A restored member keeps the charter or the origin of its backup.
     KeptCharter,
     /// A successor does not wait for the time that a job takes to stop.
     NoStopping,

@@ -43,10 +43,16 @@ impl World {
         let mut contents = backup.contents.clone();
         if !self.mutations.has(&Mutation::KeptCharter) {
             let hash = contents.last_hash();
-            contents.charter = contents.charter.map(|charter| charter.restored(backup.taken_at, hash));
+            match &mut contents.charter {
+                Some(charter) => *charter = charter.restored(backup.taken_at, hash),
+                None => {
+                    contents.origin =
+                        Some(contents.origin.unwrap_or_default().restored(self.scheduler.skewed(0).wall, hash))
+                }
+            }
         }
         let id = PeerId::new(Uuid::from_u128(self.scheduler.random()));
-        self.observer.invariants_mut().restores.note_restored(id, backup.taken_at, self.disks.chartered());
+        self.observer.invariants_mut().restores.note_restored(id, backup.taken_at, self.disks.in_groups());
         self.disks.insert(id, contents);
         self.processes.install(host, id);
     }

@@ -4,6 +4,7 @@ mod backlog;
 mod interrupted;
 mod missed_takeover;
 mod month;
+mod old_copies;
 mod removals;
 
 use simulator::sim::{HostId, World};

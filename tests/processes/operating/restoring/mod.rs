@@ -3,6 +3,7 @@
 mod files;
 mod groups;
 mod refusals;
+mod unfixed;
 
 use std::fs;
 use std::path::PathBuf;

@@ -8,7 +8,7 @@ use std::ops::Range;
 use chat::{FileId, Record};
 use election::Epoch;
 use group::body::Body;
-use group::service::{Charter, Level, Lineage, WitnessRecord};
+use group::service::{Charter, Level, Lineage, Origin, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op,
@@ -40,6 +40,7 @@ pub(crate) enum Job {
     Keep(Batch),
     Forget(Session, Range<u64>),
     Charter(Charter),
+    Origin(Origin),
     Records(Vec<Record>),
     Witness(WitnessRecord),
     /// Marks the log as confirmed up to this index.
@@ -87,6 +88,7 @@ pub(crate) struct Contents {
     register: Register,
     names: Vec<(PeerId, Name)>,
     pub(crate) charter: Option<Charter>,
+    pub(crate) origin: Option<Origin>,
     /// The highest level that a write has needed.
     pub(crate) level: Level,
     /// The application's latest snapshot.
@@ -182,6 +184,10 @@ impl Contents {
                 self.charter = Some(charter);
                 return Some(Input::Stored);
             }
+            Job::Origin(origin) => {
+                self.origin = Some(origin);
+                return Some(Input::Stored);
+            }
             Job::Sync(confirmed) => {
                 self.apply(&Op::Decided(confirmed));
                 return Some(Input::Outcome(Outcome::Synced(self.log.decided)));
@@ -243,6 +249,7 @@ impl Contents {
             witness: Some(self.witness.clone()),
             commits: self.syncs,
             lineage: Some(self.lineage.clone()),
+            origin: self.origin.clone(),
             names: self.names.clone(),
             ..Recovered::default()
         };
