@@ -85,7 +85,7 @@ pub(super) struct Arguments {
     /// A file of FOLKMOOT_* settings, as `folkmoot init` writes it. The name defaults to the host's. GROUP.env also
     /// implies the group, and GROUP.data and GROUP.sock beside it, or in /etc/folkmoot the service's own
     #[structopt(name = "config", long = "config", value_name = "FILE", parse(try_from_str = path))]
-    _config: Option<PathBuf>,
+    config_file: Option<PathBuf>,
 
     #[structopt(flatten)]
     pub(super) network: NetworkOptions,
@@ -192,6 +192,7 @@ impl Arguments {
             admission: Admission::Open,
             allow_file: None,
             control,
+            has_config_file: self.config_file.is_some(),
             page,
             discovery,
             checks,

@@ -334,7 +334,7 @@ pub(crate) enum AskError {
     #[error("{}", crate::platform::socket::NO_DIRECTORY)]
     NoDirectory,
     /// Several members, with their names and groups.
-    #[error("several members run here: {0}: choose one with --member and --group")]
+    #[error("several members run here: {0}: choose one with --member and --group, or with its --config")]
     Several(String),
     /// A member that stopped or ended before its answer.
     #[error("the member does not answer: {0}: check whether it is still joining, or its process is stopped")]

@@ -1,6 +1,7 @@
 //! What the command line asks of a member.
 
 pub(crate) mod config_file;
+pub(crate) mod configured;
 pub(crate) mod directories;
 pub(crate) mod env_file;
 pub(crate) mod host;
@@ -36,6 +37,8 @@ pub(crate) struct Wanted {
     pub(crate) allow_file: Option<AllowFile>,
     /// The place of its control socket.
     pub(crate) control: Place,
+    /// True if it is started with `--config`, so that commands find its socket through a [link](configured).
+    pub(crate) has_config_file: bool,
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
     pub(crate) consul: Option<ConsulSettings>,

@@ -7,6 +7,7 @@ pub(crate) mod open;
 pub(crate) mod watchdog;
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -28,6 +29,7 @@ use crate::notify::Pager;
 use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::process::exit::Failure;
 use crate::session::Member;
+use crate::settings::configured::Link;
 use crate::settings::place::{self, Place};
 use crate::settings::saved::SecretChange;
 use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, directories, host};
@@ -79,6 +81,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         warn!(target: LOG_TARGET, "--insecure does nothing beside a secret: leave it out");
     }
     let socket = control::open(&place)?;
+    // A member that still waits for its group must be found too, or its commands would go to another.
+    let link_if_configured = |socket: &Path| if wanted.has_config_file { link(socket) } else { None };
+    let early_link = socket.as_ref().and_then(|socket| link_if_configured(socket.path()));
     let page = wanted.page.map(listen_for_page).transpose()?;
     let web_port = page.as_ref().map(Page::port);
     if let Some(address) = page.as_ref().and_then(Page::public_address) {
@@ -130,8 +135,9 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config.clone()));
     let socket = control.as_ref().map(|control| control.path().to_owned());
+    let link = early_link.or_else(|| link_if_configured(socket.as_ref()?));
     // The origin holds the lock of a saved group.
-    let services = Box::new((discovery, control, origin.clone()));
+    let services = Box::new((discovery, control, link, origin.clone()));
     let mut member = Member { node: node.clone(), events, callee, socket, opened: None, services };
     match &origin {
         Origin::Saved(saved, profile) => {
@@ -143,6 +149,17 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
     runtime::spawn_on_event_loop(watchdog::feed(Some(node)));
     Ok(member)
+}
+
+/// Lets commands find a member's socket without its `--config`. The member works without that, so a failure is only logged.
+fn link(socket: &Path) -> Option<Link> {
+    match Link::create(socket) {
+        Ok(link) => Some(link),
+        Err(error) => {
+            warn!(target: LOG_TARGET, %error, "commands find this member only if they have its --config or --control");
+            None
+        }
+    }
 }
 
 /// Gives the member's secret its place in the order of the group's secrets.

@@ -37,8 +37,8 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     assert_eq!(run(&home, "run --once key --config=etc/ops.env -- echo once").stdout, ["once"]);
 
     let mut without_file = command(&home, "status --group ops");
-    let unfound = Outcome::of("status", without_file.env("XDG_RUNTIME_DIR", home.dir()).env("HOME", home.dir()));
-    assert!(unfound.code == 4 && unfound.stderr.concat().contains("--config"), "{unfound:?}");
+    let found = Outcome::of("status", without_file.env("XDG_RUNTIME_DIR", home.dir()).env("HOME", home.dir()));
+    assert_eq!(found.code, 0, "{found:?}");
 
     let mut in_other_job = command(&home, "--config etc/ops.env leader --check");
     in_other_job.envs([("FOLKMOOT_GROUP", "other"), ("FOLKMOOT_CONTROL", "other.sock")]);
@@ -149,7 +149,8 @@ fn a_member_that_will_not_run_the_job_in_its_settings_says_so_and_so_does_doctor
 
 fn command(home: &Home, arguments: &str) -> Command {
     let mut command = home.node(arguments.split_whitespace());
-    command.env_remove("RUST_LOG");
+    // A member links its socket in the runtime directory, where the commands of other tests must not find it.
+    command.env_remove("RUST_LOG").env("TMPDIR", home.dir());
     command
 }
 

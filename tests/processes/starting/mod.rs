@@ -2,6 +2,7 @@
 
 mod advice;
 mod backing_up;
+mod configured;
 mod demo;
 mod dev;
 mod extra_copies;

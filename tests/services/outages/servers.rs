@@ -170,6 +170,8 @@ impl Servers {
         let mut command = program::clean(ip);
         command.args(arguments).args(["sh", "-ec", &format!("folkmoot() {{ \"$0\" \"$@\"; }}\n{line}")]);
         command.arg(program::node()).current_dir(self.path(host)).env("FOLKMOOT_NAME", host);
+        // Each host has a runtime directory of its own, in which its member links its socket.
+        command.env("TMPDIR", self.path(host));
         command
     }
 }
