@@ -23,6 +23,9 @@ use crate::limits::Shares;
 /// How long after an alert an equal body counts as its copy.
 const COPY_WINDOW: Duration = Duration::from_secs(30);
 
+/// How long after a failure an equal body counts as the sender's retry. Alertmanager pauses for up to 90 s between two.
+const RETRY_WINDOW: Duration = Duration::from_secs(120);
+
 /// The most alerts that are remembered within that time.
 const MAX_RECENT: usize = 4096;
 
@@ -64,11 +67,14 @@ pub enum AlertError {
     #[error("too many messages await confirmation: try again")]
     Backlog,
     /// The alert was sent, but would not survive the death of one member yet.
-    #[error("the alert is not yet confirmed, nor on a disk or at a second member: try again")]
+    #[error("the alert may be shown, but is not stored yet: try again")]
     Unsafe,
     /// The member has left.
     #[error("this member has left its group")]
     Ended,
+    /// The alert is in the chat, but every disk in reach has failed.
+    #[error("the alert is shown, but not stored, because no disk in reach takes writes: make room or repair one")]
+    Unstored,
 }
 
 #[derive(Clone, Debug)]
@@ -85,6 +91,8 @@ struct Posted {
     key: MessageKey,
     sent_at: Timestamp,
     seen_at: Instant,
+    /// When its sender was last told that it is not stored.
+    failed_at: Option<Instant>,
     /// True if it arrived after a later one. Then neither is clearly the previous one.
     is_late: bool,
     /// The members that have received its body, as far as they passed it to this one, with the keys of their copies.
@@ -126,7 +134,14 @@ impl Alerts {
         }
         // A receiver that asks again uses the same key, whereas a sender that repeats itself causes a new one.
         let is_first_copy = *previous.receivers.entry(receiver).or_insert(key) == key;
-        (unrelated == 0 || is_first_copy).then_some(previous.id)
+        (unrelated == 0 || is_first_copy || previous.awaits_retry(now)).then_some(previous.id)
+    }
+
+    /// Notes that the sender of an alert is told to try again, although its message is shown.
+    pub(crate) fn expect_retry(&mut self, id: MessageId, now: Instant) {
+        if let Some(posted) = self.recent.iter_mut().rfind(|posted| posted.id == id) {
+            posted.failed_at = Some(now);
+        }
     }
 
     /// Takes an alert out of its hook's share.
@@ -157,7 +172,16 @@ impl Alerts {
         let is_late = receiver.is_none() && last.is_some_and(|last| last.sent_at > sent_at);
         let author = author.clone();
         let receivers = receiver.into_iter().map(|receiver| (receiver, key)).collect();
-        self.recent.push_back(Posted { id, author, key, sent_at, seen_at: now.instant, is_late, receivers });
+        self.recent.push_back(Posted {
+            id,
+            author,
+            key,
+            sent_at,
+            seen_at: now.instant,
+            failed_at: None,
+            is_late,
+            receivers,
+        });
     }
 }
 
@@ -165,7 +189,12 @@ impl Posted {
     /// Both clocks must agree, because a newcomer sees old messages, and wall clocks jump.
     fn is_fresh(&self, now: Now) -> bool {
         let age = Duration::from_millis(now.wall.as_millis().saturating_sub(self.sent_at.as_millis()));
-        age.max(now.instant.saturating_duration_since(self.seen_at)) < COPY_WINDOW
+        age.max(now.instant.saturating_duration_since(self.seen_at)) < COPY_WINDOW || self.awaits_retry(now)
+    }
+
+    /// A sender retries for as long as the disks are full, and each attempt would otherwise page somebody again.
+    fn awaits_retry(&self, now: Now) -> bool {
+        self.failed_at.is_some_and(|failed_at| now.instant < failed_at + RETRY_WINDOW)
     }
 }
 

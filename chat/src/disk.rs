@@ -24,4 +24,10 @@ pub enum DiskError {
          it from another member"
     )]
     UnstoredMessage,
+    /// A public message is in the members' memory only, and is stored as soon as a disk works.
+    #[error(
+        "the message is shown, but not stored, because no disk in reach takes writes: make room or repair one while \
+         the members keep running, and do not send the message again"
+    )]
+    UnstoredPost,
 }

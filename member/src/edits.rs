@@ -1,78 +1,64 @@
-//! The wait within an edit. The earlier text is retracted only once its correction is [safe](crate::safety), so an
+//! The wait within an edit. The earlier text is retracted only once its correction is [stored](crate::durability), so an
 //! interrupted edit leaves one or both texts, and never neither.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Chat, EditError};
+use chat::{Chat, DiskError, EditError};
 use group::Group;
-use group::extension::Extension;
 use history::MessageId;
 
+use crate::durability::{Durability, Goal, Message, Ticket, Verdict};
 use crate::output::{Outbox, Output};
-use crate::safety::Safety;
+use crate::reports::NotStored;
 
 /// How long the author waits. A member that has forwarded the command waits twice as long.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Edits {
-    safety: Safety<Edit>,
-    /// The corrections that were not safe in time, and get another chance once they are confirmed. The backlog of
+    /// The corrections that are not stored yet, each with its author's request, unless the author has had an answer.
+    unstored: BTreeMap<Ticket, Option<u64>>,
+    /// The corrections that were not stored in time, and get another chance once they are confirmed. The backlog of
     /// unconfirmed messages bounds their number.
     overdue: BTreeSet<MessageId>,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Edit {
-    correction: MessageId,
-    /// `None` once the author has had an answer.
-    request: Option<u64>,
-}
-
 impl Edits {
-    pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
-        Self { safety: Safety::new(has_disk, seed, 1 << 62), overdue: BTreeSet::new() }
+    pub(crate) fn watch(&mut self, request: Option<u64>, id: MessageId, durability: &mut Durability, now: Instant) {
+        let ticket = durability.watch_posted(Message { id, goal: Goal::Confirmed, deadline: now + TIMEOUT });
+        self.unstored.insert(ticket, request);
     }
 
-    pub(crate) fn watch(&mut self, request: Option<u64>, correction: MessageId, now: Instant) {
-        self.safety.watch(correction, Edit { correction, request }, now + TIMEOUT);
-    }
-
-    /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        self.safety.handle_extension(extension)
-    }
-
-    pub(crate) fn handle_synced(&mut self, ticket: u64) {
-        self.safety.handle_synced(ticket);
+    /// Ends an edit, if the verdict is about its correction.
+    pub(crate) fn handle_verdict(&mut self, verdict: Verdict, chat: &mut Chat, outbox: &mut Outbox, now: Instant) {
+        let Some(request) = self.unstored.remove(&verdict.ticket) else { return };
+        let correction = verdict.message;
+        let outcome = match verdict.outcome {
+            Ok(()) => Ok((correction, chat.finish_edit(correction, now))),
+            Err(NotStored::DisksFailed) => Err(DiskError::UnstoredPost.into()),
+            Err(NotStored::Alone | NotStored::Late) => Err(EditError::Unfinished),
+        };
+        if let Some(request) = request {
+            if outcome.is_err() {
+                self.overdue.insert(correction);
+            }
+            outbox.push_back(Output::Edited(request, outcome));
+        }
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.overdue.is_empty() && self.safety.is_idle()
+        self.overdue.is_empty()
     }
 
-    /// Returns true if there was work.
-    pub(crate) fn poll(&mut self, chat: &mut Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
-        while let Some(&correction) = self.overdue.iter().find(|id| group.has_quorum() && group.has_confirmed(**id)) {
-            self.overdue.remove(&correction);
-            self.watch(None, correction, now);
+    /// Gives an overdue correction its second chance. Returns true if there was one.
+    pub(crate) fn poll(&mut self, group: &Group, durability: &mut Durability, now: Instant) -> bool {
+        if !group.has_quorum() || group.have_all_disks_failed() {
+            return false;
         }
-        let ended = self.safety.poll(group, outbox, now);
-        for &(Edit { correction, request }, safety) in &ended {
-            let outcome = match safety {
-                Ok(()) => Ok((correction, chat.finish_edit(correction, now))),
-                Err(_) => Err(EditError::Unfinished),
-            };
-            if let Some(request) = request {
-                self.overdue.extend(outcome.is_err().then_some(correction));
-                outbox.push_back(Output::Edited(request, outcome));
-            }
-        }
-        !ended.is_empty() || !outbox.is_empty()
-    }
-
-    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.safety.poll_timeout()
+        let Some(&correction) = self.overdue.iter().find(|id| group.has_confirmed(**id)) else { return false };
+        self.overdue.remove(&correction);
+        self.watch(None, correction, durability, now);
+        true
     }
 }

@@ -17,13 +17,13 @@
 //! - **Replicated state:** `state` drives a state machine by giving it each `task`, and `machine` chooses the group's.
 //!   `locks` has the keys and named locks, with their `response`. `group_commit` gathers writes into batches.
 //! - **The chat:** `chat_layer` joins the crate `chat` to the group, with `holdback` and `authors`. `alerts` posts a
-//!   webhook's alerts and `edits` corrects messages, and both wait for `safety`. `board` lists the open alerts.
+//!   webhook's alerts and `edits` corrects messages, and both wait for `durability`. `board` lists the open alerts.
 //! - **People:** `people` delivers private messages to all of a guest's devices and pages them, with the types in
 //!   `personal` and `call`. `identity` decides who may take a name. `removals` removes guests, and `embargo` holds
 //!   content back until its receiver knows of every removal.
 //! - **The disk:** `files` keeps copies of each file, helped by `fixed_voters` and `file_description`. `retention`
-//!   compacts the log, `audits` paces the checks for rot, and `durability` tells whether a change outside the log is
-//!   stored.
+//!   compacts the log, `audits` paces the checks for rot, and `durability` tells whether a message, or a change
+//!   outside the log, is stored.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
 //! - **Lost majorities:** `healing` takes over without a person, where `presence` files prove that voters have ended.
@@ -67,7 +67,6 @@ pub mod reports;
 mod response;
 mod retention;
 mod rpc;
-mod safety;
 mod setup;
 pub mod state;
 pub mod takeovers;

@@ -16,7 +16,7 @@ use crate::check::CheckRun;
 use crate::file_description::FileDescription;
 use crate::lost::{GiveUpError, TakenOver};
 use crate::presence::PresenceFile;
-use crate::reports::{ClockOffsets, FileCount, HostAnswer, PassedOver, Settlement};
+use crate::reports::{ClockOffsets, FileCount, HostAnswer, NotStored, PassedOver, Settlement};
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
@@ -166,6 +166,8 @@ pub enum Output {
     FlushRecords(u64),
     /// The verdict on a change (`Changes::settle`).
     Settled(u64, Settlement),
+    /// The verdict on a [message](crate::Member::settle_message).
+    MessageSettled(u64, Result<(), NotStored>),
     /// The verdict of `Reports::catch_up`.
     CaughtUp(u64, Option<u64>),
     /// The question which of these files the driver lacks: see `FileCopies::handle_lacking`.

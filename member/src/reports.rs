@@ -6,6 +6,7 @@ use std::time::Duration;
 use chat::{DiskError, FileId};
 use group::{Name, Timestamp};
 use serde::{Deserialize, Serialize};
+use thiserror::Error;
 
 /// The most findings that one host reports. They are the most serious ones.
 const MAX_FINDINGS: usize = 32;
@@ -31,6 +32,28 @@ pub enum Storage {
     Memory,
     /// A disk should have it, but none is known to.
     Failed,
+}
+
+/// The reasons why a message that has been sent would not survive the death of its member.
+///
+/// The members that have the message go on trying to store and confirm it, so sending it again would double it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+pub enum NotStored {
+    /// There are disks in reach, but none takes writes.
+    #[error("{}", DiskError::UnstoredPost)]
+    DisksFailed,
+    /// The member has no disk, no quorum and no peer.
+    #[error(
+        "the message is shown, but not stored, because this member has no data directory and reaches no other member: \
+         keep it running until one returns, and do not send the message again"
+    )]
+    Alone,
+    /// Neither a disk nor a peer has answered in time.
+    #[error(
+        "the message is shown, but not stored yet, because no disk or other member has taken it in time: see `folkmoot \
+         doctor`, and do not send the message again"
+    )]
+    Late,
 }
 
 /// A shared file that the driver lacks, although it has neither expired nor been damaged here.

@@ -104,6 +104,11 @@ impl Chat {
         Ok(id)
     }
 
+    /// Notes that the sender of this alert is told to try again, so that its retries count as copies for a while.
+    pub fn expect_retry(&mut self, alert: MessageId, now: Instant) {
+        self.alerts.expect_retry(alert, now);
+    }
+
     /// Gives an alert the label of its hook's room. A label that it has already counts only if it `is_placed`, which means
     /// that another member has done this before. Otherwise it comes from the sender, who must not choose the room.
     pub fn place_alert(&self, alert: &mut Alert, is_placed: bool) {

@@ -50,6 +50,18 @@ fn copies_do_not_prolong_the_time_in_which_others_are_dropped() {
 }
 
 #[test]
+fn a_retry_is_a_copy_for_as_long_as_its_sender_is_told_to_try_again() {
+    let mut poster = Poster::new();
+    assert_eq!(poster.post(0, ("db", "down"), 0), Ok(true));
+    assert_eq!(poster.post(0, ("web", "slow"), 0), Ok(true));
+    for failed_at in [0, 90, 180] {
+        poster.0.chat.expect_retry(message(1), after(Duration::from_secs(failed_at)).instant);
+        assert_eq!(poster.post(0, ("db", "down"), failed_at + 90), Ok(false));
+    }
+    assert_eq!(poster.post(0, ("db", "down"), 300), Ok(true));
+}
+
+#[test]
 fn interleaved_copies_are_recognised_within_their_series_but_a_senders_own_repeat_is_posted() {
     let alerts = [
         (0, "db", "down"),

@@ -19,7 +19,7 @@ use group::{
 };
 use history::MessageId;
 use member::locks::{LockError, Response};
-use member::reports::{ClockOffsets, FileCount, HostAnswer, PassedOver, Settlement};
+use member::reports::{ClockOffsets, FileCount, HostAnswer, NotStored, PassedOver, Settlement};
 use member::takeovers::{GiveUpError, TakenOver};
 use member::{ClaimError, RunList, Verdict};
 use overlay::PeerId;
@@ -43,6 +43,7 @@ pub(crate) enum Caller {
     HandedOver(Sender<Result<Leader, StepDownError>>),
     HostsAnswered(Sender<BTreeMap<Name, HostAnswer>>),
     LeadExplained(Sender<Option<PassedOver>>),
+    MessageSettled(Sender<Result<(), NotStored>>),
     Placed(Sender<bool>),
     Readiness(Sender<Result<(), Unready>>),
     RunEnded(Sender<()>),

@@ -155,6 +155,7 @@ impl Outputs {
             Output::TakenOver(id, verdict) => answer!(self.caller(id), TakenOver, verdict),
             Output::ClocksCompared(id, offsets) => answer!(self.caller(id), ClocksCompared, offsets),
             Output::Settled(id, settlement) => answer!(self.caller(id), Settled, settlement),
+            Output::MessageSettled(id, outcome) => answer!(self.caller(id), MessageSettled, outcome),
             Output::CaughtUp(id, index) => answer!(self.caller(id), CaughtUp, index),
             Output::FilesCounted(id, count) => answer!(self.caller(id), FilesCounted, count),
             Output::Readiness(id, verdict) => answer!(self.caller(id), Readiness, verdict),

@@ -1,8 +1,9 @@
-//! Changes beside the log, which do not report success while no disk can store them.
+//! Messages and changes beside the log, which do not report success while no disk can store them.
 
 use chat::{DiskError, Receipt};
 use group::Ended;
-use member::reports::{Settlement, Storage};
+use history::MessageId;
+use member::reports::{NotStored, Settlement, Storage};
 use thiserror::Error;
 
 use super::Node;
@@ -43,6 +44,15 @@ impl Node {
             settlement.stored().map_err(ChangeError::Disk)?;
         }
         Ok(done)
+    }
+
+    /// Waits until a message would survive the death of this member, or says why it would not.
+    #[doc(hidden)]
+    pub async fn settle_message(&self, message: MessageId) -> Result<Result<(), NotStored>, Ended> {
+        self.ask_member(Caller::MessageSettled, move |member, request, now| {
+            member.settle_message(request, message, now)
+        })
+        .await
     }
 
     /// Waits for changes to be stored, and a moment for them to spread.

@@ -6,22 +6,25 @@
 //!
 //! All receivers try the same poster first, so that it can recognise copies (decision 26). If a poster fails, the
 //! receiver tries the next, and finally posts the alert itself. A failed attempt may have posted it already, but all
-//! attempts have the same key, so readers get it once. The poster answers `Ok` only once the message is [safe](crate::safety).
+//! attempts have the same key, so readers get it once. The poster answers `Ok` only once the message is
+//! [stored](crate::durability).
 
 pub(crate) mod posting;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{Alert, AlertError, AlertRequest, Chat, TAG_ALERT};
 use group::extension::Extension;
 use group::{Group, Now, text};
+use history::MessageId;
 use overlay::PeerId;
 
 use crate::board::Table;
+use crate::durability::{Durability, Goal, Message, Ticket, Verdict};
 use crate::output::{Outbox, Output};
+use crate::reports::NotStored;
 use crate::rpc::{Ended, Requester, Rpc};
-use crate::safety::Safety;
 
 /// The longest time for an alert. Alertmanager gives a request at least ten seconds.
 const POST_TIMEOUT: Duration = Duration::from_secs(9);
@@ -40,8 +43,8 @@ pub(crate) struct Alerts {
     forwarded: Rpc<Delivery>,
     /// Those that this member is about to post.
     queue: VecDeque<Queued>,
-    /// Those that it has posted, until they are safe.
-    safety: Safety<Caller>,
+    /// Those that it has posted, until they are stored.
+    unstored: BTreeMap<Ticket, Caller>,
 }
 
 /// An alert that this member has received from its sender.
@@ -80,10 +83,13 @@ enum Caller {
 }
 
 impl Alerts {
-    pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
-        // Both parts send requests with the same tag, so their numbers start as far apart as they can.
-        let safety = Safety::new(has_disk, seed, 1 << 63);
-        Self { received: VecDeque::new(), forwarded: Rpc::new(TAG_ALERT, seed), queue: VecDeque::new(), safety }
+    pub(crate) fn new(seed: u64) -> Self {
+        Self {
+            received: VecDeque::new(),
+            forwarded: Rpc::new(TAG_ALERT, seed),
+            queue: VecDeque::new(),
+            unstored: BTreeMap::new(),
+        }
     }
 
     /// Takes an alert from its sender.
@@ -100,12 +106,12 @@ impl Alerts {
         now: Instant,
     ) -> bool {
         let Extension::Envelope(from, TAG_ALERT, content) = extension else {
-            return self.forwarded.handle_extension(extension) || self.safety.handle_extension(extension);
+            return self.forwarded.handle_extension(extension);
         };
         let Some((requester, request)) = Requester::read(*from, content) else { return true };
         let caller = Caller::Peer(requester);
         match request {
-            AlertRequest::Post(_) if self.queue.len() + self.safety.len() >= MAX_SERVED => {
+            AlertRequest::Post(_) if self.queue.len() + self.unstored.len() >= MAX_SERVED => {
                 caller.answer(Err(AlertError::Backlog), outbox);
             }
             AlertRequest::Post(alert) => {
@@ -116,12 +122,22 @@ impl Alerts {
         true
     }
 
-    pub(crate) fn handle_synced(&mut self, ticket: u64) {
-        self.safety.handle_synced(ticket);
+    /// Answers for an alert, if the verdict is about its message.
+    pub(crate) fn handle_verdict(&mut self, verdict: Verdict, chat: &mut Chat, outbox: &mut Outbox, now: Instant) {
+        let Some(caller) = self.unstored.remove(&verdict.ticket) else { return };
+        let outcome = match verdict.outcome {
+            Ok(()) => Ok(()),
+            Err(NotStored::DisksFailed) => Err(AlertError::Unstored),
+            Err(NotStored::Alone | NotStored::Late) => Err(AlertError::Unsafe),
+        };
+        if outcome.is_err() {
+            chat.expect_retry(verdict.message, now);
+        }
+        caller.answer(outcome, outbox);
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.received.is_empty() && self.queue.is_empty() && self.forwarded.is_idle() && self.safety.is_idle()
+        self.received.is_empty() && self.queue.is_empty() && self.forwarded.is_idle()
     }
 
     /// Takes the next step for any alert. Returns true if there was one.
@@ -130,6 +146,7 @@ impl Alerts {
         table: &Table,
         chat: &mut Chat,
         group: &mut Group,
+        durability: &mut Durability,
         outbox: &mut Outbox,
         now: Now,
     ) -> bool {
@@ -151,21 +168,24 @@ impl Alerts {
         if self.queue.front().is_some_and(|first| chat.hook_author(first.alert.hook).is_ok() || may_go(first.since))
             && let Some(queued) = self.queue.pop_front()
         {
-            self.post(queued, table, chat, group, outbox, now);
-            // The group must hand the message to the disk before `safety` may ask for a sync.
+            let Queued { caller, deadline, .. } = queued;
+            match queued.post(table, chat, group, outbox, now) {
+                // For a copy this is the original's message, which may not be stored yet either.
+                Ok(id) => {
+                    let ticket = durability.watch_posted(Message { id, goal: Goal::Confirmed, deadline });
+                    self.unstored.insert(ticket, caller);
+                }
+                Err(error) => caller.answer(Err(error), outbox),
+            }
             return true;
         }
-        let before = outbox.len();
-        for (caller, outcome) in self.safety.poll(group, outbox, now.instant) {
-            caller.answer(outcome, outbox);
-        }
-        before < outbox.len()
+        false
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         let waiting = [self.received.front().map(|first| first.since), self.queue.front().map(|first| first.since)];
         let released = waiting.into_iter().flatten().map(|since| since + posting::ARRIVAL_TIMEOUT);
-        released.chain(self.forwarded.poll_timeout()).chain(self.safety.poll_timeout()).min()
+        released.chain(self.forwarded.poll_timeout()).min()
     }
 
     fn handle_attempt(&mut self, attempt: Ended<Delivery>, outbox: &mut Outbox, now: Instant) {
@@ -201,30 +221,26 @@ impl Alerts {
             self.queue.push_back(Queued { alert: delivery.alert, caller, since: now, deadline });
         }
     }
+}
 
+impl Queued {
     fn post(
-        &mut self,
-        queued: Queued,
+        self,
         table: &Table,
         chat: &mut Chat,
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
-    ) {
-        let Queued { mut alert, caller, deadline, .. } = queued;
+    ) -> Result<MessageId, AlertError> {
+        let Self { mut alert, caller, .. } = self;
         let receiver = match caller {
             Caller::Driver(_) => group.me().id,
             Caller::Peer(requester) => requester.peer,
         };
         chat.place_alert(&mut alert, true);
-        match posting::post(&alert, receiver, table, chat, group, now) {
-            // For a copy this is the original's message, which may not be safe yet either.
-            Ok(message) => {
-                self.safety.watch(message, caller, deadline);
-                outbox.push_back(Output::AlertPosted(message, Box::new(alert)));
-            }
-            Err(error) => caller.answer(Err(error), outbox),
-        }
+        let message = posting::post(&alert, receiver, table, chat, group, now)?;
+        outbox.push_back(Output::AlertPosted(message, Box::new(alert)));
+        Ok(message)
     }
 }
 

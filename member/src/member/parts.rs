@@ -4,8 +4,8 @@
 //! must poll each part, wake it for its timers, and give it the messages from other members. [`Part`] is the interface for
 //! that, and `for_each_part!` lists everything that has it.
 //!
-//! For example, an author corrects a message. [`Edits`] is then no longer idle, so it is polled. It asks another member
-//! whether that has stored the correction, and sets a timer of 5 s. The answer arrives in `handle_extension`, and the next
+//! For example, an author corrects a message. [`Durability`] is then no longer idle, so it is polled. It asks another
+//! member whether that has the correction, and sets a timer of 5 s. The answer arrives in `handle_extension`, and the next
 //! poll tells the author. Then the part is idle again, and the member skips it.
 //!
 //! To add a part, give `Member` a field for it, implement [`Part`] here, and put it in the list.
@@ -62,7 +62,7 @@ macro_rules! for_each_part {
             crate::files::Files,
             crate::board::Board,
             crate::people::People,
-            // This judges whether changes are stored, so it follows every part that has records to store.
+            // This judges what is stored, so it follows every part that has records or messages to store.
             crate::durability::Durability,
             crate::inquiries::Inquiries,
             crate::member::parts::Departure,
@@ -244,7 +244,8 @@ impl Part for Alerts {
     }
 
     fn poll(member: &mut Member, now: Now) -> bool {
-        member.alerts.poll(&member.board.table, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+        let Member { alerts, board, chat, group, durability, outbox, .. } = member;
+        alerts.poll(&board.table, chat.get_mut(), group, durability, outbox, now)
     }
 
     fn poll_timeout(member: &Member) -> Option<Instant> {
@@ -256,22 +257,19 @@ impl Part for Alerts {
     }
 }
 
-/// An edited message is retracted once its correction is safe.
+/// An edited message is retracted once its correction is stored.
 impl Part for Edits {
     fn is_idle(member: &Member) -> bool {
         member.edits.is_idle()
     }
 
     fn poll(member: &mut Member, now: Now) -> bool {
-        member.edits.poll(member.chat.get_mut(), &member.group, &mut member.outbox, now.instant)
+        member.edits.poll(&member.group, &mut member.durability, now.instant)
     }
 
-    fn poll_timeout(member: &Member) -> Option<Instant> {
-        member.edits.poll_timeout()
-    }
-
-    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
-        member.edits.handle_extension(extension)
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        // The wait for a correction has its timer in `Durability`.
+        None
     }
 }
 
@@ -383,14 +381,20 @@ impl Part for People {
     }
 }
 
-/// A caller learns on whose disks its change is stored.
+/// A caller learns whether its message or its change is stored.
 impl Part for Durability {
     fn is_idle(member: &Member) -> bool {
         member.durability.is_idle()
     }
 
     fn poll(member: &mut Member, now: Now) -> bool {
-        member.durability.poll(member.chat.get(), &member.group, &mut member.outbox, now)
+        let Member { durability, alerts, edits, chat, group, outbox, .. } = member;
+        let verdicts = durability.poll(chat.get(), group, outbox, now);
+        for &verdict in &verdicts {
+            alerts.handle_verdict(verdict, chat.get_mut(), outbox, now.instant);
+            edits.handle_verdict(verdict, chat.get_mut(), outbox, now.instant);
+        }
+        !verdicts.is_empty() || !outbox.is_empty()
     }
 
     fn poll_timeout(member: &Member) -> Option<Instant> {

@@ -35,13 +35,13 @@ impl Member {
         body: &str,
         now: Now,
     ) {
-        let Self { chat, group, edits, outbox, .. } = self;
+        let Self { chat, group, edits, durability, outbox, .. } = self;
         let send = |text, annotation: &Annotation| {
             group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)
         };
         // The chat's actions go out before the group's, so the fact about a correction precedes it.
         match chat.get_mut().begin_edit(Person::of(author), message, annotation, body, send, now.instant) {
-            Ok(correction) => edits.watch(Some(request), correction, now.instant),
+            Ok(correction) => edits.watch(Some(request), correction, durability, now.instant),
             Err(error) => outbox.push_back(Output::Edited(request, Err(error))),
         }
     }

@@ -4,11 +4,11 @@ use chat::Receipt;
 use group::Now;
 use group::fitness::DiskSample;
 use group::service::Position;
-use history::Read;
+use history::{MessageId, Read};
 use overlay::PeerId;
 
 use super::Member;
-use crate::durability::{Caller, Durability};
+use crate::durability::{Change, Durability};
 use crate::output::Outbox;
 #[cfg(doc)]
 use crate::output::Output;
@@ -93,10 +93,14 @@ impl Member {
         }
     }
 
+    /// Waits until a message would survive the death of this member. [`Output::MessageSettled`] follows.
+    pub fn settle_message(&mut self, request: u64, message: MessageId, now: Now) {
+        self.durability.watch_said(request, message, now.instant);
+    }
+
     /// Notes that the [`Output::SyncMessages`] with this ticket is done.
     pub fn handle_synced(&mut self, ticket: u64) {
-        self.alerts.handle_synced(ticket);
-        self.edits.handle_synced(ticket);
+        self.durability.handle_written(ticket, true);
     }
 }
 
@@ -117,16 +121,16 @@ impl Changes<'_> {
     /// Waits for changes of the chat to be stored, and a moment for them to spread. Without receipts, it judges all changes
     /// so far. [`Output::Settled`] follows.
     pub fn settle(&mut self, request: u64, receipts: Vec<Receipt>, now: Now) {
-        self.durability.watch(Caller::Shared(request, receipts), now.instant);
+        self.durability.watch_change(request, Change::Shared(receipts), now.instant);
     }
 
     /// Does the same for the records that no other member gets.
     pub fn settle_locally(&mut self, request: u64, now: Now) {
-        self.durability.watch(Caller::Local(request), now.instant);
+        self.durability.watch_change(request, Change::Local, now.instant);
     }
 
     /// Takes the outcome of an [`Output::FlushRecords`].
     pub fn handle_flushed(&mut self, ticket: u64, is_written: bool) {
-        self.durability.handle_flushed(ticket, is_written);
+        self.durability.handle_written(ticket, is_written);
     }
 }

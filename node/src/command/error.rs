@@ -9,6 +9,7 @@ use folkmoot::{
     PeerId, PostError, ProposeError, RemoveError, RoomError, SayError, StepDownError, TakeoverError, TopicError,
     UpgradeError, UserRefusal, VoteError, VotersError,
 };
+use member::reports::NotStored;
 use member::takeovers::NotLost;
 use thiserror::Error;
 
@@ -94,6 +95,8 @@ pub(crate) enum CommandError {
     NoDisk,
     #[error(transparent)]
     Disk(DiskError),
+    #[error(transparent)]
+    NotStored(#[from] NotStored),
     #[error("the backup is stuck, and this member's disk does not work: back up another member")]
     StalledBackup,
     #[error("{0}")]

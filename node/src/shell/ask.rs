@@ -70,6 +70,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             if name == "remove" && fields.get("lost").is_some() {
                 handling.wait = Wait::AtLength;
             }
+            if handling.wait == Wait::UntilStored {
+                fields["stored"] = json!(true);
+            }
             let answer = whole_answer(&mut member, &fields, handling)?;
             if handling.report == Report::Events {
                 answer.check()?;
@@ -89,6 +92,7 @@ fn whole_answer(member: &mut Member, command: &Value, handling: Handling) -> Res
     let mut answer = match handling.wait {
         Wait::Briefly => member.ask(command)?,
         Wait::AtLength => member.ask_at_length(command, |_| {})?,
+        Wait::UntilStored => member.ask_patiently(command)?,
     };
     if matches!(handling.report, Report::History { .. }) && answer.check().is_ok() {
         answer.line = pages::complete(member, &answer.line, lines_wanted(command), command["room"].as_str())?;

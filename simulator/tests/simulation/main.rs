@@ -23,6 +23,7 @@ mod random;
 mod reports;
 mod returning;
 mod rooms;
+mod saying;
 mod schedules;
 mod services;
 mod state;

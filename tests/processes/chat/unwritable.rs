@@ -5,8 +5,8 @@
 use std::fs;
 use std::process::Command;
 
-use mesh_tests::http::{Visitor, exchange};
-use mesh_tests::places::{eventually, place_of};
+use mesh_tests::http::{Hook, Visitor, exchange};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Outcome, Process, ports, program};
 use serde_json::{Value, json};
 
@@ -39,6 +39,64 @@ fn a_change_that_no_disk_takes_fails_but_holds_and_is_stored_after_the_repair() 
     eventually("the disk works", || mesh.run("alice", &["topic", "repaired"]).code == 0);
     mesh.peer("alice").kill();
     assert_eq!(mesh.join("alice").ask(json!({"do": "hook"}))["hooks"], json!([]));
+}
+
+#[test]
+fn say_fails_on_a_failed_disk_but_its_message_is_shown_and_stored_after_the_repair() {
+    let mut mesh = Cluster::durable(&["alice"]);
+    mesh.output("alice", &["say", "stored"]);
+    let lock = mesh.path("alice").join("lock");
+    fs::rename(&lock, mesh.path("moved")).unwrap();
+    assert_fails(&mesh.run("alice", &["say", "unstored"]), "shown, but not stored, because no disk");
+    assert!(mesh.run("alice", &["say", "--json", "too"]).stdout.concat().contains(r#""code":"not_stored""#));
+    mesh.peer("alice").hears("unstored");
+    // A program's stream and its connection keep their pace.
+    mesh.peer("alice").say("streamed");
+    assert_eq!(mesh.home().ask("alice", &json!({"do": "say", "text": "asked"}))["event"], "reply");
+
+    fs::rename(mesh.path("moved"), &lock).unwrap();
+    mesh.peer("alice").wait("the repair", |event| event.is("disk") && event["fit"] == true);
+    mesh.output("alice", &["say", "last"]);
+    mesh.peer("alice").kill();
+    let alice = mesh.join("alice");
+    place_of(alice, &alice.say("back"));
+    let texts: Vec<_> = history(alice).iter().map(|entry| entry["text"].clone()).collect();
+    assert_eq!(texts, ["stored", "unstored", "too", "streamed", "asked", "last", "back"]);
+}
+
+#[test]
+fn say_and_hooks_rely_on_the_disk_of_a_peer_but_not_on_its_memory() {
+    let mut mesh = Cluster::durable(&[]);
+    for name in ["alice", "bob"] {
+        mesh.start(host_launch(&mesh, name)).ready();
+    }
+    until_voters(&mesh, 2);
+    let alice = mesh.peer("alice");
+    let hook = Hook::create(alice, "prom");
+
+    fs::remove_file(mesh.path("alice").join("lock")).unwrap();
+    mesh.output("alice", &["say", "on the disk of bob"]);
+    assert_eq!(hook.post(alice, "one disk has failed").status, 200);
+
+    fs::remove_file(mesh.path("bob").join("lock")).unwrap();
+    for member in ["alice", "bob"] {
+        assert_fails(&mesh.run(member, &["say", "nowhere"]), "shown, but not stored, because no disk");
+        let answer = hook.post(mesh.peer(member), "both disks have failed");
+        assert!(answer.status == 503 && answer.body.contains("shown, but not stored"), "{}", answer.body);
+    }
+    mesh.say_to_all("alice", "end");
+    mesh.say_to_all("bob", "over");
+    assert_eq!(alice.times_heard("both disks have failed"), 1);
+}
+
+#[test]
+fn a_member_without_a_disk_does_not_succeed_while_the_only_disk_has_failed() {
+    let mut mesh = Cluster::durable(&["alice"]);
+    mesh.start(mesh.diskless("bob")).ready();
+    mesh.output("bob", &["say", "stored"]);
+    fs::remove_file(mesh.path("alice").join("lock")).unwrap();
+    eventually("bob knows of the failure", || mesh.run("bob", &["topic", "probe"]).code == 1);
+    assert_fails(&mesh.run("bob", &["say", "unstored"]), "shown, but not stored, because no disk");
 }
 
 #[test]

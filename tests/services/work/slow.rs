@@ -128,6 +128,27 @@ fn a_host_that_stops_hands_all_its_private_messages_to_a_slow_standby() {
 }
 
 #[test]
+fn messages_that_say_has_accepted_on_a_busy_disk_survive_a_crash() {
+    let trio = Trio::new();
+    let start = || {
+        let mut command = trio.solo(&["--headless"]);
+        let member = Process::spawn("alice", command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
+        eventually("it has a quorum", || trio.status(0)["quorum"] == true);
+        member
+    };
+    let member = start();
+    File::create(trio.path("sync")).unwrap().set_len(1_000).unwrap();
+    for text in ["the deploy has begun", "the deploy has failed"] {
+        assert_eq!(trio.ask(0, &["say", text]).code, 0);
+    }
+    assert!(member.signal(Signal::KILL));
+    drop(member);
+    File::create(trio.path("sync")).unwrap();
+    let _member = start();
+    eventually("the history has both", || trio.ask(0, &["history"]).stdout.concat().matches("the deploy").count() == 2);
+}
+
+#[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members() {
     let trio = Trio::new();
@@ -139,7 +160,7 @@ fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members(
     eventually("all can vote", || trio.status(0)["missing"] == json!([]));
     File::create(trio.path("sync")).unwrap().set_len(3_000).unwrap();
     // The change queues up behind the sync of this message.
-    assert_eq!(trio.ask(0, &["say", "hello"]).code, 0);
+    assert_eq!(trio.connect(0).ask(&json!({"do": "say", "text": "hello"})).unwrap()["event"], "reply");
     let reply = trio.connect(0).ask(&json!({"do": "topic", "text": "durable"})).unwrap();
     assert_eq!(reply["event"], "reply");
     assert!(members.iter().all(|member| member.signal(Signal::KILL)));

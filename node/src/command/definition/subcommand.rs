@@ -95,6 +95,8 @@ pub(crate) enum Wait {
     Briefly,
     /// Without a limit, because the member itself waits for a quorum, or for the leader's work to stop.
     AtLength,
+    /// Until the member has stored the message, for as long as it answers other questions.
+    UntilStored,
 }
 
 /// What the shell makes of a reply.

@@ -48,6 +48,7 @@ impl CommandError {
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
             Self::NoDisk => "no_disk",
             Self::Backup(_) | Self::Disk(_) | Self::Topic(TopicError::Disk(_)) => "disk_failed",
+            Self::NotStored(_) => "not_stored",
             Self::StalledBackup => "disk_stalled",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",

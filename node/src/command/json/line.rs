@@ -25,6 +25,8 @@ pub(crate) struct Wishes {
     pub(crate) wording: Wording,
     /// True if the entries of a history should say whether they mention this member.
     pub(crate) mention: bool,
+    /// True if the reply to `say` must wait until the message is stored. Only the control socket heeds this.
+    pub(crate) stored: bool,
 }
 
 /// Returns one line of output: an event of the given kind with the current time and the fields of `body`.

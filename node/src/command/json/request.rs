@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use super::event;
 use super::line::{self, Wishes};
 use super::mentions::outcome_with_own_mentions;
-use crate::command::{self, Arguments, BadCommand, Command, Motion, Reply, Target};
+use crate::command::{self, Arguments, BadCommand, Command, Motion, Outcome, Reply, Target};
 use crate::stdio::stdin::{Input, MAX_LINE_BYTES};
 
 /// A command of a program.
@@ -46,6 +46,7 @@ impl Request {
             reference,
             shown: fields.get("shown") == Ok(true),
             mention: fields.get("mention") == Ok(true),
+            stored: fields.get("stored") == Ok(true),
             ..Wishes::default()
         };
         let command = fields.get::<String>("do").map_err(BadCommand::Invalid).and_then(|name| {
@@ -80,6 +81,7 @@ impl Request {
     /// Carries out the command, and returns the line with its answer. A member that is asked to leave has left by then.
     pub(crate) async fn answer(self, node: &Node) -> String {
         let outcome = match self.command {
+            Ok(command) if self.wishes.stored => run_until_stored(command, node).await,
             Ok(command) => command.run(node).await,
             Err(bad) => Err(bad.into()),
         };
@@ -92,6 +94,15 @@ impl Request {
         }
         line::outcome(&self.wishes, &outcome, node)
     }
+}
+
+/// Carries out a command, and waits until the message that it has sent would survive the death of this member.
+async fn run_until_stored(command: Command, node: &Node) -> Outcome {
+    let reply = command.run(node).await?;
+    if let Reply::Said { message } = reply {
+        node.settle_message(message).await??;
+    }
+    Ok(reply)
 }
 
 /// The fields of a command.

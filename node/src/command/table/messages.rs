@@ -25,7 +25,8 @@ pub(super) static COMMANDS: &[Definition] = &[
                     .sent_as("reply_to"),
                 room_option("Say it in this room [default: main, or that of --reply-to]"),
             ])
-            .after_help(SAY_EXAMPLES),
+            .after_help(SAY_EXAMPLES)
+            .waits(Wait::UntilStored),
     ),
     define("msg")
         .read_by(msg)
@@ -139,6 +140,9 @@ const STDIN: Parameter = Parameter::switch(Parameter::STDIN, "Take the text from
 const EMOJI: Parameter = Parameter::operand("with", "EMOJI", "One emoji, +1, -1 or ack");
 
 const SAY_EXAMPLES: &str = "\
+It succeeds once the message would survive the death of the member. If it says
+that the message is shown but not stored, do not send the message again.
+
 EXAMPLES:
     folkmoot say --room db 'Backup done'  write to the room db
     folkmoot say --reply-to 12 'I agree'  reply to message #12

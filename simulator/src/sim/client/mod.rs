@@ -265,7 +265,7 @@ impl<'a, 'b> Client<'a, 'b> {
     }
 
     /// Begins a request that needs nothing but its number, which it returns.
-    pub(super) fn inquire(&mut self, begin: fn(&mut member::Member, u64, Now)) -> Option<u64> {
+    pub(super) fn inquire(&mut self, begin: impl FnOnce(&mut member::Member, u64, Now)) -> Option<u64> {
         self.active_run()?;
         let request = self.next_request();
         self.driver.step_member(|member, now| begin(member, request, now));

@@ -30,6 +30,7 @@ impl Driver<'_> {
                 self.check(verdict);
             }
             Output::CaughtUp(request, _)
+            | Output::MessageSettled(request, _)
             | Output::FilesCounted(request, _)
             | Output::Readiness(request, _)
             | Output::HostsAnswered(request, _)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use group::Now;
-use member::reports::Storage;
+use member::reports::{NotStored, Storage};
 use member::{Member, Output};
 
 use super::World;
@@ -14,6 +14,9 @@ const PATIENCE: Duration = Duration::from_secs(7);
 
 /// The longest that a member lets a write take before its disk counts as hung.
 const LONGEST_WRITE: Duration = Duration::from_secs(20);
+
+/// The longest that a member may take for its verdict on a message.
+const SAY_PATIENCE: Duration = Duration::from_secs(26);
 
 const STEP: Duration = Duration::from_millis(5);
 
@@ -34,6 +37,20 @@ impl World {
         Some(settlement.storage)
     }
 
+    /// Does the same for a message of `folkmoot say`. Fails if a member with a disk reports a message as stored that no
+    /// disk has.
+    pub fn say_until_stored(&mut self, host: HostId) -> Option<Result<(), NotStored>> {
+        let message = self.say(host, 100)?;
+        let begin = |member: &mut Member, request, now| member.settle_message(request, message, now);
+        let request = self.command(host, |client| client.inquire(begin))??;
+        let answer = self.await_answer_within(SAY_PATIENCE, host, request)?;
+        let Output::MessageSettled(_, outcome) = answer else { unreachable!("it has one kind") };
+        if outcome.is_ok() && self.has_disk(host) && !self.disks.all().any(|disk| disk.has_message(message)) {
+            self.fail(&format!("stored message: {message} is reported as stored, but no disk has it"));
+        }
+        Some(outcome)
+    }
+
     /// Does the same for a request such as `member.reports().ask_hosts`.
     pub fn inquire(&mut self, host: HostId, begin: fn(&mut Member, u64, Now)) -> Option<Output> {
         let request = self.command(host, |client| client.inquire(begin))??;
@@ -42,9 +59,13 @@ impl World {
 
     /// Fails if a process that still runs has not answered in time.
     fn await_answer(&mut self, host: HostId, request: u64) -> Option<Output> {
+        self.await_answer_within(PATIENCE, host, request)
+    }
+
+    fn await_answer_within(&mut self, limit: Duration, host: HostId, request: u64) -> Option<Output> {
         let is_over =
             |world: &Self| world.invariants().verdicts.answer(request).is_some() || world.group(host).is_none();
-        if self.run_until(PATIENCE, STEP, is_over).is_none() {
+        if self.run_until(limit, STEP, is_over).is_none() {
             self.fail(&format!("{host} has not answered request {request}"));
         }
         self.invariants().verdicts.answer(request).cloned()

@@ -1,0 +1,208 @@
+//! The wait until something would survive the death of this member: a message, or a change beside the log.
+//!
+//! Both take effect at once, because neither an alert nor locking somebody out can wait for a repair. But whoever asked
+//! for them hears of success only once they are stored. For example, a script runs `folkmoot say` at a host that is cut
+//! off. The member shows the message, asks its disk for a sync, and answers when that is done.
+//!
+//! Every wait asks this member's disk first. If that is slow, broken or absent, it asks its *witnesses*, the peers that
+//! can vouch for a copy of their own. `wait` has those steps, and `message` and `change` say when each kind takes them.
+
+mod change;
+mod message;
+mod wait;
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use chat::{Chat, Receipt, TAG_ALERT};
+use group::extension::Extension;
+use group::tags::TAG_FLUSH;
+use group::{Group, Now};
+use history::MessageId;
+
+pub(crate) use self::change::Change;
+pub(crate) use self::message::{Goal, Message};
+use self::wait::{Context, Progress};
+use crate::output::{Outbox, Output};
+use crate::reports::{NotStored, Storage};
+use crate::rpc::{Requester, Rpc};
+
+/// The most requests of peers that wait here. Further ones are dropped.
+const MAX_PEER_WAITS: usize = 1_024;
+
+/// The number of a wait, which also identifies its write and its questions.
+pub(crate) type Ticket = u64;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Durability {
+    has_disk: bool,
+    waits: BTreeMap<Ticket, Wait>,
+    last_ticket: Ticket,
+    /// The changes whose verdict was a failure. Receipts name buckets of facts, so there are only so many.
+    unstored: Vec<Receipt>,
+    /// The questions whether a peer's disk has something.
+    disk_questions: Rpc<Ticket>,
+    /// The questions whether a peer has a message at all.
+    memory_questions: Rpc<Ticket>,
+}
+
+#[derive(Clone, Debug)]
+struct Wait {
+    subject: Subject,
+    progress: Progress,
+}
+
+/// What has to be stored, and who waits for that.
+#[derive(Clone, Debug)]
+enum Subject {
+    /// A change, with the number of the driver's request.
+    Change(Change, u64),
+    /// A message, with the same.
+    Said(Message, u64),
+    /// A message that another part of this member has posted.
+    Posted(Message),
+    /// The records so far, for a peer that needs a witness.
+    PeerChange(Requester),
+    /// A message, for the same.
+    PeerMessage(Message, Requester),
+}
+
+/// The end of the wait for a message that another part has [posted](Durability::watch_posted).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Verdict {
+    pub(crate) ticket: Ticket,
+    pub(crate) message: MessageId,
+    pub(crate) outcome: Result<(), NotStored>,
+}
+
+impl Durability {
+    pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
+        Self {
+            has_disk,
+            waits: BTreeMap::new(),
+            last_ticket: 0,
+            unstored: Vec::new(),
+            disk_questions: Rpc::new(TAG_FLUSH, seed),
+            // The alerts send requests with the same tag, so these numbers start as far from theirs as they can.
+            memory_questions: Rpc::new(TAG_ALERT, seed ^ (1 << 63)),
+        }
+    }
+
+    /// Waits for a change. [`Output::Settled`] follows.
+    pub(crate) fn watch_change(&mut self, request: u64, change: Change, now: Instant) {
+        self.watch(Subject::Change(change, request), Progress::until(now + change::SPREAD_TIMEOUT));
+    }
+
+    /// Waits for a message on behalf of the driver. [`Output::MessageSettled`] follows.
+    pub(crate) fn watch_said(&mut self, request: u64, id: MessageId, now: Instant) {
+        let message = Message { id, goal: Goal::Stored, deadline: now + message::SAY_TIMEOUT };
+        self.watch(Subject::Said(message, request), Progress::new());
+    }
+
+    /// Waits for a message on behalf of another part. [`poll`](Self::poll) returns a verdict with this ticket.
+    pub(crate) fn watch_posted(&mut self, message: Message) -> Ticket {
+        self.watch(Subject::Posted(message), Progress::new())
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(&mut self, extension: &Extension, now: Instant) -> bool {
+        let Extension::Envelope(from, TAG_FLUSH, content) = extension else {
+            return self.disk_questions.handle_extension(extension)
+                || self.memory_questions.handle_extension(extension);
+        };
+        let is_for_peer = |wait: &&Wait| matches!(wait.subject, Subject::PeerChange(_) | Subject::PeerMessage(..));
+        if self.waits.values().filter(is_for_peer).count() >= MAX_PEER_WAITS {
+            return true;
+        }
+        if let Some((requester, ())) = Requester::read(*from, content) {
+            self.watch(Subject::PeerChange(requester), Progress::new());
+        } else if let Some((requester, id)) = Requester::read(*from, content) {
+            let message = Message { id, goal: Goal::Stored, deadline: now + message::SAY_TIMEOUT };
+            self.watch(Subject::PeerMessage(message, requester), Progress::new());
+        }
+        true
+    }
+
+    /// Takes the outcome of an [`Output::FlushRecords`] or an [`Output::SyncMessages`].
+    pub(crate) fn handle_written(&mut self, ticket: Ticket, is_written: bool) {
+        if let Some(wait) = self.waits.get_mut(&ticket) {
+            wait.progress.handle_written(is_written);
+        }
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.waits.is_empty() && self.disk_questions.is_idle() && self.memory_questions.is_idle()
+    }
+
+    /// Advances every wait, and returns the verdicts for other parts. Call it only after all records and messages so far
+    /// have gone out to the disk, or a write would not cover them.
+    pub(crate) fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> Vec<Verdict> {
+        self.take_answers(now.instant);
+        let Self { has_disk, waits, unstored, disk_questions, memory_questions, .. } = self;
+        let mut verdicts = Vec::new();
+        waits.retain(|&ticket, Wait { subject, progress }| {
+            let has_disk = *has_disk;
+            let cx = &mut Context { ticket, has_disk, chat, group, disk_questions, memory_questions, outbox, now };
+            match subject {
+                Subject::Change(change, request) => {
+                    let Some(settlement) = change.advance(progress, unstored, cx) else { return true };
+                    outbox.push_back(Output::Settled(*request, settlement));
+                }
+                Subject::Said(message, request) => {
+                    let Some(outcome) = message.advance(progress, cx) else { return true };
+                    outbox.push_back(Output::MessageSettled(*request, outcome));
+                }
+                Subject::Posted(message) => {
+                    let Some(outcome) = message.advance(progress, cx) else { return true };
+                    verdicts.push(Verdict { ticket, message: message.id, outcome });
+                }
+                Subject::PeerChange(requester) => {
+                    let Some(settlement) = Change::Local.advance(progress, unstored, cx) else { return true };
+                    requester.answer(&(settlement.storage == Storage::Disk), outbox);
+                }
+                Subject::PeerMessage(message, requester) => {
+                    let Some(is_stored) = message.vouch(progress, cx) else { return true };
+                    requester.answer(&is_stored, outbox);
+                }
+            }
+            false
+        });
+        verdicts
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        let pauses = self.waits.values().filter_map(|wait| wait.progress.poll_timeout());
+        let deadlines = self.waits.values().filter_map(|wait| wait.subject.deadline());
+        let questions = [self.disk_questions.poll_timeout(), self.memory_questions.poll_timeout()];
+        pauses.chain(deadlines).chain(questions.into_iter().flatten()).min()
+    }
+
+    fn watch(&mut self, subject: Subject, progress: Progress) -> Ticket {
+        self.last_ticket += 1;
+        self.waits.insert(self.last_ticket, Wait { subject, progress });
+        self.last_ticket
+    }
+
+    fn take_answers(&mut self, now: Instant) {
+        while let Some(question) = self.disk_questions.poll(now) {
+            if let Some(wait) = self.waits.get_mut(&question.purpose) {
+                wait.progress.handle_answer(question.answer() == Some(true));
+            }
+        }
+        while let Some(question) = self.memory_questions.poll(now) {
+            if let Some(wait) = self.waits.get_mut(&question.purpose) {
+                wait.progress.handle_answer(question.answer::<Result<(), chat::AlertError>>() == Some(Ok(())));
+            }
+        }
+    }
+}
+
+impl Subject {
+    /// A change needs no deadline, because a disk that hangs comes to count as failed.
+    fn deadline(&self) -> Option<Instant> {
+        match self {
+            Self::Said(message, _) | Self::Posted(message) | Self::PeerMessage(message, _) => Some(message.deadline),
+            Self::Change(..) | Self::PeerChange(_) => None,
+        }
+    }
+}
