@@ -184,6 +184,9 @@ pub enum Request {
     /// Asks the receiver to pull a copy of a file of this size. The answer is a [`Copying`], and the sender repeats the
     /// request until that is final.
     Keep(FileId, u64),
+    /// Asks which of these files have expired or were discarded at the receiver. The answer is a list of them. A member
+    /// of version 0.1.6 gives an empty answer, which is no list.
+    Expired(Vec<FileId>),
 }
 
 /// The answer to [`Request::Holdings`].
@@ -282,6 +285,13 @@ mod tests {
         assert!(!manifest.verifies(1, b"End") && !manifest.verifies(0, b"end") && !manifest.verifies(2, b""));
         bytes[20] ^= 1;
         assert_eq!(Manifest::decode(id, &bytes), None);
+    }
+
+    #[test]
+    fn the_question_about_expired_files_keeps_its_bytes_and_an_empty_answer_is_no_list() {
+        let request = overlay::encode(&Request::Expired(vec![FileId([7; 32])])).unwrap();
+        assert_eq!(request, [&[0, 0, 0, 4][..], &1_u64.to_be_bytes(), &[7; 32]].concat());
+        assert!(overlay::decode::<Vec<FileId>>(&[]).is_err());
     }
 
     #[test]

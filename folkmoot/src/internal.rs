@@ -9,6 +9,7 @@ pub use crate::admission::{charset, input, private_file};
 pub use crate::clients::budget::Budget;
 pub use crate::clients::descriptors;
 pub use crate::node::devices::Connected;
+pub use crate::node::lost_files::{LastCopies, WriteOff};
 pub use crate::node::unnumbered::Pooled;
 pub use crate::node::upload::{Offer, Stored};
 pub use crate::node::visitor::Visitor;

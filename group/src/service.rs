@@ -9,7 +9,7 @@
 //! This file has the settings of such a member ([`Service`]), and what it asks of its *driver*, the code that does the
 //! I/O ([`Duty`]). The submodules are these:
 //!
-//! - Getting into a group: `charter`, `origin`, `bootstrap`, `choice`, `obstacle` and `foreigners`.
+//! - Getting into a group: `charter`, `origin`, `bootstrap`, `choice`, `obstacle`, `foreigners` and `locked_out`.
 //! - Changing it: `level` for the version of its rules, and `resize` for the number of voters.
 //! - Noticing a disk that was replaced by an old copy: `witness` and `lineage`.
 //! - Using it: `once` for jobs that run once, `machine` and `position` for replicated state, `tags` and `readiness`.
@@ -20,6 +20,7 @@ mod choice;
 pub(crate) mod foreigners;
 pub(crate) mod level;
 mod lineage;
+pub(crate) mod locked_out;
 pub(crate) mod machine;
 mod obstacle;
 pub(crate) mod once;

@@ -12,6 +12,8 @@
 //! Two sources say who that is. The group's *register* lists the last member to join under each name, and the removed
 //! (*barred*) members. The *chat* remembers the people that this member has met, and the authors in its history.
 
+use std::time::Instant;
+
 use chat::mention::EVERYONE;
 use chat::{AmbiguousName, Chat, Hook, Person, Role};
 use group::{Group, Name};
@@ -88,6 +90,18 @@ pub(crate) fn removed_member(given: &str, chat: &Chat, group: &Group) -> Option<
     // This decides whether a private message is refused, so it looks first at whoever would get that message.
     let id = chat.directory().recipient_id(given).or_else(|| chat.find(given).map(|(id, _)| id))?;
     barred_name(id, group)
+}
+
+/// Returns the member that a name or an id means, if a restore has locked it out. It may have joined after the backup,
+/// and then neither the register nor the history knows it.
+pub(crate) fn locked_out_member(given: &str, chat: &Chat, group: &Group, now: Instant) -> Option<Removable> {
+    for (id, member) in group.peer_view().locked_out(now) {
+        let has_name = Name::key_of(&member.name) == Name::key_of(given) && !chat.is_here(given);
+        if has_name || Name::id_in(given) == Some(id) {
+            return Some(Removable::Member(id, member.name.parse().unwrap_or(Name::of_stranger(id))));
+        }
+    }
+    None
 }
 
 /// Returns whom an id means, if it is not that of a guest. `given` is the id as it was typed.

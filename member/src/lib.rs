@@ -72,6 +72,7 @@ pub mod state;
 pub mod takeovers;
 mod task;
 mod verdict;
+mod whereabouts;
 pub mod work;
 
 pub use crate::call::{Call, CallId};
@@ -89,3 +90,4 @@ pub use crate::output::Output;
 pub use crate::retention::Limit;
 pub use crate::setup::Setup;
 pub use crate::verdict::{ClaimError, MissedRun, RunList, Verdict};
+pub use crate::whereabouts::Whereabouts;

@@ -20,6 +20,7 @@ use crate::reports::{ClockOffsets, FileCount, HostAnswer, NotStored, PassedOver,
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
+use crate::whereabouts::Whereabouts;
 
 pub(crate) type Outbox = VecDeque<Output>;
 
@@ -174,6 +175,8 @@ pub enum Output {
     FindLacking(u64, Vec<FileId>),
     /// The number of missing files (`FileCopies::count_missing`), unless the member has not learnt of them yet.
     FilesCounted(u64, Option<FileCount>),
+    /// What the other members know of some files (`FileCopies::search`).
+    FilesSearched(u64, Box<Whereabouts>),
     /// The verdict on its readiness (`FileCopies::check_readiness`).
     Readiness(u64, Result<(), Unready>),
     /// Another member asks about this host: see `Reports::handle_host_report`.

@@ -125,6 +125,10 @@ impl<P> Rpc<P> {
         self.open.values().map(|open| open.deadline).min()
     }
 
+    pub(crate) fn peers(&self) -> Vec<PeerId> {
+        self.peers.iter().copied().collect()
+    }
+
     pub(crate) fn reaches(&self, peer: PeerId) -> bool {
         self.peers.contains(&peer)
     }

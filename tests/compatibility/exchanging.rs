@@ -29,6 +29,26 @@ fn retractions_and_guests_hold_across_versions() {
     pass_facts(program::node(), &release.node());
 }
 
+#[test]
+fn a_file_that_has_expired_at_a_release_is_not_reported_as_lost() {
+    let mut mesh = Cluster::durable(&[]);
+    mesh.start(mesh.on_disk("alice").using(&Release::latest().node()).with("--file-expiry", "1s")).ready();
+    fs::write(mesh.path("report"), "report").unwrap();
+    let sent = mesh.peer("alice").ask(json!({"do": "send", "path": mesh.path("report")}));
+    let marker = mesh.path(&format!("alice/files/{}.expired", sent["file"]["id"].as_str().unwrap()));
+    eventually("it expires", || marker.exists());
+    mesh.join("bob");
+    let assert_not_lost = |mesh: &Cluster| {
+        mesh.all_linked();
+        place_of(mesh.peer("bob"), &mesh.peer("bob").say("bob has the history"));
+        let findings = mesh.peer("bob").ask(json!({"do": "doctor"}))["findings"].to_string();
+        assert!(!findings.contains("lost_files"), "{findings}");
+    };
+    assert_not_lost(&mesh);
+    mesh.restart("alice", program::node()).ready();
+    assert_not_lost(&mesh);
+}
+
 /// A `receiver` gets a file that only a `sender` holds: as a download without room to store it, and as a copy.
 fn pass_a_file(sender: &Path, receiver: &Path) {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());

@@ -64,6 +64,34 @@ fn hosts_that_lack_the_options_for_people_get_advice_until_they_have_them() {
 }
 
 #[test]
+fn a_healthy_verdict_names_the_voters_the_spares_and_the_job() {
+    let mut hosts = Hosts::backed_up("abc");
+    let says = |hosts: &Hosts, seen: &str| {
+        let verdict = format!("no findings: the group looks healthy ({seen})");
+        eventually(&verdict, || hosts.run('a', "doctor --cluster").stdout.concat() == verdict);
+    };
+    says(&hosts, "3 voters, no spare, no job");
+    hosts.start("x", "abc");
+    says(&hosts, "3 voters, 1 spare, no job");
+
+    let trio = Trio::new();
+    let _members = [0, 1, 2].map(|at| trio.start_job(at, &[], &["sleep", "600"]));
+    eventually("the job is named", || doctor(&trio).contains("(3 voters, no spare, a job on "));
+}
+
+#[test]
+fn members_shows_a_dead_voter_to_people_but_not_to_programs() {
+    let mut hosts = Hosts::backed_up("abc");
+    assert!(!hosts.succeed('a', "members").contains("missing"));
+    hosts.wipe("c");
+    eventually("the JSON list lacks c", || {
+        hosts.ask('a', "members")["members"].as_array().is_some_and(|it| it.len() == 2)
+    });
+    let rows = hosts.run('a', "members").stdout;
+    assert!(rows.len() == 4 && rows[3].starts_with("c ") && rows[3].ends_with("(missing voter)"), "{rows:?}");
+}
+
+#[test]
 fn every_status_says_why_the_highest_rank_does_not_lead() {
     let trio = Trio::new();
     let _members = trio.found(&[]);

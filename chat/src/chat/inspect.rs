@@ -69,6 +69,11 @@ impl Chat {
         self.facts.hidden().file_count()
     }
 
+    /// Returns the files that some message brings which is not retracted.
+    pub fn shared_files(&self) -> Vec<FileId> {
+        self.files().filter(|file| !self.bringers(*file).is_empty()).collect()
+    }
+
     /// Returns true if a file is withdrawn, and nobody is sending it again through this member.
     pub fn is_unneeded(&self, file: FileId) -> bool {
         self.is_withdrawn(file) && !self.uploads.holds(file)

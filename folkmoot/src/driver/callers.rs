@@ -21,7 +21,7 @@ use history::MessageId;
 use member::locks::{LockError, Response};
 use member::reports::{ClockOffsets, FileCount, HostAnswer, NotStored, PassedOver, Settlement};
 use member::takeovers::{GiveUpError, TakenOver};
-use member::{ClaimError, RunList, Verdict};
+use member::{ClaimError, RunList, Verdict, Whereabouts};
 use overlay::PeerId;
 
 /// A variant of [`Caller`] used as a function, such as `Caller::Upgraded`. It stands for a request whose answer is a
@@ -38,6 +38,7 @@ pub(crate) enum Caller {
     ClocksCompared(Sender<ClockOffsets>),
     Edited(Sender<Result<(MessageId, Option<Receipt>), EditError>>),
     FilesCounted(Sender<Option<FileCount>>),
+    FilesSearched(Sender<Box<Whereabouts>>),
     GivenUp(Sender<Result<(), GiveUpError>>),
     GuestRemoved(Sender<(Receipt, usize)>),
     HandedOver(Sender<Result<Leader, StepDownError>>),

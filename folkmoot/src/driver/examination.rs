@@ -22,7 +22,7 @@ use super::monitor::Monitor;
 use super::outputs::Outputs;
 use crate::platform::{free_inodes, free_space, used_space_ratio};
 use crate::status::finding::{Finding, FindingKind};
-use crate::status::{capacity, defects, files, laptops, voters};
+use crate::status::{capacity, defects, files, foreigners, laptops, voters};
 use crate::storage::Storage;
 
 /// The longest wait for the disk. A disk that does not answer yields no finding here, because its writes report that.
@@ -128,8 +128,11 @@ impl Examination {
         // Laptops come and go, so the findings that presume members which are always on do not apply to them.
         laptops::excuse_absence(&mut findings, group);
         findings.sort_by_key(|finding| finding.kind.urgency());
+        let mut findings: Vec<_> = findings.into_iter().map(Finding::into_text).collect();
+        // An old member may have tried only this host.
+        findings.extend(foreigners::diagnose_locked_out(group, now.instant).into_iter().map(|found| found.finding));
         HostReport {
-            findings: findings.into_iter().map(Finding::into_text).collect(),
+            findings,
             audit_age: storage.and_then(|storage| storage.audit_report().passed_at?.elapsed().ok()),
             log_base: self.log_base,
             trims_log: storage.is_some_and(Storage::trims_log),

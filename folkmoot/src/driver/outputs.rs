@@ -158,6 +158,7 @@ impl Outputs {
             Output::MessageSettled(id, outcome) => answer!(self.caller(id), MessageSettled, outcome),
             Output::CaughtUp(id, index) => answer!(self.caller(id), CaughtUp, index),
             Output::FilesCounted(id, count) => answer!(self.caller(id), FilesCounted, count),
+            Output::FilesSearched(id, found) => answer!(self.caller(id), FilesSearched, found),
             Output::Readiness(id, verdict) => answer!(self.caller(id), Readiness, verdict),
             Output::HostsAnswered(id, answers) => answer!(self.caller(id), HostsAnswered, answers),
             Output::LeadExplained(id, why) => answer!(self.caller(id), LeadExplained, why),

@@ -11,7 +11,7 @@ use super::Node;
 use crate::driver::{Caller, Examination, StateAudit};
 use crate::status::cluster::{self, Diagnosis};
 use crate::status::finding::Finding;
-use crate::status::{coverage, disks, foreigners, laptops, setup};
+use crate::status::{coverage, disks, files, foreigners, laptops, overview, setup};
 use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
@@ -26,11 +26,13 @@ impl Node {
     ///
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        let ((), examination) = futures::try_join!(self.audit_store(), self.examine())?;
+        let ((), examination, lost_files) =
+            futures::try_join!(self.audit_store(), self.examine(), self.lost_files().list())?;
         let damage = self.audit_state().await?;
         self.call(move |cx| {
             let mut findings = cx.findings();
             findings.extend(damage);
+            findings.extend(files::diagnose_lost(&lost_files));
             findings.extend(examination.findings(cx.member, cx.outputs));
             findings.extend(setup::sole_worker(cx.member, cx.now));
             findings.extend(setup::failed_runs(cx.member, cx.now));
@@ -119,7 +121,10 @@ impl Doctor<'_> {
         findings.extend(setup::clocks(&offsets));
         let needs = self.node.call(|cx| coverage::Needs::of(cx.member)).await?;
         findings.extend(coverage::diagnose(&answers, needs));
-        Ok(Diagnosis::new(&me, findings, &answers))
+        let locked_out =
+            self.node.call(|cx| foreigners::diagnose_locked_out(cx.member.group(), cx.now.instant)).await?;
+        let overview = self.node.call(|cx| overview::describe(cx.member, cx.now.instant)).await?;
+        Ok(Diagnosis { overview, ..Diagnosis::new(&me, findings, locked_out, &answers) })
     }
 
     /// Returns the members that have older messages than this one, although it is meant to keep all.

@@ -13,6 +13,7 @@ mod jobs;
 mod lead;
 mod lobby;
 mod locks;
+pub(crate) mod lost_files;
 pub(crate) mod people;
 mod progress;
 mod removal;
@@ -28,6 +29,7 @@ mod voters;
 use std::any::Any;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_channel::Sender;
 use bytes::Bytes;
@@ -89,6 +91,8 @@ struct About {
     admitted_with: Vec<Member>,
     /// True if the member was started as an [observer](Builder::observer).
     is_observer: bool,
+    /// The age at which the member [deletes its copies of files](Builder::file_expiry).
+    file_expiry: Option<Duration>,
 }
 
 impl Node {

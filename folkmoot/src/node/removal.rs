@@ -2,7 +2,6 @@
 
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
 use member::Removable;
-use member::reports::FileCount;
 use overlay::PeerId;
 
 use super::Node;
@@ -54,24 +53,15 @@ impl Removals<'_> {
     /// Returns whom a name or an id means in a removal.
     pub async fn whom_to_remove(self, given: &str) -> Result<Option<Removable>, Ended> {
         let given = given.to_owned();
-        self.node.call(move |cx| cx.member.whom_to_remove(&given)).await
+        self.node
+            .call(move |cx| cx.member.locked_out_member(&given, cx.now).or_else(|| cx.member.whom_to_remove(&given)))
+            .await
     }
 
     /// Returns the other members, the accounts and the guests with a name who can still get in.
     pub async fn namesakes(self, name: &str) -> Result<Vec<PeerId>, Ended> {
         let name = name.to_owned();
         self.node.call(move |cx| cx.member.chat().directory().namesakes(&name)).await
-    }
-
-    /// Returns the number of shared files of which only this other member has a copy in reach. It takes 2 s at most.
-    pub async fn files_only_at(self, holder: PeerId) -> Result<usize, Ended> {
-        let count: Option<FileCount> = self
-            .node
-            .ask_member(Caller::FilesCounted, move |member, request, now| {
-                member.file_copies().count_only_at(request, holder, now)
-            })
-            .await?;
-        Ok(count.map_or(0, |count| count.at_risk))
     }
 
     /// Removes the member with this id, whoever has its name now.

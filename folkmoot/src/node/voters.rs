@@ -3,7 +3,7 @@
 //! For example, `remove --lost bob` first asks [`Voters::find_lost`] whom the name means. [`Voters::remove_lost`] then removes
 //! that member, has the leader take over without its vote, and returns once messages are confirmed again.
 
-use group::{Awaited, Ended, Name};
+use group::{Awaited, AwaitedVoter, Ended, Name};
 use member::takeovers::{GiveUpError, LostMember, NotLost, TakenOver};
 use overlay::PeerId;
 
@@ -30,6 +30,11 @@ impl Voters<'_> {
         self.node
             .call(|cx| cx.member.group().charter().is_none().then(|| cx.member.group().voter_view().awaited()))
             .await
+    }
+
+    /// Returns the voters whose votes are missing, even if the others are a quorum.
+    pub async fn missing(self) -> Result<Vec<AwaitedVoter>, Ended> {
+        self.node.call(|cx| cx.member.group().voter_view().missing()).await
     }
 
     /// Returns the members that have to answer before a group without a quorum goes on by itself. Returns `None` if it

@@ -8,6 +8,9 @@ use serde::Serialize;
 
 use super::finding::{Finding, FindingKind, list};
 
+/// The kind of the finding about a member that a restore has locked out.
+pub(super) const LOCKED_OUT: &str = "locked_out";
+
 /// What `doctor` has found.
 #[derive(Debug, Default, Serialize)]
 pub struct Diagnosis {
@@ -17,6 +20,9 @@ pub struct Diagnosis {
     pub elsewhere: Vec<Elsewhere>,
     /// The other hosts that have answered, each with the seconds since its store last passed an audit.
     pub answered: BTreeMap<Name, Option<u64>>,
+    /// What the group consists of, such as "3 voters, no spare, no job".
+    #[serde(skip)]
+    pub overview: String,
 }
 
 /// A finding about another host. Its silence is one too, and so is a version that cannot be asked.
@@ -31,10 +37,16 @@ pub struct Elsewhere {
 
 impl Diagnosis {
     /// `answers` includes that of the member `me`, whose `findings` are complete except for a gap in its history.
-    pub(crate) fn new(me: &Name, mut findings: Vec<Finding>, answers: &BTreeMap<Name, HostAnswer>) -> Self {
+    /// `locked_out` has its findings about the members that a restore has locked out.
+    pub(crate) fn new(
+        me: &Name,
+        mut findings: Vec<Finding>,
+        locked_out: Vec<Elsewhere>,
+        answers: &BTreeMap<Name, HostAnswer>,
+    ) -> Self {
         findings.extend(gap(me, answers));
         let has_quorum = findings.iter().all(|found| found.kind != FindingKind::NoQuorum);
-        let mut diagnosis = Self { findings, ..Self::default() };
+        let mut diagnosis = Self { findings, elsewhere: locked_out, ..Self::default() };
         for (host, answer) in answers.iter().filter(|(host, _)| *host != me) {
             let mut theirs = match answer {
                 HostAnswer::Report(report) => {
@@ -50,8 +62,11 @@ impl Diagnosis {
         diagnosis
     }
 
-    /// The group may have seen a host's lag or damage too.
+    /// The group may have seen a host's lag or damage too, and several hosts may have refused the same old member.
     fn has_already(&self, host: &Name, finding: &HostFinding) -> bool {
+        if finding.kind == LOCKED_OUT {
+            return self.elsewhere.iter().any(|known| known.finding == *finding);
+        }
         self.findings.iter().filter(|own| own.members.contains(host)).any(|own| match own.kind {
             FindingKind::CatchingUp | FindingKind::HistoryDiverged => {
                 finding.kind == FindingKind::CatchingUp.to_string()
@@ -107,16 +122,25 @@ mod tests {
     #[test]
     fn every_host_reports_a_gap_unless_keep_has_made_it() {
         let answers = [host("archive", 0, false), host("new", 50, false), host("voter", 90, true)].into();
-        let at = |name: &str| Diagnosis::new(&name.parse().unwrap(), Vec::new(), &answers);
+        let at = |name: &str| Diagnosis::new(&name.parse().unwrap(), Vec::new(), Vec::new(), &answers);
         assert_eq!(at("new").findings[0].problem, "new lacks older messages, which are still at archive");
         assert!(at("new").elsewhere.is_empty() && at("voter").findings.is_empty());
         assert_eq!(at("voter").elsewhere[0].finding.kind, "history_gap");
     }
 
     #[test]
+    fn an_old_member_that_only_other_hosts_have_refused_is_reported_once() {
+        let finding = HostFinding { kind: LOCKED_OUT.into(), problem: "app".into(), remedy: "".into(), advice: false };
+        let answer = HostAnswer::Report(HostReport { findings: vec![finding.clone()], ..HostReport::default() });
+        let answers = ["b", "c"].map(|name| (name.parse().unwrap(), answer.clone())).into();
+        let elsewhere = Diagnosis::new(&"me".parse().unwrap(), Vec::new(), Vec::new(), &answers).elsewhere;
+        assert!(elsewhere.iter().map(|found| &found.finding).eq([&finding]));
+    }
+
+    #[test]
     fn a_silent_host_is_a_fault() {
         let answers = [("b".parse().unwrap(), HostAnswer::Silent)].into();
-        let elsewhere = Diagnosis::new(&"me".parse().unwrap(), Vec::new(), &answers).elsewhere;
+        let elsewhere = Diagnosis::new(&"me".parse().unwrap(), Vec::new(), Vec::new(), &answers).elsewhere;
         assert!(elsewhere.iter().map(|found| found.finding.advice).eq([false]));
     }
 }

@@ -1,9 +1,13 @@
-//! The findings about copies of shared files that are damaged or missing (pure).
+//! The findings about copies of shared files that are damaged, missing or lost (pure).
 
 use chat::FileId;
+use chat::file::Attachment;
 use group::Name;
 
 use super::finding::{Finding, FindingKind};
+
+/// The most lost files that a finding names.
+const MAX_NAMED: usize = 10;
 
 pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
     let problem = match damaged {
@@ -14,6 +18,15 @@ pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
         }
     };
     Some(Finding::new(FindingKind::DamagedFile, vec![me.clone()], problem))
+}
+
+pub(crate) fn diagnose_lost(lost: &[Attachment]) -> Option<Finding> {
+    let files = files_that(lost.len(), "has", "have")?;
+    let named: Vec<_> =
+        lost.iter().take(MAX_NAMED).map(|file| format!("{} ({})", file.id, file.name.as_str())).collect();
+    let more = if lost.len() > MAX_NAMED { ", and more" } else { "" };
+    let problem = format!("no member holds {files} not expired: {}{more}", named.join(", "));
+    Some(Finding::new(FindingKind::LostFiles, Vec::new(), problem))
 }
 
 pub(crate) fn diagnose_missing(me: &Name, count: Option<usize>) -> Option<Finding> {

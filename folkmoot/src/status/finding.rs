@@ -151,6 +151,8 @@ pub enum FindingKind {
     SeatedObserver,
     /// The group has paged its accounts before, but no host in reach does so any more.
     NoPager,
+    /// No member holds a shared file that has not expired.
+    LostFiles,
 }
 
 impl Finding {

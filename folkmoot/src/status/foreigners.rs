@@ -2,9 +2,11 @@
 
 use std::time::Instant;
 
-use group::Group;
 use group::service::{ForeignGroup, Relation};
+use group::{Group, Name};
+use member::reports::HostFinding;
 
+use super::cluster::{Elsewhere, LOCKED_OUT};
 use super::finding::{Finding, FindingKind};
 
 const AT_ORIGINAL: &str = "if the restored group replaces the old one, stop all members of the old group, and start \
@@ -21,6 +23,9 @@ const AT_LAPTOP: &str = "nothing needs doing on this laptop, but tell whoever ru
 const REJOIN: &str = "first get an invitation from a member of the restored group, and quit this member; your history \
     is set aside, not deleted";
 
+const LET_IN: &str = "stop that member, move its data directory aside, and start it with a restored member in --leader; \
+    on a laptop, add --rejoin to `folkmoot open` and paste a new invitation; if it is gone for good, run";
+
 /// Adds a finding for each other group in reach. `name` is that of this member's group.
 pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, now: Instant) {
     findings.extend(group.voter_view().foreign_groups(now).iter().map(|foreign| describe(foreign, group, name)));
@@ -31,6 +36,23 @@ pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, n
             found.remedy = "join the restored group, or bring the missing voters back if the restore is only a drill";
         }
     }
+}
+
+/// Reports each member that a restore has locked out. Like a host that does not answer, such a member
+/// fails only `doctor --cluster`.
+pub(crate) fn diagnose_locked_out(group: &Group, now: Instant) -> Vec<Elsewhere> {
+    let mut findings = Vec::new();
+    for (id, member) in group.peer_view().locked_out(now) {
+        let finding = HostFinding {
+            kind: LOCKED_OUT.into(),
+            problem: format!("the restore has locked out {member}"),
+            // The name could mean a successor.
+            remedy: format!("{LET_IN} `folkmoot remove {id}`"),
+            advice: false,
+        };
+        findings.push(Elsewhere { host: member.name.parse().unwrap_or(Name::of_stranger(id)), finding });
+    }
+    findings
 }
 
 /// Reports each peer that is refused for its version. It would otherwise look as if it were down.

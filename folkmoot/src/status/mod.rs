@@ -15,6 +15,7 @@ pub(crate) mod hooks;
 pub(crate) mod laptops;
 pub(crate) mod locks;
 pub(crate) mod outage;
+pub(crate) mod overview;
 pub(crate) mod reports;
 pub(crate) mod setup;
 pub(crate) mod voters;

@@ -44,7 +44,8 @@ use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
 use crate::service::foreigners::Foreigners;
-use crate::service::{Charter, Duty, Foreigner, Service};
+use crate::service::locked_out::LockedOut;
+use crate::service::{Charter, Duty, Foreigner, Relation, Service};
 
 /// The child module logs under this module's path, so that one filter selects all of the gate's events.
 const LOG_TARGET: &str = module_path!();
@@ -80,6 +81,8 @@ pub(super) struct Gate {
     pub(super) witness: Witness,
     /// The members of other groups that this one has met lately, so that it can name them.
     pub(super) foreigners: Foreigners,
+    /// The members from before the restore that this one has refused, however long ago.
+    pub(super) locked_out: LockedOut,
     /// True for an observer, a member that never votes, that is somebody's laptop and not an application's host.
     pub(super) is_laptop: bool,
     /// How long the application's work may go on after its lease (the leader's permission to work), once the voters are
@@ -147,6 +150,7 @@ impl Gate {
             resize: Resize::new(service.and_then(|service| service.voters), is_blank_with_voters),
             witness: Witness::new(settings),
             foreigners: Foreigners::default(),
+            locked_out: LockedOut::default(),
             is_laptop: service.is_some_and(|service| service.is_observer && !service.is_application_host),
             stopping: service.map(|service| service.stopping).unwrap_or_default(),
             blocked: BTreeMap::new(),
@@ -387,6 +391,9 @@ impl Gate {
         let is_first_meeting = self.foreigners.meet(peer, theirs, has_fixed_voters.then_some(voters), cx.now.instant);
         if is_first_meeting && is_newly_refused {
             warn!("{who} is kept out, because it belongs to {}", own.relation_of(theirs));
+        }
+        if own.relation_of(theirs) == Relation::Original {
+            self.locked_out.handle_refused(peer, cx.now.instant);
         }
         if !has_fixed_voters {
             return;

@@ -4,12 +4,15 @@
 //! her later messages on to the laptop. So c gets none until it is *cleared*, by showing that it knows of the removal
 //! (decision 18 in `docs/decisions`).
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
 use super::Group;
 use crate::envelope::OBSERVER;
+use crate::name::Name;
+use crate::service::Foreigner;
 
 /// The reachable peers as one member sees them.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +51,27 @@ impl PeerView<'_> {
     pub fn cast_receivers(self) -> impl Iterator<Item = PeerId> {
         let partners = self.group.engine.members.partners().iter().copied();
         partners.filter(|peer| !self.group.register().is_surely_barred(*peer))
+    }
+
+    /// Returns the other members that are known to have a data directory and are not removed, even if they are away.
+    pub fn others_with_disks(self) -> BTreeSet<PeerId> {
+        let register = self.group.register();
+        let mut members: BTreeSet<PeerId> = register.holders().collect();
+        // After two groups have merged, the register may lack a voter. A fixed one always has a data directory.
+        let log = self.group.history().log();
+        if log.fixed_voters().is_some() {
+            members.extend(log.voters());
+        }
+        members.retain(|member| *member != self.group.me().id && !register.is_barred(*member));
+        members
+    }
+
+    /// Returns the members from before a restore that this one has refused, and that are neither let in nor removed.
+    pub fn locked_out(self, now: Instant) -> BTreeMap<PeerId, Foreigner> {
+        let is_taken = |name: &str| self.group.roster().any(|member| member.name.key() == Name::key_of(name));
+        let mut waiting = self.group.engine.gate.locked_out.waiting(is_taken, now);
+        waiting.retain(|peer, _| !self.group.register().is_barred(*peer));
+        waiting
     }
 
     /// Returns the peers whose greetings may still be on their way: those that this one has reached for less than

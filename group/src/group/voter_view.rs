@@ -39,14 +39,20 @@ impl VoterView<'_> {
         if self.group.has_quorum() {
             return Awaited::default();
         }
-        let missing = self.group.engine.cx.timeline.missing_voters().into_iter();
-        let mut voters: Vec<_> = missing.map(|id| self.describe(id, self.group.name_of(id))).collect();
-        voters.sort_by_key(|voter| voter.name.key());
+        let voters = self.missing();
         let seats = self.group.history().log().config().map_or(0, |(_, config)| config.voters.len());
         // A majority can do without one voter of three, or two of five.
         let dispensable = seats.saturating_sub(1) / 2;
         // There is no quorum, so the answer is never that nobody is needed.
         Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
+    }
+
+    /// Returns the voters whose votes are missing, sorted by name, even if the others are a quorum.
+    pub fn missing(self) -> Vec<AwaitedVoter> {
+        let missing = self.group.engine.cx.timeline.missing_voters().into_iter();
+        let mut voters: Vec<_> = missing.map(|id| self.describe(id, self.group.name_of(id))).collect();
+        voters.sort_by_key(|voter| voter.name.key());
+        voters
     }
 
     /// Returns true if the leader would refuse a removal, which bans a member, because it would leave no majority of

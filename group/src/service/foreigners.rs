@@ -17,10 +17,10 @@ use crate::text;
 
 /// How long a foreigner counts as in reach. Its connections are refused for 30 s, and one that still runs is met again
 /// within seconds after that.
-const MEMORY: Duration = Duration::from_secs(45);
+pub(super) const MEMORY: Duration = Duration::from_secs(45);
 
 /// The most foreigners that are remembered. Further ones are refused without being named.
-const MAX_FOREIGNERS: usize = 1_024;
+pub(super) const MAX_FOREIGNERS: usize = 1_024;
 
 /// A member of another group.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use chat::Chat;
 use group::Group;
-use overlay::PeerId;
 
 use super::questions::{Questions, Task};
 use super::survey::Survey;
@@ -28,8 +27,6 @@ pub(super) enum Purpose {
         is_spare: bool,
     },
     Diagnosis,
-    /// This peer is about to be removed. The files that only it holds are at risk.
-    Removal(PeerId),
 }
 
 #[derive(Clone, Debug)]
@@ -63,7 +60,7 @@ impl Census {
         let mut unsurveyed = lacking.to_vec();
         match self.purpose {
             Purpose::Readiness { .. } => unsurveyed.retain(|lack| !lack.was_refused),
-            Purpose::Diagnosis | Purpose::Removal(_) => {
+            Purpose::Diagnosis => {
                 for lack in &mut unsurveyed {
                     lack.was_refused = !takes_copies || lack.was_refused && has_small_quota;
                 }
@@ -92,8 +89,7 @@ impl Census {
     ) -> bool {
         match &mut self.phase {
             Phase::AwaitingFacts if has_facts(chat, group) => {
-                let shared = chat.files().filter(|file| !chat.bringers(*file).is_empty());
-                questions.ask_driver(Output::FindLacking(request, shared.collect()));
+                questions.ask_driver(Output::FindLacking(request, chat.shared_files()));
                 self.phase = Phase::Listing;
             }
             Phase::Surveying { unsurveyed, batch, survey, count } => {
@@ -135,7 +131,6 @@ impl Purpose {
         let is_only_on_spares =
             fixed_voters.include_me() && !holders.iter().any(|holder| fixed_voters.include(*holder));
         match self {
-            Self::Removal(member) => count.at_risk += usize::from(holders == [member]),
             _ if is_short && !lack.was_refused => count.missing += 1,
             Self::Diagnosis if is_last_copy || is_only_on_spares => count.at_risk += 1,
             Self::Diagnosis if is_short => count.refused += 1,

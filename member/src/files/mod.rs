@@ -10,6 +10,7 @@ mod extras;
 mod placement;
 mod questions;
 mod repair;
+mod search;
 mod survey;
 
 use std::collections::BTreeMap;
@@ -28,6 +29,7 @@ use self::extras::Extras;
 use self::placement::Placement;
 use self::questions::{File, Occasion, Questions, Task};
 use self::repair::Repair;
+use self::search::Search;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::fixed_voters::FixedVoters;
@@ -43,6 +45,8 @@ pub(crate) struct Files {
     uploads: BTreeMap<Occasion, Upload>,
     /// By the numbers of their requests.
     censuses: BTreeMap<u64, Census>,
+    /// By the numbers of their requests.
+    searches: BTreeMap<u64, Search>,
     /// True if this member has a disk, and may store files there.
     takes_copies: bool,
     /// True once it has lacked no copy. Files then no longer count for its readiness, or the loss of one holder would make
@@ -74,6 +78,7 @@ impl Files {
             rpc: Rpc::new(TAG_FILE_REQUEST, seed),
             uploads: BTreeMap::new(),
             censuses: BTreeMap::new(),
+            searches: BTreeMap::new(),
             takes_copies: has_disk && !setup.refuses_files,
             was_complete: false,
             repair,
@@ -116,8 +121,16 @@ impl Files {
         }
     }
 
-    pub(crate) fn count_only_at(&mut self, request: u64, holder: PeerId, now: Instant) {
-        self.censuses.insert(request, Census::new(Purpose::Removal(holder), now));
+    pub(crate) fn search(
+        &mut self,
+        request: u64,
+        files: Vec<FileId>,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) {
+        let mut questions = Questions::new(&mut self.rpc, Task::Search(request), outbox, now);
+        self.searches.insert(request, Search::begin(files, group.peer_view().others_with_disks(), &mut questions, now));
     }
 
     pub(crate) fn handle_lacking(&mut self, request: u64, lacking: &[Lack], has_small_quota: bool) {
@@ -181,6 +194,7 @@ impl Files {
     pub(crate) fn is_idle(&self, group: &Group) -> bool {
         self.rpc.is_idle()
             && self.censuses.is_empty()
+            && self.searches.is_empty()
             && self.extras.is_none()
             && self.repair.as_ref().is_none_or(Repair::is_idle)
             && self.fixed_voters.are_current(group)
@@ -197,6 +211,7 @@ impl Files {
         let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now.instant);
         self.repair.as_mut().is_some_and(|repair| repair.poll(&self.fixed_voters, &mut questions, now.instant))
             || self.poll_extras(chat, group, outbox, now)
+            || self.poll_searches(outbox, now.instant)
             || self.poll_censuses(chat, group, outbox, now.instant)
     }
 
@@ -206,6 +221,7 @@ impl Files {
             .earliest(self.repair.as_ref().and_then(Repair::poll_timeout))
             .earliest(self.extras.as_ref().and_then(Extras::poll_timeout))
             .earliest(self.censuses.values().map(|census| census.deadline).min())
+            .earliest(self.searches.values().map(|search| search.deadline).min())
     }
 
     /// Schedules a repair if the fixed voters have changed, or a member was removed.
@@ -235,12 +251,24 @@ impl Files {
                     census.handle_answer(ended);
                 }
             }
+            (Task::Search(request), ..) => {
+                if let Some(search) = self.searches.get_mut(&request) {
+                    search.handle_answer(ended, &mut Questions::new(&mut self.rpc, ended.purpose, outbox, now));
+                }
+            }
             (Task::Repair, Some(repair), _) => {
                 repair.handle_answer(ended, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
             }
             (Task::Extras, _, Some(extras)) => extras.handle_answer(ended),
             _ => {}
         }
+    }
+
+    fn poll_searches(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
+        let Some((&request, _)) = self.searches.iter().find(|(_, search)| search.has_ended(now)) else { return false };
+        let search = self.searches.remove(&request).expect("it was just found");
+        outbox.push_back(Output::FilesSearched(request, Box::new(search.found)));
+        true
     }
 
     fn poll_censuses(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) -> bool {
@@ -253,7 +281,7 @@ impl Files {
                 (Purpose::Diagnosis, None) if !self.takes_copies => {
                     Output::FilesCounted(request, Some(FileCount::default()))
                 }
-                (Purpose::Diagnosis | Purpose::Removal(_), count) => Output::FilesCounted(request, count),
+                (Purpose::Diagnosis, count) => Output::FilesCounted(request, count),
                 (Purpose::Readiness { is_spare }, Some(FileCount { missing: 0, .. })) => {
                     self.was_complete |= !is_spare;
                     Output::Readiness(request, group.readiness(now))

@@ -32,6 +32,7 @@ pub(super) enum Occasion {
 pub(super) enum Task {
     Copy(Occasion),
     Census(u64),
+    Search(u64),
     Repair,
     Extras,
 }
@@ -54,7 +55,16 @@ impl<'a> Questions<'a> {
     }
 
     pub(super) fn ask_to_keep(&mut self, peer: PeerId, file: File) {
-        self.rpc.ask(peer, &Request::Keep(file.id, file.size), self.task, self.now + ANSWER_TIMEOUT, self.outbox);
+        self.ask(peer, &Request::Keep(file.id, file.size));
+    }
+
+    pub(super) fn ask(&mut self, peer: PeerId, request: &Request) {
+        self.rpc.ask(peer, request, self.task, self.now + ANSWER_TIMEOUT, self.outbox);
+    }
+
+    /// Returns the peers that can be asked.
+    pub(super) fn peers(&self) -> Vec<PeerId> {
+        self.rpc.peers()
     }
 
     pub(super) fn ask_driver(&mut self, question: Output) {

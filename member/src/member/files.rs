@@ -2,7 +2,6 @@
 
 use chat::{Chat, FileId};
 use group::{Group, Now};
-use overlay::PeerId;
 
 use super::Member;
 use crate::files::{ExtraCopy, FileDescription, Files};
@@ -68,13 +67,13 @@ impl FileCopies<'_> {
         self.files.check_readiness(request, self.group, self.outbox, now.instant);
     }
 
+    /// Asks the other members what has become of files that this one lacks. [`Output::FilesSearched`] follows.
+    pub fn search(&mut self, request: u64, files: Vec<FileId>, now: Now) {
+        self.files.search(request, files, self.group, self.outbox, now.instant);
+    }
+
     /// Counts the files that need a copy here. [`Output::FilesCounted`] follows.
     pub fn count_missing(&mut self, request: u64, now: Now) {
         self.files.count_missing(request, self.outbox, now.instant);
-    }
-
-    /// Counts the files of which only this peer has a copy in reach, as those at risk. [`Output::FilesCounted`] follows.
-    pub fn count_only_at(&mut self, request: u64, holder: PeerId, now: Now) {
-        self.files.count_only_at(request, holder, now.instant);
     }
 }

@@ -244,6 +244,11 @@ impl Member {
         identity::whom_to_remove(given, self.chat(), &self.group)
     }
 
+    /// Returns the member that a name or an id means, if a restore has locked it out.
+    pub fn locked_out_member(&self, given: &str, now: Now) -> Option<Removable> {
+        identity::locked_out_member(given, self.chat(), &self.group, now.instant)
+    }
+
     /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
     pub fn has_facts(&self) -> bool {
         holdback::has_facts(self.chat(), &self.group)

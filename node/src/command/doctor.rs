@@ -50,7 +50,7 @@ impl DoctorReply {
             lines.push(format!("on {host}: {}", shown(&finding.problem, &finding.remedy)));
         }
         if lines.is_empty() {
-            lines.push("no findings: the group looks healthy".into());
+            lines.push(format!("no findings: the group looks healthy ({})", self.diagnosis.overview));
         }
         lines.extend(self.certificate_expires.iter().map(|time| format!("expiry of the page's certificate: {time}")));
         lines.join("\n")

@@ -74,6 +74,10 @@ pub(crate) enum CommandError {
         "this member has no copy of the file {0}: `folkmoot files` (@files in the chat) lists the files that it has"
     )]
     NoCopy(FileId),
+    #[error(
+        "no member holds the file {0}, but this one would forget that: discard it at a member with a data directory"
+    )]
+    WriteOffNeedsDisk(FileId),
     #[error("no file's id begins with {0}: `history` and `files` show the ids")]
     NoFile(String),
     /// A file that no member in reach has, but a laptop that is away may have.

@@ -6,6 +6,7 @@ use folkmoot::{
     Annotation, Attachment, Fence, FileId, FileSpace, Headline, Hook, Index, Kept, KeptState, Leader, Line, Member,
     Members, MessageId, Name, Parts, PeerId, Person, Post, Posts, RoomName, Tags, Timestamp, Topic, text,
 };
+use group::AwaitedVoter;
 use secure::Invitation;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
@@ -67,6 +68,8 @@ pub(super) fn of_record_full<S: Serializer>(
 pub(crate) struct Tagged {
     pub(super) list: Members,
     pub(super) tags: BTreeMap<PeerId, Tags>,
+    /// The missing voters, which only people are shown. Programs take every entry of the list for a present member.
+    pub(super) missing: Vec<AwaitedVoter>,
 }
 
 impl Serialize for Tagged {

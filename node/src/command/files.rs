@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use chat::file::FileName;
+use folkmoot::internal::WriteOff;
 use folkmoot::text::quote;
 use folkmoot::{FileError, FileId, Node};
 use transport::runtime;
@@ -69,7 +70,14 @@ pub(super) async fn fetch(node: &Node, given: &str, destination: Destination) ->
 
 pub(super) async fn discard(node: &Node, given: &str) -> Outcome {
     let file = resolve_file(node, given).await?;
-    if node.archive().discard(file) { Ok(Reply::Discarded {}) } else { Err(CommandError::NoCopy(file)) }
+    if node.archive().discard(file) {
+        return Ok(Reply::Discarded { written_off: false });
+    }
+    match node.lost_files().write_off(file).await? {
+        WriteOff::Done => Ok(Reply::Discarded { written_off: true }),
+        WriteOff::NotLost => Err(CommandError::NoCopy(file)),
+        WriteOff::NeedsDisk => Err(CommandError::WriteOffNeedsDisk(file)),
+    }
 }
 
 async fn save(node: &Node, file: FileId, path: &Path) -> Outcome {

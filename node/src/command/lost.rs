@@ -15,14 +15,19 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let awaited = removal::awaited_voter(node, |voter| voter.id == lost.id).await?;
     let name = awaited.map_or_else(|| lost.name.to_string(), |voter| voter.to_string());
     let id = lost.id;
+    let last_copies = node.lost_files().last_copies(Some(id)).await?;
     let verdict = node.voters().remove_lost(lost).await?;
-    let (hooks, ways_back) = removal::ways_back(node).await?;
+    let (hooks, mut aftermath) = removal::ways_back(node).await?;
+    let warnings = Vec::from_iter(removal::files_taken(last_copies));
+    for warning in &warnings {
+        aftermath += &format!("; {warning}");
+    }
     match verdict {
         Ok(()) => {
-            let notice = format!("messages get their numbers without its vote; {ways_back}");
-            Ok(Reply::Removed { id, caution: None, notice, hooks, name, warnings: Vec::new() })
+            let notice = format!("messages get their numbers without its vote; {aftermath}");
+            Ok(Reply::Removed { id, caution: None, notice, hooks, name, warnings })
         }
-        Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {ways_back}"))),
+        Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {aftermath}"))),
     }
 }
 

@@ -56,7 +56,6 @@ use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
 pub(crate) use self::definition::{Form, Handling, Report, Wait};
 pub(crate) use self::error::{BadCommand, CommandError};
-use self::fields::Tagged;
 pub(crate) use self::files::resolve_file;
 pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal};
 pub(crate) use self::reply::{Outcome, Reply};
@@ -292,7 +291,7 @@ impl Command {
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,
             Self::Fetch { file, output } => files::fetch(node, &file, output).await?,
-            Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
+            Self::Members => reports::members(node).await?,
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
             Self::Voters(count) => requests::set_voters(node, count).await?,

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::LastCopies;
 use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal, runtime};
 use group::AwaitedVoter;
 use member::Removable;
@@ -49,10 +50,8 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let holder = node.present().await?.into_iter().find(|member| member.name.key() == name.key());
     let is_here = holder.as_ref().is_some_and(|holder| holder.id != status.id && id.is_none_or(|id| id == holder.id));
     // After the ban, nobody can ask it what it holds.
-    let last_copies = match &holder {
-        Some(holder) if is_here => node.removals().files_only_at(holder.id).await?,
-        _ => 0,
-    };
+    let present_id = if is_here { holder.as_ref().map(|holder| holder.id) } else { None };
+    let last_copies = node.lost_files().last_copies(id.or(present_id)).await?;
     if is_here && node.voters().needs_vote_of(name.clone()).await? {
         return Err(CommandError::NeededVoter(name));
     }
@@ -115,16 +114,19 @@ async fn until_vote_ends(node: &Node, removed: PeerId) -> Result<(), Ended> {
     Ok(())
 }
 
-/// Returns the warning about a member that had the last copy of this many files.
-fn files_taken(count: usize) -> Option<String> {
-    let files = match count {
-        0 => return None,
-        1 => "1 shared file".to_owned(),
-        _ => format!("{count} shared files"),
+/// Returns the warning about a member that had the last copy of some files, or may have had it.
+pub(super) fn files_taken(last_copies: LastCopies) -> Option<String> {
+    let files = |count| if count == 1 { "1 shared file".to_owned() } else { format!("{count} shared files") };
+    let loss = match last_copies {
+        LastCopies::Held(0) | LastCopies::Possible(0) => return None,
+        LastCopies::Held(count) => format!("it had the only copy in reach of {}", files(count)),
+        LastCopies::Possible(count) => {
+            format!("it may have had the last copy of {} that no member in reach holds", files(count))
+        }
     };
     Some(format!(
-        "it had the only copy in reach of {files}: to recover from that, allow it, start it with its data directory, \
-         and wait until `folkmoot doctor --cluster` reports nothing about files"
+        "{loss}: to recover from that, allow it, start it with its data directory, and wait until `folkmoot doctor \
+         --cluster` reports nothing about files"
     ))
 }
 

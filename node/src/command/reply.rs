@@ -76,7 +76,11 @@ pub(crate) enum Reply {
     },
     Fetched(Fetched),
     Files(#[serde(serialize_with = "fields::of_space")] FileSpace),
-    Discarded {},
+    Discarded {
+        /// True if no member had a copy.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        written_off: bool,
+    },
     GuestRemoved {
         #[serde(serialize_with = "text::display")]
         id: PeerId,
@@ -300,7 +304,8 @@ pub(crate) fn shown(
         Ok(Reply::Fetched(Fetched { output, size })) => {
             format!("saved {} ({})", escape(output), chat::file::size(*size))
         }
-        Ok(Reply::Discarded {}) => {
+        Ok(Reply::Discarded { written_off: true }) => "no member holds this file, so it is written off".into(),
+        Ok(Reply::Discarded { written_off: false }) => {
             "this member's copy is deleted; the file is gone unless another member has one".into()
         }
         Ok(Reply::Files(space)) => files::space(space, format::Ids::Whole),
@@ -359,9 +364,9 @@ fn undelivered(to: &str, state: Option<KeptState>, is_deposited: bool) -> Shown 
     }
 }
 
-fn members(Tagged { list, tags }: &Tagged, me: PeerId, ids: format::Ids, now: Timestamp) -> String {
+fn members(Tagged { list, tags, missing }: &Tagged, me: PeerId, ids: format::Ids, now: Timestamp) -> String {
     let tagged = list.members.iter().filter_map(|member| Some(format!("\n{}: {}", member.name, tags.get(&member.id)?)));
-    format::members(list, me, ids, now) + &tagged.collect::<String>()
+    format::members(list, missing, me, ids, now) + &tagged.collect::<String>()
 }
 
 fn resized(voters: usize, missing: &[Name]) -> String {

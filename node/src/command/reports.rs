@@ -3,9 +3,15 @@
 use folkmoot::{Details, Finding, FindingKind, Node, Status};
 
 use super::error::CommandError;
+use super::fields::Tagged;
 use super::reply::{Outcome, Reply};
 use super::text::inquired::{Inquired, Wholeness};
 use super::wire::KeyedRun;
+
+pub(super) async fn members(node: &Node) -> Outcome {
+    let list = node.members().await?;
+    Ok(Reply::Members(Tagged { list, tags: node.tags().await?, missing: node.voters().missing().await? }))
+}
 
 pub(super) async fn leader(node: &Node) -> Outcome {
     let Status { leader, fence, .. } = node.status().await?;

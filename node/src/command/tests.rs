@@ -8,6 +8,7 @@ use folkmoot::{
 };
 use serde_json::{Value, json};
 
+use super::fields::Tagged;
 use super::*;
 
 const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
@@ -78,7 +79,7 @@ fn the_members_are_listed_with_their_leader() {
     });
     let members = Members { epoch: 3, leader: id(), members: vec![bob] };
     has(
-        Reply::Members(Tagged { list: members, tags: Default::default() }),
+        Reply::Members(Tagged { list: members, tags: Default::default(), missing: Vec::new() }),
         json!({ "epoch": 3, "leader": ID, "members": [shown] }),
     );
 }

@@ -1,5 +1,6 @@
 //! A file gets three copies, and regains them after its holders have died.
 
+use chat::FileId;
 use group::service::Unready;
 use member::Output;
 use member::reports::FileCount;
@@ -145,6 +146,30 @@ fn a_voter_counts_a_file_that_only_spares_hold_until_it_has_a_copy() {
         assert!(matches!(&answer, Some(Output::FilesCounted(_, Some(count))) if *count == wanted), "{answer:?}");
         world.must_regain_copies(secs(60));
     }
+}
+
+#[test]
+fn a_search_finds_the_last_of_many_files_and_proves_no_loss_while_a_disk_is_away() {
+    /// Returns files that nobody holds. They take three questions.
+    fn unknown() -> Vec<FileId> {
+        (0..2_500_u16).map(|number| FileId([number.to_be_bytes(); 16].concat().try_into().unwrap())).collect()
+    }
+    fn search(member: &mut member::Member, request: u64, now: group::Now) {
+        let shared = member.chat().shared_files();
+        assert_eq!(shared.len(), 1);
+        member.file_copies().search(request, [unknown(), shared].concat(), now);
+    }
+    let (mut world, hosts) = service(3, 3);
+    let held = world.send_file(hosts[1], 1).unwrap();
+    world.announce_file(hosts[1], held).unwrap();
+    world.run(secs(2));
+    let Some(Output::FilesSearched(_, found)) = world.inquire(hosts[0], search) else { panic!("no answer") };
+    assert!(found.lost() == unknown());
+
+    world.crash(hosts[2]);
+    world.run(secs(3));
+    let Some(Output::FilesSearched(_, found)) = world.inquire(hosts[0], search) else { panic!("no answer") };
+    assert!(found.lost().is_empty() && found.unaccounted() == unknown());
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod catching_up;
 mod exporting;
 mod files;
 mod hosting;
+mod lost_files;
 mod messages;
 mod names;
 mod private;

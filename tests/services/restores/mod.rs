@@ -43,6 +43,37 @@ fn an_old_voter_is_kept_out_and_named_until_it_follows_the_advice() {
 }
 
 #[test]
+fn an_application_host_that_is_locked_out_fails_the_cluster_until_it_is_let_in() {
+    let mut hosts = restored_beside_an_observer();
+    assert_eq!(hosts.run('a', "doctor").code, 0);
+    hosts.wipe("o");
+    assert_eq!(hosts.run('a', "doctor --cluster").code, 1);
+    start_observer(&mut hosts);
+    eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+}
+
+#[test]
+fn a_member_that_is_locked_out_can_be_removed_although_the_backup_does_not_know_it() {
+    for is_by_id in [false, true] {
+        let hosts = restored_beside_an_observer();
+        let id = hosts.ask('o', "status")["id"].as_str().unwrap().to_owned();
+        assert!(hosts.succeed('a', "doctor").contains(&format!("`folkmoot remove {id}`")));
+        hosts.succeed('a', &format!("remove {}", if is_by_id { &id } else { "o" }));
+        assert_eq!(hosts.ask('a', "status")["barred"][0]["id"], id);
+        eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+    }
+}
+
+#[test]
+fn a_restored_host_without_a_quorum_does_not_fail_the_doctor_of_production() {
+    let mut hosts = Hosts::backed_up("abc");
+    hosts.restore('x', "backup.db");
+    hosts.start("x", "a");
+    hosts.finding('a', "foreign_members");
+    eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+}
+
+#[test]
 fn a_drill_beside_production_changes_nothing_and_fails_both_doctors() {
     let mut hosts = Hosts::backed_up("a");
     hosts.put('a', "live");
@@ -132,4 +163,22 @@ fn a_member_that_its_restored_group_no_longer_allows_exits() {
     eventually("it is back", || hosts.run('a', "leader --check").code == 0);
     hosts.start("b", "a");
     fails(hosts.member('b'), 4, "a list of allowed ids");
+}
+
+/// Restores the only voter `a` from a backup that is older than the observer `o`, and waits until it names that host.
+fn restored_beside_an_observer() -> Hosts {
+    let mut hosts = Hosts::backed_up("a");
+    start_observer(&mut hosts);
+    hosts.wipe("a");
+    hosts.restore('a', "backup.db");
+    hosts.start("a", "a");
+    hosts.take_over("a", "a");
+    eventually("o is locked out", || hosts.ask('a', "doctor")["elsewhere"][0]["kind"] == "locked_out");
+    assert_eq!(hosts.ask('a', "doctor")["elsewhere"][0]["host"], "o");
+    hosts
+}
+
+fn start_observer(hosts: &mut Hosts) {
+    hosts.launch('o', &format!("--observer --voters 1 --data-dir o --leader {}", hosts.address('a')));
+    eventually("the observer is in the group", || hosts.run('o', "run --once start -- true").code == 0);
 }

@@ -186,6 +186,7 @@ async fn start_holding(
         group: config.group.clone(),
         admitted_with,
         is_observer: extras.is_observer,
+        file_expiry: extras.file_expiry,
     };
     Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
 }

@@ -52,6 +52,7 @@ impl FindingKind {
             Self::RefusedFiles => files::REFUSED_FILES,
             Self::FilesElsewhere => files::FILES_ELSEWHERE,
             Self::DamagedFile => files::DAMAGED_FILE,
+            Self::LostFiles => files::LOST_FILES,
             Self::LapsedAccounts => people::LAPSED_ACCOUNTS,
             Self::DuplicateAccounts => people::DUPLICATE_ACCOUNTS,
             Self::UnconfirmedAccounts => people::UNCONFIRMED_ACCOUNTS,
@@ -188,6 +189,9 @@ mod files {
         "raise that member's --file-quota before you retire a host that holds those files";
     pub(super) const FILES_ELSEWHERE: &str =
         "none is needed; the files can be fetched whenever a laptop that holds them is online";
+    pub(super) const LOST_FILES: &str = "\
+        if a backup, an old data directory or a person still has the file, share it again with `folkmoot send`; if it \
+        is gone for good, write it off with `folkmoot discard ID`";
     pub(super) const DAMAGED_FILE: &str = "\
         check the member's disk; then bring back a member that holds the file, send the file again, or delete the \
         damaged copy with `folkmoot discard ID`";

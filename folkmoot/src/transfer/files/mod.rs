@@ -102,6 +102,12 @@ impl Files {
         Some(size.unwrap_or(0))
     }
 
+    /// Lets a file of which this member has no copy count as expired, and waits until the disk has recorded that.
+    pub(crate) async fn write_off(&self, id: FileId) -> Result<(), FileError> {
+        let blobs = self.blobs.clone();
+        runtime::spawn_blocking(move || blobs.write_off(id)).await.map_err(FileError::Thread)?
+    }
+
     /// Takes an extra copy of a file, if there is room to spare.
     pub(crate) async fn copy_extra(self: Arc<Self>, id: FileId, file: FileDescription) -> ExtraCopy {
         if self.has(id) {
@@ -162,6 +168,10 @@ impl Files {
 
     pub(crate) fn has_expired(&self, id: FileId) -> bool {
         self.blobs.has_expired(id)
+    }
+
+    pub(crate) fn has_disk(&self) -> bool {
+        self.blobs.has_disk()
     }
 
     pub(crate) fn has(&self, id: FileId) -> bool {

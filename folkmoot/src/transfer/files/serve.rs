@@ -51,6 +51,10 @@ impl Server {
                 files.retain(|id| blobs.has(*id));
                 overlay::encode(&Holdings { has_disk: blobs.has_disk(), files }).ok().map(Bytes::from)
             }
+            Ok(Request::Expired(mut files)) => {
+                files.retain(|id| blobs.has_expired(*id));
+                overlay::encode(&files).ok().map(Bytes::from)
+            }
             Ok(Request::Manifest(id)) => blobs.manifest(id).map(|manifest| manifest.encode().into()),
             Ok(Request::Chunk(..)) if !exchange.has_room_for(asked.from).await => return,
             Ok(Request::Chunk(id, index)) => self.verified_chunk(id, index as usize),

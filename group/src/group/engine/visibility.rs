@@ -37,6 +37,7 @@ impl Engine {
         if !self.gate.bootstrap.is_strict() {
             self.gate.witness.testify(id, &mut self.cx.outbox);
         }
+        self.gate.locked_out.handle_accepted(&peer);
         self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
         self.members.handle_reachable(peer, path, &mut self.cx);
         self.drain_members();

@@ -56,7 +56,7 @@ impl CommandError {
             Self::Vote(error) => vote_code(error),
             Self::NoAlert(_) => "unknown_alert",
             Self::PagingFailed(_) => "paging_failed",
-            Self::NoCopy(_) | Self::NoFile(_) | Self::FileAway(_) => "unknown_file",
+            Self::NoCopy(_) | Self::WriteOffNeedsDisk(_) | Self::NoFile(_) | Self::FileAway(_) => "unknown_file",
             Self::Observer => "observer",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::NothingToTake(_) | Self::Handle(_) => "unknown_message",

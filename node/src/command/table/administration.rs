@@ -61,7 +61,10 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_shell(
             Subcommand::new(Section::Group, 2, "Find faults, and say how to fix them")
                 .about("Check the group and its hosts, and exit with 1 if there are findings")
-                .takes(&[Parameter::switch("cluster", "Also fail if another host has a fault, or does not answer")])
+                .takes(&[Parameter::switch(
+                    "cluster",
+                    "Also fail if another host has a fault, does not answer, or is locked out",
+                )])
                 .after_help(DOCTOR_EXAMPLES)
                 .reports(Report::Findings),
         ),

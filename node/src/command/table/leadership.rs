@@ -20,7 +20,7 @@ pub(super) static COMMANDS: &[Definition] = &[
         .read_by(|_| Ok(Command::Members))
         .typed("", "the leader's list: name, id, address, priority, who leads, how long a member")
         .in_terminal_help(Topic::People, 3, &["members"])
-        .in_shell(Subcommand::new(Section::Group, 3, "List the members")),
+        .in_shell(Subcommand::new(Section::Group, 3, "List the members and the missing voters")),
     define("leader")
         .read_by(|_| Ok(Command::Leader))
         .typed("", "who leads, since when, in which epoch, and why that member")

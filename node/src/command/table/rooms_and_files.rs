@@ -57,7 +57,7 @@ pub(super) static COMMANDS: &[Definition] = &[
         .in_terminal_help(Topic::Files, 4, &["discard 3fa9c1d2"])
         .in_shell(
             Subcommand::new(Section::Files, 4, "Delete this member's copy of a file")
-                .about("Delete this member's copy of a file, by the id that `files` shows")
+                .about("Delete this member's copy of a file, or write off one that is lost")
                 .takes(&[Parameter::operand("file", "ID", "The id of the file, or its first digits")])
                 .after_help("EXAMPLES:\n    folkmoot discard 3fa9c1d2"),
         ),

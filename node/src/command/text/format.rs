@@ -10,6 +10,7 @@ use folkmoot::{
     Address, Config, Details, Displaced, Event, Leader, LockUsage, Member, MemberWork, Members, Name, PeerId, Report,
     Row, Status, Timestamp, WorkState, WorkStatus,
 };
+use group::AwaitedVoter;
 
 pub(crate) use super::ids::Ids;
 use super::phrases::{count, list};
@@ -93,11 +94,20 @@ pub(crate) fn way_in(address: &Address, group: &str) -> Shown {
 }
 
 /// Formats the answer to `@members`.
-pub(crate) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> String {
+pub(crate) fn members(list: &Members, missing: &[AwaitedVoter], me: PeerId, ids: Ids, now: Timestamp) -> String {
+    const MISSING: &str = "(missing voter)";
     let heads = ["name", "id", "address", "via", "priority", "leads", "member for", ""].map(String::from);
     let row = |member: &Member| {
         let leads = if member.leader { "leads" } else { "" };
-        let this = if member.id == me { "(you)" } else { "" };
+        // The leader lists a silent member for a while.
+        let is_missing = missing.iter().any(|voter| voter.id == member.id && !voter.is_reachable);
+        let note = if member.id == me {
+            "(you)"
+        } else if is_missing {
+            MISSING
+        } else {
+            ""
+        };
         [
             member.name.to_string(),
             ids.of_member(member.id),
@@ -106,10 +116,16 @@ pub(crate) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> S
             member.priority.to_string(),
             leads.into(),
             span(between(member.joined_at, now)),
-            this.into(),
+            note.into(),
         ]
     };
-    let rows: Vec<[String; 8]> = [heads].into_iter().chain(list.members.iter().map(row)).collect();
+    let mut rows: Vec<[String; 8]> = [heads].into_iter().chain(list.members.iter().map(row)).collect();
+    for voter in missing {
+        if list.members.iter().all(|member| member.id != voter.id) {
+            let note = if voter.is_removed { "(missing voter, removed)" } else { MISSING };
+            rows.push([voter.name.as_str(), &ids.of_member(voter.id), "", "", "", "", "", note].map(String::from));
+        }
+    }
     table(&rows)
 }
 

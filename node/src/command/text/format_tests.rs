@@ -107,12 +107,34 @@ fn the_list_of_members_is_a_table() {
     let members_of = vec![member("Ann", '0', true, 0), member("Bartholomew", '1', false, 60_000), eve];
     let list = Members { epoch: 3, leader: id('0'), members: members_of };
     assert_eq!(
-        members(&list, id('1'), Ids::Short, at(3_700_000)),
+        members(&list, &[], id('1'), Ids::Short, at(3_700_000)),
         "\
 name         id        address         via      priority  leads  member for
 Ann          099a8050  localhost:8000  peer     0         leads  1 h 1 min
 Bartholomew  099a8051  localhost:8001  peer     0                1 h 0 min   (you)
 Eve          099a8052  localhost:8001  gateway  0                1 h 0 min"
+    );
+}
+
+#[test]
+fn a_missing_voter_has_one_row_whether_or_not_the_leader_still_lists_it() {
+    let missing = |name: &str, digit| group::AwaitedVoter {
+        id: id(digit),
+        name: name.parse().unwrap(),
+        is_reachable: false,
+        is_removed: false,
+        has_namesake: false,
+        has_disk: true,
+    };
+    let listed = vec![member("Ann", '0', true, 0), member("Bob", '1', false, 0)];
+    let list = Members { epoch: 3, leader: id('0'), members: listed };
+    assert_eq!(
+        members(&list, &[missing("Bob", '1'), missing("Cy", '2')], id('0'), Ids::Short, at(3_700_000)),
+        "\
+name  id        address         via   priority  leads  member for
+Ann   099a8050  localhost:8000  peer  0         leads  1 h 1 min   (you)
+Bob   099a8051  localhost:8001  peer  0                1 h 1 min   (missing voter)
+Cy    099a8052                                                     (missing voter)"
     );
 }
 

@@ -87,6 +87,11 @@ impl Driver<'_> {
                 let holdings = overlay::encode(&Holdings { has_disk: disk.is_some(), files });
                 self.answer(from, request, &holdings.expect("it is no longer than the request"));
             }
+            Ok(Request::Expired(_)) => {
+                // No file expires in a simulation.
+                let none = overlay::encode(&Vec::<FileId>::new());
+                self.answer(from, request, &none.expect("it is no longer than the request"));
+            }
             Ok(Request::Keep(file, size)) => {
                 let has_room = self.others.workload(self.host()).has_room_for_files;
                 if has_room && !self.has_file(file) && self.process.application.copying.insert(file) {

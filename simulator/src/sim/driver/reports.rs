@@ -32,6 +32,7 @@ impl Driver<'_> {
             Output::CaughtUp(request, _)
             | Output::MessageSettled(request, _)
             | Output::FilesCounted(request, _)
+            | Output::FilesSearched(request, _)
             | Output::Readiness(request, _)
             | Output::HostsAnswered(request, _)
             | Output::LeadExplained(request, _) => self.invariants().verdicts.note(request, output.clone()),

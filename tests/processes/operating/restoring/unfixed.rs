@@ -49,6 +49,8 @@ fn an_old_server_is_told_to_move_its_directory_aside_and_then_stays_in_the_resto
 
     let old = mesh.on_disk("ben").run();
     assert!(old.code == 4 && old.stderr.concat().contains("move this data directory aside"), "{old:?}");
+    let report = mesh.run("ana", &["doctor", "--cluster"]);
+    assert!(report.code == 1 && report.stdout.concat().contains("the restore has locked out ben"), "{report:?}");
     fs::rename(mesh.path("ben"), mesh.path("ben.old")).unwrap();
     mesh.join("ben");
     mesh.start(mesh.diskless("visitor")).hears("before the backup");

@@ -227,6 +227,15 @@ impl BlobStore {
         is_on_disk && state.doomed.insert(id) && state.doomed.len() == 1
     }
 
+    /// Marks a file that this member lacks as expired.
+    pub(super) fn write_off(&self, id: FileId) -> Result<(), FileError> {
+        if let Some(marker) = self.path(id, ".expired") {
+            create_marker(&marker).map_err(|error| FileError::Path(marker, error))?;
+        }
+        self.state().expired.insert(id);
+        Ok(())
+    }
+
     /// Deletes the removed files from the disk.
     pub(super) fn delete_doomed(&self) {
         loop {
@@ -309,6 +318,18 @@ impl Held {
 
 pub(super) fn open_private(path: &Path) -> io::Result<File> {
     store::platform::private_file().read(true).write(true).create(true).truncate(false).open(path)
+}
+
+/// Creates an empty file that survives a loss of power.
+fn create_marker(path: &Path) -> io::Result<()> {
+    let directory = path.parent().expect("a marker is in the folder of files");
+    // The folder is missing if it was lost, or if this member has never held a file.
+    if !directory.exists() {
+        store::platform::create_private_directory(directory)?;
+        store::platform::sync_directory(&directory.join(".."))?;
+    }
+    open_private(path)?;
+    store::platform::sync_directory(directory)
 }
 
 /// Reads the next chunk, which is shorter only at the end.
