@@ -47,7 +47,8 @@ fn a_taken_alert_from_a_backup_is_open_when_it_fires_again() {
 #[test]
 fn a_taken_alert_is_open_if_it_fires_again_before_or_after_a_takeover() {
     for takeover in [json!({"do": "takeover", "lost": ["bob"]}), json!({"do": "remove", "name": "bob", "lost": true})] {
-        let mesh = start_with_rooms(&["alice", "bob"], &[]);
+        // Bob comes first, because the elder of two voters would soon go on without any takeover.
+        let mesh = start_with_rooms(&["bob", "alice"], &[]);
         let alice = mesh.peer("alice");
         let hook = Hook::create(alice, "monitor");
         let fire = |key, text| assert_eq!(post_with(alice, &hook, &format!("key={key}&state=firing"), text), "ok");
