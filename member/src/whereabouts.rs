@@ -36,9 +36,14 @@ impl Whereabouts {
         self.files.iter().filter(|file| !is_named(file)).copied().collect()
     }
 
+    /// Returns true if another member has reported a copy of a file.
+    pub fn is_held(&self, file: FileId) -> bool {
+        !self.holders(file).is_empty()
+    }
+
     /// Returns true if it is known that no other member holds a file.
     pub fn is_nowhere(&self, file: FileId) -> bool {
-        self.is_complete(&self.held) && self.holders(file).is_empty()
+        self.is_complete(&self.held) && !self.is_held(file)
     }
 
     /// Counts the files of which only this peer has reported a copy. Returns `None` if it has not answered.

@@ -98,6 +98,30 @@ impl LostFiles<'_> {
         Ok(WriteOff::Done)
     }
 
+    /// Returns true if a shared file is older than this member's own `--file-expiry`.
+    pub async fn is_too_old(self, file: FileId) -> Result<bool, Ended> {
+        let Some(expiry) = self.node.about.file_expiry else { return Ok(false) };
+        let mut youngest = None;
+        for message in self.node.call(move |cx| cx.member.chat().bringers(file)).await? {
+            // A message that has not arrived yet may have shared the file just now.
+            let Ok(Some(found)) = self.node.archive().find_any(message).await else { return Ok(false) };
+            youngest = youngest.max(Some(found.post.line.message.sent_at));
+        }
+        Ok(youngest.is_some_and(|sent_at| expiry <= clock::now().wall.saturating_since(sent_at)))
+    }
+
+    /// Returns true if nobody in reach holds a file, and it has expired at another member or is too old for this one.
+    pub async fn has_expired(self, file: FileId) -> Result<bool, Ended> {
+        if self.node.shared.files.has(file) {
+            return Ok(false);
+        }
+        let whereabouts = self.search(vec![file]).await?;
+        if whereabouts.is_held(file) {
+            return Ok(false);
+        }
+        Ok(whereabouts.unaccounted().is_empty() || self.is_too_old(file).await?)
+    }
+
     /// Returns the shared files of which this member has no copy, even those that have expired here.
     async fn lacking(self) -> Result<Vec<FileId>, Ended> {
         let mut files = self.node.call(|cx| cx.member.chat().shared_files()).await?;

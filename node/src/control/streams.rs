@@ -93,8 +93,17 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
 /// Sends a shared file from `offset` on. `given` is the client's way of naming the file, such as a short id.
 async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
     let file = resolve_file(node, given).await?;
+    // A new host has no record of the files that expired before it came. Its backup may ask for thousands of them, and
+    // must not search for each in vain.
+    let lost_files = node.lost_files();
+    if lost_files.is_too_old(file).await? && lost_files.has_expired(file).await? {
+        return Err(FileError::Expired(file).into());
+    }
     let mut download = match node.archive().fetch_range(file, move |size| offset.min(size)..size).await {
-        // A backup fails for a file that is lost, but not for one that is on a closed laptop.
+        // A backup fails for a file that is lost, but not for one that has expired or is on a closed laptop.
+        Err(FileError::Unavailable(_)) if lost_files.has_expired(file).await? => {
+            return Err(FileError::Expired(file).into());
+        }
         Err(FileError::Unavailable(_)) if node.archive().may_be_on_absent_laptop(file).await? => {
             return Err(CommandError::FileAway(file));
         }

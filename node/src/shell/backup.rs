@@ -136,7 +136,8 @@ pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), F
         && !tally.missing.is_empty()
     {
         return Err(Failure::UnsavedFiles(format!(
-            "back up a running member while their holders are up, or write a lost one off by creating ID.expired in {}",
+            "back up a running member while their holders are up, or write a lost one off with `folkmoot discard ID`, \
+             or by creating ID.expired in {}",
             folder.display()
         )));
     }

@@ -15,8 +15,10 @@ fn a_lost_file_fails_doctor_until_it_is_written_off() {
     lose_files(&mut mesh, "alice");
     let report = mesh.run("alice", &["doctor", "--cluster"]);
     assert!(report.code == 1 && report.stdout.concat().contains(&format!("{file} (runbook)")), "{report:?}");
+    assert_eq!(mesh.run("alice", &["backup", "failed.db"]).code, 1);
 
     assert!(mesh.output("alice", &["discard", &file[..8]]).contains("written off"));
+    assert_backup_skips_an_expired_file(&mesh, "alice");
     mesh.peer("alice").kill();
     mesh.join("alice");
     await_health(&mesh, "alice");
@@ -87,12 +89,19 @@ fn a_file_that_has_expired_at_its_holder_is_not_lost_for_later_members() {
     say_confirmed(&mesh, "bob", "bob has the history");
     say_confirmed(&mesh, "carol", "so has carol");
     assert!(!reports_loss(&mesh, "bob"));
+    assert_backup_skips_an_expired_file(&mesh, "bob");
 
     // Alice takes the only record of the expiry along. Carol can still tell by her own option.
     mesh.leave("alice");
     assert!(!mesh.output("carol", &["remove", "alice"]).contains("copy"));
     eventually("bob cannot tell", || reports_loss(&mesh, "bob"));
     assert!(!reports_loss(&mesh, "carol"));
+    assert_backup_skips_an_expired_file(&mesh, "carol");
+}
+
+fn assert_backup_skips_an_expired_file(mesh: &Cluster, name: &str) {
+    let report = mesh.output(name, &["backup", &format!("{name}.db"), "--files", &format!("{name}-files")]);
+    assert!(report.contains("0 verified, 1 expired"), "{report}");
 }
 
 /// Returns a group of alice and bob, and the id of the file.
