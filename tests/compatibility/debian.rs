@@ -147,7 +147,11 @@ fn the_program_runs_under_the_released_units_and_settings() {
         let status: serde_json::Value = serde_json::from_str(&status.stdout.concat()).expect("the socket answers");
         assert!(status["name"] == "alpha" && status["group"] == group && status["fixed_voters"] == 1, "{status}");
         assert!(status["secrets"][0].is_object() && inside("var/lib/folkmoot/%i/history.db").exists(), "{status}");
-        assert!(!member.stderr().concat().contains("FOLKMOOT_"), "a variable is ignored");
+        // Both units get the same settings here, but only one of them runs the job.
+        let mut ignored = member.stderr();
+        ignored.retain(|line| line.contains("FOLKMOOT_"));
+        assert!(ignored.iter().all(|line| line.contains("FOLKMOOT_JOB is set")), "a variable is ignored");
+        assert_eq!(ignored.len(), usize::from(path != JOB_UNIT), "{ignored:?}");
         member.signal(rustix::process::Signal::TERM);
         // The unit for jobs passes on the code of a job that SIGTERM has ended.
         assert_eq!(member.exit_code(), if path == JOB_UNIT { 143 } else { 0 });
