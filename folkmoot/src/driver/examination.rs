@@ -126,7 +126,7 @@ impl Examination {
             findings.push(defects::damaged(group, group.me().id));
         }
         // Laptops come and go, so the findings that presume members which are always on do not apply to them.
-        laptops::excuse_absence(&mut findings, group);
+        laptops::excuse_absence(&mut findings, member);
         findings.sort_by_key(|finding| finding.kind.urgency());
         let mut findings: Vec<_> = findings.into_iter().map(Finding::into_text).collect();
         // An old member may have tried only this host.

@@ -36,7 +36,7 @@ impl Node {
             findings.extend(examination.findings(cx.member, cx.outputs));
             findings.extend(setup::sole_worker(cx.member, cx.now));
             findings.extend(setup::failed_runs(cx.member, cx.now));
-            laptops::excuse_absence(&mut findings, cx.member.group());
+            laptops::excuse_absence(&mut findings, cx.member);
             findings.sort_by_key(|finding| finding.kind.urgency());
             findings
         })

@@ -138,6 +138,11 @@ impl VoterView<'_> {
         self.group.history().log().voters().into_iter().any(|voter| self.group.engine.members.is_reached(voter))
     }
 
+    /// Returns true if a restore has founded this group, so that it keeps the members from before that out.
+    pub fn is_restored(self) -> bool {
+        self.group.engine.gate.group().is_some_and(|group| group.is_restored())
+    }
+
     /// Returns the other groups whose members this one has refused lately.
     pub fn foreign_groups(self, now: Instant) -> Vec<ForeignGroup> {
         let Some(own) = self.group.engine.gate.group() else { return Vec::new() };

@@ -114,6 +114,10 @@ fn settings_that_cannot_be_meant_are_refused_by_the_check_and_at_the_start() {
         fs::write(home.path("etc/ops.env"), settings).unwrap();
         home.output("check --config etc/ops.env");
     }
+    // A systemd unit would start with an empty file, so a check for that only warns.
+    fs::write(home.path("etc/ops.env"), "").unwrap();
+    let outcome = run(&home, "check etc/ops.env");
+    assert!(outcome.code == 1 && outcome.stderr.concat().contains("warning: the file is empty"), "{outcome:?}");
 }
 
 #[test]

@@ -211,6 +211,10 @@ fn a_laptop_follows_its_restored_group_although_the_secret_is_the_same() {
     mesh.home().output(&format!("restore backup.db --data-dir {}", saved.display()));
     let secret_file = ana.receive(&String::from_utf8(secret).unwrap());
     mesh.start(ana.open(mesh.launch("ana")).with("--secret-file", secret_file)).ready();
+    eventually("doctor asks for a takeover", || {
+        let report = ana.run("doctor");
+        report.code == 1 && report.stdout.concat().contains("type `@takeover`")
+    });
     eventually("the takeover", || ana.run("takeover ana").code == 0);
     let new = ana.run("invite").stdout.concat();
 
@@ -219,6 +223,12 @@ fn a_laptop_follows_its_restored_group_although_the_secret_is_the_same() {
     back.hears("before");
     place_of(back, &back.say("after"));
     back.process().complaint("where the old history is", |line| line.contains("your earlier history is kept in"));
+
+    // From here on, a laptop that is away is no fault.
+    until_voters(&mesh, 2);
+    mesh.peer("ana").kill();
+    mesh.peer("ben").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
+    eventually("doctor is content", || ben.run("doctor").code == 0);
 }
 
 #[test]

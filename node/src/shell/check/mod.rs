@@ -40,9 +40,12 @@ pub(crate) fn run(options: CheckOptions, check_tls: CheckTls) -> Result<u8, Fail
         Reader::Systemd => load_as_systemd(&file)?,
         Reader::Member => config_file::load(&file, Purpose::Start)?,
     };
-    // A unit starts with an empty file, but a member with --config does not, wherever the file lies.
-    if is_for_config && reader == Reader::Systemd {
-        mistakes.extend(config_file::refuse_blank(&config_file::decode(&config_file::read(&file)?)));
+    // A member with --config refuses an empty file, wherever that lies. A unit starts with it, so there it is a warning.
+    if reader == Reader::Systemd
+        && (is_for_config || !syntax)
+        && let Some(blank) = config_file::refuse_blank(&config_file::decode(&config_file::read(&file)?))
+    {
+        mistakes.push(Mistake { is_error: is_for_config, ..blank });
     }
     let mut last = BTreeMap::new();
     for assignment @ Assignment { line, name, .. } in &assignments {

@@ -13,7 +13,7 @@ use super::super::backup::files::Tally;
 const WHAT_RETURNS: &str = "\
 Whatever happened after the backup is undone:
   - Revoked hooks work again. `folkmoot doctor` lists all hooks until you confirm or revoke them.
-  - Retracted text is visible again. Retract it again.
+  - Retracted text is visible again. Retract it again. If a member wrote it, first remove its old id.
   - Once-keys are free again, so their commands can run a second time.
   - Removed members can join again. Remove them again, and rotate the secret if they know it.
 
