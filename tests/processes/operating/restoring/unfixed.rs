@@ -71,11 +71,16 @@ fn an_old_copy_of_a_disk_waits_for_the_member_that_has_what_it_forgot() {
     mesh.peer("ben").kill();
     assert_eq!(run_script(&mesh, "cp -a ben snapshot").code, 0);
     mesh.join("ben");
+    // The others may have dropped Ben meanwhile, and only the count of a voter is witnessed.
+    say_confirmed(&mesh, "ben", "I am back");
     until_voters(&mesh, 3);
-    // Ben has reported his count as he connected, and Cy stores that no later than these messages.
-    for name in ["ben", "cy"] {
-        say_confirmed(&mesh, name, "hello");
-    }
+    say_confirmed(&mesh, "cy", "welcome");
+    say_confirmed(&mesh, "cy", "my disk knows that you vote");
+    // Ben reports his count as Cy connects, and Cy stores that no later than the next message.
+    mesh.peer("cy").kill();
+    mesh.join("cy");
+    say_confirmed(&mesh, "cy", "I am back too");
+    until_voters(&mesh, 3);
     mesh.peer("cy").kill();
     let decision = mesh.peer("ana").say("the decision");
     let place = place_of(mesh.peer("ana"), &decision);
