@@ -137,6 +137,8 @@ fn no_private_message_waits_for_a_member_that_only_a_backup_knows() {
     restore_alice(&mut mesh);
     output_at(&mesh, "alice", "msg --keep bob early", 1);
 
+    // The restored group keeps Bob's old data directory out.
+    fs::rename(mesh.path("bob"), mesh.path("bob.old")).unwrap();
     mesh.join("bob");
     mesh.peer("alice").meets("bob");
     mesh.peer("bob").leave();
