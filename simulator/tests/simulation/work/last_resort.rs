@@ -62,7 +62,7 @@ fn with_failed_disks(seed: u64, workload: Workload, order: [usize; 3]) -> Site {
     }
     site.run(SECOND * 15);
     site.world.stop_loads();
-    assert!(site.hosts.iter().all(|host| site.world.group(*host).unwrap().disk_trouble().is_some()));
+    assert!(site.hosts.iter().all(|host| site.world.group(*host).expect("it runs").disk_trouble().is_some()));
     site
 }
 
