@@ -381,12 +381,15 @@ impl Gate {
         let who = Foreigner::from(peer);
         let has_fixed_voters = self.charter().is_some();
         let is_same_kind = has_fixed_voters == stance.sealed().is_some();
-        let (Some(own), Some(theirs), true) = (self.bootstrap.stance().group(), stance.group(), is_same_kind) else {
+        if !is_same_kind {
             if is_newly_refused {
                 warn!("{who} has another history, which a group with --voters refuses");
             }
             return;
-        };
+        }
+        // A peer is a foreigner only if both have a group.
+        let Some(own) = self.bootstrap.stance().group() else { return };
+        let Some(theirs) = stance.group() else { return };
         let voters = self.bootstrap.counts_of(peer.id).map_or(theirs.founders().len(), |counts| counts.current.get());
         let is_first_meeting = self.foreigners.meet(peer, theirs, has_fixed_voters.then_some(voters), cx.now.instant);
         if is_first_meeting && is_newly_refused {
