@@ -302,7 +302,10 @@ impl Group {
     /// Returns the voters that this peer cannot reach, or that have gone over to another history.
     pub fn missing_voters(&self) -> Vec<Name> {
         let missing = self.engine.cx.timeline.missing_voters().into_iter();
-        missing.map(|voter| self.engine.members.peers().name_of(voter)).collect()
+        let mut names: Vec<_> = missing.map(|voter| self.engine.members.peers().name_of(voter)).collect();
+        // The log orders voters by their ids, which are random.
+        names.sort();
+        names
     }
 
     /// Returns true if the log still lacks messages that the leader's welcome brought.
