@@ -46,8 +46,9 @@ pub use self::lineage::Lineage;
 pub use self::machine::Machine;
 pub(crate) use self::obstacle::Diagnosis;
 pub use self::obstacle::Obstacle;
-pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
-pub use self::once::{MAX_AGE as MAX_KEY_AGE, MAX_CLAIM_WAIT};
+pub use self::once::{
+    ClaimTime, Horizon, MAX_CLAIM_WAIT, OldRun, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState,
+};
 pub use self::origin::Origin;
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
@@ -115,8 +116,8 @@ pub enum Duty {
     },
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.
     Quarantine,
-    /// From now on peers that do not understand [level](Level) 3 get no new links, because they would misread the log.
-    RequireLevel3,
+    /// From now on peers that do not understand this level get no new links, because they would misread the log.
+    Require(Level),
 }
 
 /// The reasons why a request to hand over the lead has failed.

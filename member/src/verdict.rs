@@ -1,6 +1,6 @@
 //! The outcome of a claim.
 
-use group::service::{RecordedRun, Run, RunKey, RunName};
+use group::service::{OldRun, RecordedRun, Run, RunKey, RunName};
 use group::{BacklogFull, Ended, Name, Timestamp};
 use history::MessageId;
 use overlay::wording::{DATA_DIR, VOTERS};
@@ -14,6 +14,8 @@ pub enum Verdict {
     Won(MessageId),
     /// Another caller was first, at this or another member.
     Taken(Run),
+    /// Another caller was first, so many runs ago that the group no longer knows who.
+    TakenLongAgo(OldRun),
 }
 
 /// The reasons why nobody was named. The caller must not do the work.
@@ -29,8 +31,8 @@ pub enum ClaimError {
     /// The claim of this member was first, but it has neither begun its run nor withdrawn.
     #[error("{0} claimed the key first, but has not said whether it runs it, so nothing was run here")]
     Undecided(Name),
-    /// The group remembers as many keys as it can, and all are recent.
-    #[error("the group has had too many keys within the last hour, so nothing was run")]
+    /// The key's family or the whole group has too many keys that are too recent to be forgotten.
+    #[error("the group has had too many keys like this one within the last hour, so nothing was run")]
     Full,
     /// Too much waits for confirmation.
     #[error(transparent)]

@@ -16,6 +16,9 @@ pub const LEVEL_2_VERSION: u16 = 902;
 /// The same for a group at level 3.
 pub const LEVEL_3_VERSION: u16 = 903;
 
+/// The same for a group at level 4.
+pub const LEVEL_4_VERSION: u16 = 904;
+
 /// The reasons why a peer refuses a link to another, after both have proved who they are.
 ///
 /// The order of the variants is part of the protocol: new ones go to the end.
@@ -123,7 +126,7 @@ impl fmt::Display for DialError {
             Self::NobodyThere => f.write_str("nobody listens there"),
             Self::TimedOut => f.write_str("no answer in time"),
             Self::NoPeer(error) => write!(f, "the program at this address is not a member ({error})"),
-            Self::Version(PROTOCOL_VERSION | LEVEL_2_VERSION) => {
+            Self::Version(PROTOCOL_VERSION | LEVEL_2_VERSION | LEVEL_3_VERSION) => {
                 f.write_str("it runs an earlier release, which this group's level rules out: upgrade it")
             }
             Self::Version(theirs) => {

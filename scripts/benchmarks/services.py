@@ -1,9 +1,10 @@
-"""scripts/bench --services [jobs] [requests] [keep] [--build FOLDER]
+"""scripts/bench --services [jobs] [requests] [keep] [claims] [--build FOLDER]
 
 Measures services on loopback, with three members, beside three of etcd.
 
 --build also measures the `node` and `kv` in FOLDER, in turn with this build. The benchmark starts etcd itself, and
-needs `etcd`, `etcdctl` and `h2load` (Debian: etcd-server, etcd-client, nghttp2-client). TMPDIR should be on a disk.
+needs `etcd`, `etcdctl` and `h2load` (Debian: etcd-server, etcd-client, nghttp2-client). `claims` needs only
+`faketime`. TMPDIR should be on a disk.
 """
 
 import json
@@ -19,11 +20,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from functools import partial
-from itertools import islice
+from itertools import count, islice
 from pathlib import Path
 from statistics import median
 
-from harness.launcher import until
+from harness.launcher import Member, Site, until
 
 from .options import PROGRAMS, parse, require
 from .trio import IN_FLIGHT, NAMES, ROUNDS, Trio, port
@@ -232,8 +233,41 @@ def keep(_: ExitStack, builds: Builds) -> None:
         overfill(build)
 
 
+def claims(running: ExitStack, builds: Builds) -> None:
+    """Times the runs of new once-keys at a sole voter whose record is full, and at one whose record is empty."""
+    require("faketime")
+    site = running.enter_context(Site())
+    keys = (f"job-{chr(ord('a') + number % 20)}-{number}" for number in count())
+
+    def member(name: str, *before: str) -> Member:
+        options = ["--voters=1", "--port=0", f"--group={name}", f"--data-dir={name}", f"--control={name}.sock"]
+        return Member(site, [*before, str(builds["ours"] / "node"), *options])
+
+    def run(name: str, runs: int) -> float:
+        """Returns the microseconds for each run."""
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(str(site.home / f"{name}.sock"))
+            lines = connection.makefile("rw", buffering=1)
+            began = time.perf_counter()
+            for key in islice(keys, runs):
+                for command in {"do": "once", "key": key, "wait_ms": 10_000}, {"do": "finish", "code": 0}:
+                    print(json.dumps(command), file=lines, flush=True)
+                    if (reply := json.loads(lines.readline()))["event"] != "reply":
+                        sys.exit(reply["message"])
+            return (time.perf_counter() - began) / runs * 1e6
+
+    # Only keys that are over an hour old make room for new ones.
+    earlier = member("full", "faketime", "--exclude-monotonic", "-f", "-2h")
+    run("full", 10_000)
+    earlier.finish()
+    member("full")
+    member("empty")
+    compare("µs for a claim and its end", ".0f", {name: partial(run, name, 40) for name in ("full", "empty")})
+
+
 if __name__ == "__main__":
-    parts: dict[str, Callable[[ExitStack, Builds], None]] = {"jobs": jobs, "requests": requests, "keep": keep}
+    parts: dict[str, Callable[[ExitStack, Builds], None]]
+    parts = {"jobs": jobs, "requests": requests, "keep": keep, "claims": claims}
     given = parse(__doc__, parts, build="")
     folders = {"ours": PROGRAMS} | ({"other build": Path(given.build).resolve()} if given.build else {})
     require(*(str(folder / name) for folder in folders.values() for name in ("node", "kv")))

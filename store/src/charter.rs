@@ -4,7 +4,7 @@ use group::service::{Charter, Level};
 use rusqlite::{Connection, params};
 
 use super::columns::{self, Sum, Unread};
-use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3};
+use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3, LEVEL_4};
 
 pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
     if schema::version(connection)? < CHARTERED.0 {
@@ -35,7 +35,8 @@ pub(super) fn raise_level(connection: &Connection, level: Level) -> rusqlite::Re
     let version = match level {
         Level::ONE => return Ok(()),
         Level::TWO => LEVEL_2,
-        _ => LEVEL_3,
+        Level::THREE => LEVEL_3,
+        _ => LEVEL_4,
     };
     if (CHARTERED.0..version).contains(&schema::version(connection)?) {
         connection.pragma_update(None, "user_version", version)?;
@@ -47,6 +48,7 @@ pub(super) fn level(connection: &Connection) -> rusqlite::Result<Level> {
     Ok(match schema::version(connection)? {
         ..LEVEL_2 => Level::ONE,
         LEVEL_2 => Level::TWO,
-        LEVEL_3.. => Level::THREE,
+        LEVEL_3 => Level::THREE,
+        LEVEL_4.. => Level::FOUR,
     })
 }

@@ -313,7 +313,7 @@ fn is_new(connection: &Connection, version: i64) -> Result<bool, Trouble> {
     let tables: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
     match (schema::application_id(connection)?, version, tables) {
         (0, 0, 0) => Ok(true),
-        (schema::APPLICATION_ID, version, _) if (0..=schema::LEVEL_3).contains(&version) => Ok(false),
+        (schema::APPLICATION_ID, version, _) if (0..=schema::LEVEL_4).contains(&version) => Ok(false),
         (schema::APPLICATION_ID, version, _) => Err(Trouble::Unusable(Unusable::Newer(version))),
         _ => Err(Trouble::Unusable(Unusable::Foreign)),
     }

@@ -31,8 +31,11 @@ pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
 /// The version of a store whose log has reached level 2. Its tables are those of [`CHARTERED`].
 pub(super) const LEVEL_2: i64 = 6;
 
-/// The same for level 3, and the latest version that this program knows.
+/// The same for level 3.
 pub(super) const LEVEL_3: i64 = 7;
+
+/// The same for level 4, and the latest version that this program knows.
+pub(super) const LEVEL_4: i64 = 8;
 
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");

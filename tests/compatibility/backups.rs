@@ -118,7 +118,9 @@ fn restore_three_voters(writer: &Path, script: &str) {
 }
 
 fn restore(writer: &Path, reader: &Path) {
-    let solo = Solo::found(writer);
+    // A group that the current version founds has a level that the release cannot read.
+    let mut solo = Solo::found(&Release::latest().node());
+    solo.change_to(writer);
     let file = fill(&solo);
     let backup = solo.run("backup copy.db --files saved");
     assert_eq!(backup.code, 0, "{backup:?}");

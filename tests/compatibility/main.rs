@@ -18,6 +18,7 @@ mod hooks;
 mod incidents;
 mod jobs;
 mod json;
+mod level_4;
 mod logging;
 mod observers;
 mod pair;

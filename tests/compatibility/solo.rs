@@ -18,8 +18,16 @@ impl Solo {
         let launch = mesh.launch("alice").using(version).with("--voters", 1).switch("--locks").with("--web", 0);
         let launch = launch.with("--data-dir", mesh.path("data").display());
         let alice = mesh.start(launch.with("--control", mesh.path("control").display()));
-        eventually("locks have begun", || alice.ask(json!({"do": "status"}))["locks"]["begun"] == true);
+        until_locks_have_begun(alice);
         Self { mesh, version: version.into() }
+    }
+
+    /// Restarts the member with another version.
+    pub(crate) fn change_to(&mut self, version: &Path) {
+        let launch = self.alice().launch().clone();
+        self.alice().leave();
+        until_locks_have_begun(self.mesh.start(launch.using(version)));
+        self.version = version.into();
     }
 
     pub(crate) fn alice(&self) -> &Peer {
@@ -44,4 +52,8 @@ impl Solo {
         command.args(words.split(' ')).env("FOLKMOOT_CONTROL", self.path("control"));
         Outcome::of(words, &mut command)
     }
+}
+
+fn until_locks_have_begun(member: &Peer) {
+    eventually("locks have begun", || member.ask(json!({"do": "status"}))["locks"]["begun"] == true);
 }

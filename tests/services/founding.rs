@@ -76,15 +76,15 @@ fn founders_say_that_they_wait_for_a_member_that_only_joins() {
 fn upgrade_accepts_a_level_that_is_reached_and_refuses_an_unknown_one() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
-    for level in ["1", "2", "3"] {
+    for level in ["1", "2", "3", "4"] {
         let reached = trio.ask(0, &["upgrade", "--to", level]);
-        assert!(reached.code == 0 && reached.stdout[0].contains("at level 3"), "{reached:?}");
+        assert!(reached.code == 0 && reached.stdout[0].contains("at level 4"), "{reached:?}");
     }
-    for level in ["0", "4", "65538", "0.1.2", ""] {
+    for level in ["0", "5", "65538", "0.1.2", ""] {
         let refused = trio.ask(0, &["upgrade", "--to", level]);
-        assert!(refused.code == 2 && refused.stderr[0].contains("from 1 to 3"), "{refused:?}");
+        assert!(refused.code == 2 && refused.stderr[0].contains("from 1 to 4"), "{refused:?}");
     }
-    for level in [json!(0), json!(4), json!("2"), json!(null)] {
+    for level in [json!(0), json!(5), json!("2"), json!(null)] {
         assert_eq!(trio.connect(0).ask(&json!({ "do": "upgrade", "to": level })).unwrap()["code"], "bad_command");
     }
 }

@@ -133,7 +133,7 @@ fn growth_waits_until_an_absent_founder_is_removed() {
 fn a_member_that_missed_a_change_returns_under_the_new_number() {
     let trio = Trio::new();
     let [alice, bob, carol] = trio.found(&[]);
-    eventually("carol is at level 3", || trio.status(2)["level"] == 3);
+    eventually("carol is at level 4", || trio.status(2)["level"] == 4);
     stop(carol);
     change(&trio, 1, 1);
     stop(start(&trio, 2, "1"));

@@ -20,7 +20,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
-use overlay::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
+use overlay::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
 use secure::{
     ANSWER_BYTES, Certificate, Cipher, Dialler, FirstFlight, HandshakeError, PREAMBLE_BYTES, PlainRefusal, Preamble,
     PreambleError, Secret, SecretId, Secrets, last_flight_length,
@@ -236,7 +236,7 @@ async fn dial(
     let to = stream.peer_addr();
     let own = local.versions.own();
     match dial_with(own, stream, local, secrets, expected).await {
-        Err(DialError::Version(theirs @ (LEVEL_2_VERSION | LEVEL_3_VERSION))) if own < theirs => {
+        Err(DialError::Version(theirs @ LEVEL_2_VERSION..=LEVEL_4_VERSION)) if own < theirs => {
             let stream = runtime::connect(to.map_err(broken)?).await.map_err(broken)?;
             runtime::prepare(&stream);
             dial_with(theirs, stream, local, secrets, expected).await

@@ -263,9 +263,9 @@ impl Mesh {
         }
     }
 
-    /// From now on makes no new links with releases that do not understand level 3: see [`overlay::LEVEL_3_VERSION`].
-    pub fn require_level_3(&self) {
-        self.shared.local.versions.require(overlay::LEVEL_3_VERSION);
+    /// From now on makes no new links with releases that cannot name this version, such as [`overlay::LEVEL_4_VERSION`].
+    pub fn require_version(&self, version: u16) {
+        self.shared.local.versions.require(version);
     }
 
     /// Returns the peer to which a seed last led.

@@ -1,7 +1,7 @@
 //! Keeps releases that are too old out of a group that has been upgraded, and warns when it may have met one.
 //!
 //! A group's *level* says which features all its members must understand. The *preamble*, the first bytes of a
-//! handshake, names a version of the protocol. A group at level 2 or 3 demands a higher version there, which earlier
+//! handshake, names a version of the protocol. A group above level 1 demands a higher version there, which earlier
 //! releases cannot name.
 //!
 //! Suppose that host a is at level 2, and a new host b dials it. Host b does not know the level yet, names the lowest
@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use overlay::{LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION};
+use overlay::{LEVEL_2_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION};
 use secure::{PREAMBLE_BYTES, Preamble, PreambleError};
 use tracing::warn;
 
@@ -56,9 +56,8 @@ impl Versions {
 
     /// Reads the preamble of a dialler, which may name this peer's own version or that of a higher level.
     pub(crate) fn read(&self, bytes: &[u8; PREAMBLE_BYTES], from: Option<IpAddr>) -> Result<Preamble, PreambleError> {
-        let of_higher_level =
-            Preamble::read(bytes, LEVEL_3_VERSION).or_else(|_| Preamble::read(bytes, self.own().max(LEVEL_2_VERSION)));
-        let Ok(preamble) = of_higher_level else {
+        let mut of_levels = self.own().max(LEVEL_2_VERSION)..=LEVEL_4_VERSION;
+        let Some(preamble) = of_levels.find_map(|version| Preamble::read(bytes, version).ok()) else {
             return Preamble::read(bytes, self.own());
         };
         // If this dialler was turned away before, it has come back, and there is nothing to warn of.
@@ -98,9 +97,14 @@ impl Versions {
             return;
         }
         *quiet_until = Some(now + WARN_INTERVAL);
+        let reason = if self.own() < LEVEL_4_VERSION {
+            "version 0.1.2 or older, and this version works only beside 0.1.6 or later"
+        } else {
+            "version 0.1.6 or older, and this group's level needs 0.2.0"
+        };
         warn!(
-            "a member at {from} was asked for a newer protocol, and has not dialled again; it may run version 0.1.2 or \
-             older, and this version works only beside 0.1.6 or later: upgrade that member"
+            "a member at {from} was asked for a newer protocol, and has not dialled again; it may run {reason}: \
+             upgrade that member"
         );
     }
 }

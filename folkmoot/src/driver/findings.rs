@@ -56,6 +56,7 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     outage::explain_stall_after_takeover(&mut findings, group, now.wall);
 
     findings.extend(voters::diagnose(group, now.instant));
+    findings.extend(voters::diagnose_level(group, now.instant));
     findings.extend(voters::diagnose_lone_founder(group, joining.has_seed));
     findings.extend(voters::diagnose_seated_observer(group));
     findings.extend(voters::diagnose_lag(group, now.instant));

@@ -117,7 +117,7 @@ impl Outputs {
             Output::Group(output) => return self.carry_out_for_group(output).map(Output::Group),
             Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
             Output::Duty(Duty::Disconnect(peer)) => self.mesh.disconnect(peer),
-            Output::Duty(Duty::RequireLevel3) => self.mesh.require_level_3(),
+            Output::Duty(Duty::Require(level)) => self.mesh.require_version(level.protocol_version()),
 
             // These are events for the application.
             Output::Annotated(message, annotation) => self.readers.push(Update::Annotated(message, annotation)),

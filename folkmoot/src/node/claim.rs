@@ -1,7 +1,7 @@
 //! Work that one member does once for the whole group.
 
 use futures::channel::oneshot;
-use group::service::{Run, RunKey, RunName, RunState};
+use group::service::{OldRun, Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
 use history::MessageId;
 use member::{ClaimError, Member, RunList, Verdict, confirm_timeout};
@@ -19,6 +19,8 @@ pub enum Claim {
     Won(Turn),
     /// Another caller was first, at this or another member.
     Taken(Run),
+    /// Another caller was first, so many runs ago that the group no longer knows who.
+    TakenLongAgo(OldRun),
 }
 
 /// The right to do the work of a key. If it is dropped unfinished, the run counts as lost, and nobody repeats it.
@@ -42,9 +44,8 @@ enum Progress {
 }
 
 impl Node {
-    /// Claims a key. Of all callers at all members, the log names one. The group remembers a key for 30 days, or until
-    /// 1,000 later ones push it out, which takes at least an hour. At [level](crate::Level) 1 a wrong clock or a long
-    /// pause between claims can shorten that.
+    /// Claims a key. Of all callers at all members, the log names one. The group remembers 10,000 keys, and each
+    /// for at least an hour. Below [level](crate::Level) 4 it remembers 1,000, and none for over 30 days.
     ///
     /// # Errors
     ///
@@ -53,8 +54,8 @@ impl Node {
         self.await_verdict(move |member, request, now| member.claim(request, key, now)).await.map(Claim::begun)
     }
 
-    /// Like [`claim`](Self::claim), but [`runs`](Self::runs) shows the key's text. At level 3, frequent keys also do not
-    /// push out the newest ones whose texts differ from theirs by more than digits.
+    /// Like [`claim`](Self::claim), but [`runs`](Self::runs) shows the key's text. The keys of a frequent job, whose
+    /// texts differ only in their digits, then also push out each other before those of a rare one.
     ///
     /// # Errors
     ///
@@ -98,6 +99,7 @@ impl Node {
         let mut turn = claimed.await?;
         match verdict.await.map_err(|_| Ended)?? {
             Verdict::Taken(run) => return Ok(Claim::Taken(run)),
+            Verdict::TakenLongAgo(run) => return Ok(Claim::TakenLongAgo(run)),
             Verdict::Won(id) => turn.id = Some(id),
         }
         Ok(Claim::Won(turn))

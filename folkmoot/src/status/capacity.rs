@@ -119,7 +119,8 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
         Capacity::OnceKeys => (
             "once_keys",
             "the group's once-keys of one hour",
-            "use `run --once` less often, or run frequent work as a job; at the limit, `run --once` refuses new keys",
+            "use `run --once` less often, or run frequent work as a job; at the limit, `run --once` refuses new keys \
+             of that family, and below level 4 all new keys",
         ),
         Capacity::Unconfirmed => (
             "unconfirmed",

@@ -153,6 +153,8 @@ pub enum FindingKind {
     NoPager,
     /// No member holds a shared file that has not expired.
     LostFiles,
+    /// Every member understands a higher level than the group has.
+    OutdatedLevel,
 }
 
 impl Finding {
@@ -177,6 +179,7 @@ impl FindingKind {
         matches!(
             self,
             Self::OutdatedVoters
+                | Self::OutdatedLevel
                 | Self::SeatedObserver
                 | Self::Quarantined
                 | Self::AuditPending

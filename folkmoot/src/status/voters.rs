@@ -64,6 +64,19 @@ pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
     Some(Finding { kind, members, problem, remedy: kind.remedy() })
 }
 
+/// Reports that the group could rise to the latest level, which only an operator may decide.
+pub(crate) fn diagnose_level(group: &Group, now: Instant) -> Option<Finding> {
+    if !group.can_upgrade(now) {
+        return None;
+    }
+    let problem = format!(
+        "all members in reach understand level {}, but the group is at level {}, where it forgets once-keys after 30 days",
+        Level::LATEST,
+        group.level()
+    );
+    Some(Finding::new(FindingKind::OutdatedLevel, Vec::new(), problem))
+}
+
 /// Reports that this member has become an observer too late, because it is a voter already.
 pub(crate) fn diagnose_seated_observer(group: &Group) -> Option<Finding> {
     if !group.voter_view().is_seated_observer() {

@@ -45,7 +45,7 @@ use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
 use crate::service::foreigners::Foreigners;
 use crate::service::locked_out::LockedOut;
-use crate::service::{Charter, Duty, Foreigner, Relation, Service};
+use crate::service::{Charter, Duty, Foreigner, Level, Relation, Service};
 
 /// The child module logs under this module's path, so that one filter selects all of the gate's events.
 const LOG_TARGET: &str = module_path!();
@@ -295,7 +295,7 @@ impl Gate {
     pub(super) fn poll_bound(&mut self, admitted: impl Iterator<Item = PeerId>, outbox: &mut Outbox) -> bool {
         let has_risen = self.upgrade.poll_bound();
         if has_risen {
-            self.duties.push_back(Duty::RequireLevel3);
+            self.duties.push_back(Duty::Require(self.upgrade.own().bound));
             self.send_levels(admitted.collect(), outbox);
         }
         has_risen
@@ -357,6 +357,12 @@ impl Gate {
             && let Some(chosen) = groups.iter().find(|group| Some(group.charter) == stance.group())
         {
             warn!("several groups answer, and this new member joins {}", self.describe_offer(chosen));
+        }
+        // A founder that seals its pledge founds the group, and has no way back to an earlier release to lose.
+        if let Some(charter) = stance.sealed()
+            && matches!(self.bootstrap.stance(), Stance::Bound(_))
+        {
+            self.upgrade.found(charter.founders().iter().copied().filter(|founder| *founder != self.bootstrap.me()));
         }
         match stance {
             Stance::Bound(charter) => self.duties.push_back(Duty::Store(charter)),
@@ -437,7 +443,12 @@ impl Gate {
         let is_version_known = blocked.path == Path::Direct || self.upgrade.has_report_of(peer.id);
         let is_newly_refused = self.refuse(peer.id, OLDER_REFUSAL, now);
         if is_newly_refused && is_version_known {
-            warn!("{} is refused, because it runs version 0.1.2 or older, and {UPGRADE_ADVICE}", Foreigner::from(peer));
+            let who = Foreigner::from(peer);
+            if self.upgrade.understood_by(peer.id) < Level::THREE {
+                warn!("{who} is refused, because it runs version 0.1.2 or older, and {UPGRADE_ADVICE}");
+            } else {
+                warn!("{who} is refused, because this group's level needs version 0.2.0: upgrade that member");
+            }
         }
     }
 

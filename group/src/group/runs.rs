@@ -25,9 +25,8 @@ use history::{Author, MessageId};
 use super::{Group, Now};
 use crate::error::BacklogFull;
 use crate::extension::{self, TAG_MISS};
-use crate::service::once::{self, Label, Step};
-use crate::service::{ClaimTime, Level, RecordedRun, Run, RunKey, RunName, RunState};
-use crate::timestamp::Timestamp;
+use crate::service::once::{Label, Step};
+use crate::service::{ClaimTime, Horizon, Level, OldRun, RecordedRun, Run, RunKey, RunName, RunState};
 
 impl Group {
     /// Claims a key. Once the claim is [confirmed](Self::has_confirmed), [`run`](Self::run) tells whose it is.
@@ -58,15 +57,15 @@ impl Group {
         self.put(Step::Begin { key, claim }.to_body(), now)
     }
 
-    /// Returns how much of the limit on new keys within an hour is used, as a fraction. At 1, further keys are refused.
+    /// Returns how much of the room for keys under an hour old is used, as a fraction. At 1, further keys are refused.
     pub fn run_key_usage(&self, now: Now) -> f64 {
-        self.engine.voting.fold().run_key_usage(now.wall)
+        self.engine.voting.fold().once_keys().usage(now.wall)
     }
 
     /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1, which does not
     /// record that.
     pub fn has_begun(&self, key: RunKey) -> Option<bool> {
-        self.engine.voting.fold().has_begun(key)
+        self.engine.voting.fold().once_keys().has_begun(key)
     }
 
     /// Records the end of a claim's run. Without a state the run never began, and the key is free again.
@@ -123,13 +122,24 @@ impl Group {
         self.put(extension::annotation_body(TAG_MISS, report), now)
     }
 
-    /// Returns the time from which every claimed key is still on record. An earlier one may have been forgotten.
-    pub fn run_horizon(&self, now: Now) -> Timestamp {
-        once::horizon(self.engine.voting.fold().runs().map(|(_, run)| run.since).collect(), now.wall)
+    /// Returns how far back the record of keys is complete.
+    pub fn run_horizon(&self, now: Now) -> Horizon<'_> {
+        self.engine.voting.fold().once_keys().horizon(now.wall)
     }
 
-    /// Returns the run of a key. It counts as lost while the process that is to report its end is not on the *roster*,
-    /// the leader's list of members.
+    /// Returns true if a claim of this key would lose.
+    pub fn is_key_taken(&self, key: RunKey) -> bool {
+        let keys = self.engine.voting.fold().once_keys();
+        keys.get(key).is_some() || keys.get_old(key).is_some()
+    }
+
+    /// Returns what is left of the run of a key that has shrunk to make room for later ones.
+    pub fn old_run(&self, key: RunKey) -> Option<OldRun> {
+        self.engine.voting.fold().once_keys().get_old(key)
+    }
+
+    /// Returns the run of a key, unless that is [old](Self::old_run). It counts as lost while the process that is to
+    /// report its end is not on the *roster*, the leader's list of members.
     pub fn run(&self, key: RunKey) -> Option<Run> {
         self.recorded_run(key).map(|recorded| recorded.run)
     }
@@ -137,7 +147,7 @@ impl Group {
     /// Returns all that is known about the run of a key.
     pub fn recorded_run(&self, key: RunKey) -> Option<RecordedRun> {
         let fold = self.engine.voting.fold();
-        let mut run = fold.run(key)?.clone();
+        let mut run = fold.once_keys().get(key)?.clone();
         let reporter = fold.labels().reporter(key, run.claim);
         let has_ended = run.state != RunState::Running;
         // A process that dies logs no end, so its run would look active for ever. A session identifies one process of a
@@ -149,10 +159,10 @@ impl Group {
         Some(RecordedRun { key, name: fold.labels().name(key).cloned(), run, has_ended })
     }
 
-    /// Returns the runs on record, the oldest first. `is_wanted` picks them by their state in the log, in which a lost
-    /// run is still running.
+    /// Returns the runs on record that are not [old](Self::old_run), the oldest first. `is_wanted` picks them by their
+    /// state in the log, in which a lost run is still running.
     pub fn runs(&self, is_wanted: impl Fn(RunState) -> bool) -> Vec<RecordedRun> {
-        let wanted = self.engine.voting.fold().runs().filter(|(_, run)| is_wanted(run.state));
+        let wanted = self.engine.voting.fold().once_keys().iter().filter(|(_, run)| is_wanted(run.state));
         let mut runs: Vec<_> = wanted.filter_map(|(key, _)| self.recorded_run(key)).collect();
         runs.sort_by_key(|recorded| (recorded.run.since, recorded.run.claim));
         runs

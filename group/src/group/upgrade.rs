@@ -2,7 +2,8 @@
 //!
 //! The *level* is the version of the rules by which members read the log. Members that read one log by different rules
 //! would disagree, for example about who may run a job. So a group that has reached a level shuts out programs that do
-//! not understand it. Every log begins at level 1, and a group rises to level 3 by itself.
+//! not understand it. Every log begins at level 1, and a group rises to level 3 by itself. A new group rises at once to
+//! the highest level that all its founders understand. For an existing one, an operator asks for that.
 //!
 //! Only a group with *fixed voters* has a level. Suppose that host b is started in such a group, while a leads at
 //! level 1:
@@ -54,6 +55,12 @@ impl Upgrade {
     /// Binds this member to a level, unless it is bound to a higher one. A bound never goes down.
     pub(super) fn bind(&mut self, level: Level) {
         self.bound = self.bound.max(level);
+    }
+
+    /// Binds a founder of a new group to the highest level that it and the `others` understand.
+    pub(super) fn found(&mut self, others: impl Iterator<Item = PeerId>) {
+        let common = others.map(|founder| self.understood_by(founder)).fold(Level::LATEST, Level::min);
+        self.bind(common);
     }
 
     /// Takes a peer's report of its levels.

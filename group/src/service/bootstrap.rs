@@ -254,6 +254,10 @@ impl Bootstrap {
         self.storing.clone()
     }
 
+    pub(crate) fn me(&self) -> PeerId {
+        self.me
+    }
+
     pub(crate) fn stance(&self) -> &Stance {
         &self.stance
     }

@@ -40,6 +40,12 @@ pub(crate) const LEVEL_3_NOTE: u16 = 7;
 /// The beginning of a snapshot's state at level 3.
 pub(crate) const LEVEL_3_MARK: [u8; 8] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 3];
 
+/// The tag of the note that raises a group to level 4.
+pub(crate) const LEVEL_4_NOTE: u16 = 8;
+
+/// The beginning of a snapshot's state at level 4.
+pub(crate) const LEVEL_4_MARK: [u8; 8] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 4];
+
 /// A group's level. It never goes down.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -57,8 +63,11 @@ impl Level {
     /// busy user cannot crowd out the rest.
     pub const THREE: Self = Self(3);
 
+    /// A once-key is not forgotten while there is room for it. Version 0.1.6 cannot take part.
+    pub const FOUR: Self = Self(4);
+
     /// The highest level that this version understands.
-    pub const LATEST: Self = Self::THREE;
+    pub const LATEST: Self = Self::FOUR;
 
     /// Returns the level with this number, if this version understands it.
     pub fn new(number: u16) -> Option<Self> {
@@ -76,6 +85,7 @@ impl Level {
             Op::Append { entries, .. } => entries.pieces().filter_map(of_piece).max().unwrap_or_default(),
             // A snapshot may stand in for the entries that had the note, so it carries a mark of its own.
             Op::Snapshot(snapshot) | Op::Restart(snapshot) => match snapshot.state.first_chunk() {
+                Some(&LEVEL_4_MARK) => Self::FOUR,
                 Some(&LEVEL_3_MARK) => Self::THREE,
                 Some(&SNAPSHOT_MARK) => Self::TWO,
                 _ => Self::ONE,
@@ -89,6 +99,7 @@ impl Level {
         match entry {
             Entry::Note { tag: NOTE, .. } => Some(Self::TWO),
             Entry::Note { tag: LEVEL_3_NOTE, .. } => Some(Self::THREE),
+            Entry::Note { tag: LEVEL_4_NOTE, .. } => Some(Self::FOUR),
             _ => None,
         }
     }
@@ -96,7 +107,21 @@ impl Level {
     /// Returns the tag of the note that raises a group to this level. Level 1 has no note, so the caller must not ask
     /// for it.
     pub(crate) fn note(self) -> u16 {
-        if self < Self::THREE { NOTE } else { LEVEL_3_NOTE }
+        match self {
+            Self::ONE | Self::TWO => NOTE,
+            Self::THREE => LEVEL_3_NOTE,
+            _ => LEVEL_4_NOTE,
+        }
+    }
+
+    /// Returns the version of the protocol that a member of a group at this level names and demands.
+    pub fn protocol_version(self) -> u16 {
+        match self {
+            Self::ONE => overlay::PROTOCOL_VERSION,
+            Self::TWO => overlay::LEVEL_2_VERSION,
+            Self::THREE => overlay::LEVEL_3_VERSION,
+            _ => overlay::LEVEL_4_VERSION,
+        }
     }
 
     /// Returns the number.

@@ -4,7 +4,7 @@
 //! a *claim* of that *key* to the log. All members see the claims in the same order, so all agree that the first one
 //! wins. Its member runs the command, and then appends the end of the *run*. These entries are the [`Step`]s.
 //!
-//! The keys that a group remembers are its *record*. That must fit into a snapshot, so old keys are forgotten, and a
+//! The keys that a group remembers are its *record*. That must fit into a snapshot, so some keys are forgotten, and a
 //! forgotten key can run again. Every member must forget a key at the same entry. The rules therefore use only times
 //! that are written in the log, and can change only with the group's [`Level`], the version of its rules:
 //!
@@ -12,13 +12,17 @@
 //! - From level 2 on, they age by the clocks of the *voters*, the members that confirm entries, so that one wrong
 //!   clock does no harm (`level2`).
 //! - At level 3, a frequent job cannot push out the keys of a rare one (`reserve`).
+//! - At level 4, a key stays for as long as there is room (`level4`).
 //!
-//! The record holds only the hash of a key. `name` has its text, and `labels` keeps that for display.
+//! `record` picks among these. The record holds only the hash of a key. `name` has its text, and `labels` keeps that
+//! for display.
 
 mod labels;
 mod level1;
 mod level2;
+mod level4;
 mod name;
+mod record;
 mod reserve;
 
 use std::fmt;
@@ -35,6 +39,8 @@ pub(crate) use self::level1::Runs;
 pub(crate) use self::level2::Keys;
 use self::name::Family;
 pub use self::name::RunName;
+pub use self::record::Horizon;
+pub(crate) use self::record::OnceKeys;
 use super::level::Level;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
@@ -46,11 +52,11 @@ const IN_HISTORY: [u8; 4] = [0, 0, 0, 5];
 /// The longest key, in bytes.
 const MAX_KEY_BYTES: usize = 256;
 
-/// The most keys on record. They must fit a snapshot beside the proposals, the questions that members put to a vote.
+/// The most keys on record below level 4.
 const MAX_KEYS: usize = 1_000;
 
-/// The age at which a key is forgotten, even if there is room for it.
-pub const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// The age at which a key is forgotten below level 4, even if there is room for it.
+const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The age below which a key is not forgotten to make room for another. A slower host's claim of it may still come, and
 /// would win a second time.
@@ -136,6 +142,16 @@ pub struct Run {
     pub state: RunState,
 }
 
+/// What is left of a [`Run`] once its key has shrunk to make room for later ones.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct OldRun {
+    /// The time of its claim, by the voters' clocks and in whole seconds.
+    pub since: Timestamp,
+    /// How it has ended. Without an exit code it counts as lost.
+    pub state: RunState,
+}
+
 /// What has become of a [`Run`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -181,8 +197,8 @@ pub(crate) enum Step {
     /// The caller of a claim knows that it has won. The claim alone does not show that, because one that has timed out
     /// can be confirmed ahead of its withdrawal.
     Begin { key: RunKey, claim: MessageId },
-    /// A timed claim at level 3. Its `family` identifies the recurring job, so that its key may stay in the
-    /// [`reserve`].
+    /// A timed claim from level 3 on. Its `family` identifies the recurring job, so that a more frequent one does not
+    /// push its key out.
     FamilyClaim { key: RunKey, runner: Name, at: Timestamp, time: ClaimTime, family: Family },
 }
 
@@ -206,32 +222,5 @@ impl Step {
 
     pub(crate) fn to_body(&self) -> Bytes {
         overlay::encode(&(IN_HISTORY, self)).expect("a key and a name fit a message").into()
-    }
-}
-
-/// Returns the time from which no key can have been forgotten, given the times of the claims on record. A key from
-/// before then that looks free may in fact have run.
-pub(crate) fn horizon(mut claimed: Vec<Timestamp>, now: Timestamp) -> Timestamp {
-    // A record that has pushed out keys may not look full, because withdrawn claims have left it since.
-    const SURELY_KEPT: usize = MAX_KEYS * 9 / 10;
-    let ago = |age: Duration| Timestamp::from_millis(now.as_millis().saturating_sub(age.as_millis() as u64));
-    claimed.sort_unstable();
-    // The oldest keys are pushed out first. If there are too few keys for that, the default leaves only `MAX_AGE`.
-    let oldest_kept = claimed.into_iter().nth_back(SURELY_KEPT).unwrap_or_default();
-    // However full the record is, a key stays for `MIN_AGE`. However empty it is, none stays beyond `MAX_AGE`.
-    oldest_kept.clamp(ago(MAX_AGE), ago(MIN_AGE))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_horizon_lies_between_an_hour_and_thirty_days_ago() {
-        let seconds_ago = |seconds: u64| Timestamp::from_millis((10_000_000 - seconds) * 1_000);
-        for (keys, interval, expected) in [(10, 60, MAX_AGE.as_secs()), (1_000, 60, 900 * 60), (1_000, 1, 3_600)] {
-            let claimed = (0..keys).map(|nth| seconds_ago(nth * interval)).collect();
-            assert_eq!(horizon(claimed, seconds_ago(0)), seconds_ago(expected));
-        }
     }
 }

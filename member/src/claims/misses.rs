@@ -13,9 +13,10 @@
 //! that is still there after a restart is reported as missed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use chat::Record;
-use group::service::{MAX_KEY_AGE, RunKey, RunName};
+use group::service::{Horizon, RunKey, RunName};
 use group::{Group, Name, Now, Timestamp};
 use keyspace::reserve::most_common;
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,9 @@ use crate::work::shorten;
 /// The most missed runs on record. Beyond that, the oldest of the largest *family* is dropped, so that a minutely job
 /// hides no daily one. A family is the keys that differ only in their digits.
 const MAX_MISSES: usize = 1_000;
+
+/// The age at which a missed run leaves the list.
+const MAX_MISS_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// With so many unconfirmed entries, reports wait for a quorum. A long outage must leave the backlog to the chat.
 const MAX_UNCONFIRMED: usize = 256;
@@ -145,14 +149,14 @@ impl Misses {
 
     /// Forgets the misses whose keys have run, or may have.
     pub(crate) fn sweep(&mut self, group: &Group, now: Now) {
-        // Finding the horizon takes a pass over all runs.
+        // Below level 4, finding the horizon takes a pass over all runs.
         if self.known.is_empty() {
             return;
         }
         let horizon = group.run_horizon(now);
         let mut obsolete = Vec::new();
         for miss in self.known.values() {
-            if has_ended(miss.run.key, group) || miss.has_expired(horizon, now.wall) {
+            if has_ended(miss.run.key, group) || miss.has_expired(&horizon, now.wall) {
                 obsolete.push(miss.run.key);
             }
         }
@@ -190,8 +194,7 @@ impl Misses {
         let horizon = group.run_horizon(now);
         let mut runs = Vec::new();
         for miss in self.known.values() {
-            let is_free = group.run(miss.run.key).is_none();
-            if is_free && !miss.has_expired(horizon, now.wall) {
+            if !group.is_key_taken(miss.run.key) && !miss.has_expired(&horizon, now.wall) {
                 runs.push(miss.run.clone());
             }
         }
@@ -256,13 +259,14 @@ impl Misses {
 
 impl Miss {
     /// Returns true if this miss is too old to count. The group may have forgotten runs from before the `horizon`.
-    fn has_expired(&self, horizon: Timestamp, now: Timestamp) -> bool {
-        match self.alarm {
-            // The key was seen to be free in time, so the miss stays for as long as a run would.
-            Alarm::Confirmed => MAX_KEY_AGE < now.saturating_since(self.run.since),
-            // Before the horizon, a key that looks free may have run and been forgotten.
-            Alarm::None | Alarm::Suspected => self.run.since < horizon,
+    fn has_expired(&self, horizon: &Horizon, now: Timestamp) -> bool {
+        let MissedRun { key, name, since, .. } = &self.run;
+        if MAX_MISS_AGE < now.saturating_since(*since) {
+            return true;
         }
+        // Before the horizon, a key that looks free may have run and been forgotten, unless it was seen to be free in
+        // time.
+        self.alarm != Alarm::Confirmed && *since < horizon.of(*key, name.as_ref())
     }
 }
 
@@ -280,7 +284,7 @@ fn is_earlier(run: &MissedRun, other: &MissedRun) -> bool {
 
 /// Returns true if the log has the end of a key's run. Only that is final: a run that has begun can still be withdrawn.
 fn has_ended(key: RunKey, group: &Group) -> bool {
-    group.recorded_run(key).is_some_and(|recorded| recorded.has_ended)
+    group.old_run(key).is_some() || group.recorded_run(key).is_some_and(|recorded| recorded.has_ended)
 }
 
 #[cfg(test)]

@@ -340,6 +340,10 @@ impl Claims {
                 info!(key = self.misses.title(request), runner = run.runner.as_str(), "a once-key is taken");
                 self.misses.close(request);
             }
+            Ok(Verdict::TakenLongAgo(_)) => {
+                info!(key = self.misses.title(request), "a once-key is taken");
+                self.misses.close(request);
+            }
             Err(error) => self.misses.fail(request, &reason_for(error)),
         }
     }
@@ -375,7 +379,7 @@ fn reason_for(error: &ClaimError) -> String {
     match error {
         ClaimError::NoQuorum => "no quorum confirmed its claim in time".into(),
         ClaimError::Undecided(rival) => format!("{rival} claimed it first, but did not begin"),
-        ClaimError::Full => "the group has had too many keys within an hour".into(),
+        ClaimError::Full => "the group has had too many keys like it within an hour".into(),
         ClaimError::Ended(_) => "its member was stopping".into(),
         ClaimError::Barred(why) => why.clone(),
         ClaimError::NeedsVoters | ClaimError::BacklogFull(_) => error.to_string(),

@@ -162,7 +162,7 @@ impl Pending {
         // A member whose host check fails claims nothing. It only watches whether another takes the key, so that its
         // caller can tell.
         if let Some(objection) = work.host_objection() {
-            if group.run(self.key).is_some() {
+            if group.is_key_taken(self.key) {
                 return Ok(Step::Enter(Stage::Watching { since: now.instant }));
             }
             return if self.is_late(now) { Err(ClaimError::Barred(objection)) } else { Ok(Step::Wait) };
@@ -209,11 +209,11 @@ impl Pending {
         }
         match group.run(self.key) {
             Some(run) if run.claim == id => Ok(Step::Done(Verdict::Won(id))),
-            Some(_) => Ok(Step::Enter(Stage::Watching { since: now.instant })),
+            _ if group.is_key_taken(self.key) => Ok(Step::Enter(Stage::Watching { since: now.instant })),
             // Either an earlier claim had the key and has been withdrawn since, or the record had no room for the key.
             // Only the second keeps happening.
-            None if self.failed_attempts + 1 == MAX_ATTEMPTS => Err(ClaimError::Full),
-            None => {
+            _ if self.failed_attempts + 1 == MAX_ATTEMPTS => Err(ClaimError::Full),
+            _ => {
                 self.failed_attempts += 1;
                 Ok(Step::Enter(Stage::New))
             }
@@ -222,6 +222,9 @@ impl Pending {
 
     /// Waits in [`Stage::Watching`] until the other claim's run has begun, or that claim is withdrawn.
     fn watch(&self, since: Instant, group: &Group, now: Now) -> Result<Step, ClaimError> {
+        if let Some(run) = group.old_run(self.key) {
+            return Ok(Step::Done(Verdict::TakenLongAgo(run)));
+        }
         let Some(run) = group.run(self.key) else { return Ok(Step::Enter(Stage::New)) };
         if self.has_rival_begun(&run, since, group, now) {
             Ok(Step::Done(Verdict::Taken(run)))

@@ -8,9 +8,10 @@
 //! each withdrawal is also kept on the member's disk until it has taken effect, and the next process appends it again.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use chat::Record;
-use group::service::{MAX_KEY_AGE, RunKey};
+use group::service::RunKey;
 use group::{Group, Now, Timestamp};
 use history::MessageId;
 
@@ -19,6 +20,9 @@ use crate::output::{Outbox, Output};
 
 /// The most withdrawals on the disk. Further ones are only appended to the log.
 const MAX_OWED: usize = 1_024;
+
+/// The longest wait for a claim that is to be withdrawn, but has not been confirmed.
+const MAX_WAIT: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The withdrawals that have not taken effect yet.
 #[derive(Clone, Debug, Default)]
@@ -78,7 +82,7 @@ impl Withdrawals {
 
             // If the log has dealt with the claim, it has lost or is withdrawn. A claim that never reached another host
             // never settles, so the wait for it has a limit.
-            let has_expired = MAX_KEY_AGE < now.wall.saturating_since(stored_at);
+            let has_expired = MAX_WAIT < now.wall.saturating_since(stored_at);
             if group.backlog().has_settled(id) || has_expired {
                 outbox.push_back(Output::Store(vec![Record::delete(Record::WITHDRAWAL, &claim)]));
                 finished.push(claim);

@@ -87,7 +87,7 @@ impl MissWatch {
         let mut free_since = BTreeMap::new();
         for miss in misses.iter() {
             let key = miss.run.key;
-            if miss.alarm != Alarm::Confirmed && group.run(key).is_none() {
+            if miss.alarm != Alarm::Confirmed && !group.is_key_taken(key) {
                 let since = self.free_since.get(&key).copied().unwrap_or(now);
                 free_since.insert(key, since);
             }
@@ -180,8 +180,11 @@ fn corrections(misses: &mut Misses, group: &Group) -> Vec<Report> {
         if group.has_begun(key) == Some(false) {
             continue;
         }
-        let Some(run) = group.run(key) else { continue };
-        let news = format!("has started after all, at {}", run.runner);
+        let news = match group.run(key) {
+            Some(run) => format!("has started after all, at {}", run.runner),
+            None if group.old_run(key).is_some() => "has started after all".into(),
+            None => continue,
+        };
         reports.push(Report::new(&(key, Alarm::None), &miss.run.title(), &news));
         started.push(key);
     }

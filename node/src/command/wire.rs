@@ -280,19 +280,32 @@ pub(crate) struct Claimed {
 pub(crate) struct Run {
     /// The exit code, once it has finished.
     pub(crate) code: Option<u8>,
-    pub(crate) runner: String,
+    /// It is `None` if the run is so old that the group no longer knows.
+    pub(crate) runner: Option<String>,
     pub(crate) since: String,
     pub(crate) state: RunState,
 }
 
 impl From<&folkmoot::Run> for Run {
     fn from(run: &folkmoot::Run) -> Self {
-        let (state, code) = match run.state {
+        Self::new(Some(run.runner.to_string()), run.since, run.state)
+    }
+}
+
+impl From<folkmoot::OldRun> for Run {
+    fn from(run: folkmoot::OldRun) -> Self {
+        Self::new(None, run.since, run.state)
+    }
+}
+
+impl Run {
+    fn new(runner: Option<String>, since: folkmoot::Timestamp, state: folkmoot::RunState) -> Self {
+        let (state, code) = match state {
             folkmoot::RunState::Running => (RunState::Running, None),
             folkmoot::RunState::Finished(code) => (RunState::Finished, Some(code)),
             _ => (RunState::Lost, None),
         };
-        Self { code, runner: run.runner.to_string(), since: run.since.to_string(), state }
+        Self { code, runner, since: since.to_string(), state }
     }
 }
 

@@ -40,6 +40,7 @@ impl RunSlot {
                 Ok(Claimed { claim: Some(claim), rival: None, won: true })
             }
             Claim::Taken(run) => Ok(Claimed { claim: None, rival: Some((&run).into()), won: false }),
+            Claim::TakenLongAgo(run) => Ok(Claimed { claim: None, rival: Some(run.into()), won: false }),
             other => Err(CommandError::Invalid(format!("the claim has an unknown outcome: {other:?}"))),
         }
     }

@@ -1,24 +1,20 @@
-//! A key runs once: within one history, only one claim of it wins in 30 days, unless that was withdrawn. A key is held only by a
+//! A key runs once: within one history, only one claim of it wins, unless that was withdrawn. A key is held only by a
 //! claim that won, and the recorded end of a run is the real one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use group::Timestamp;
 use group::service::{Run, RunKey, RunState};
 use history::{Lineage, MessageId};
 use overlay::PeerId;
 
 use super::{History, Verdict};
 
-/// How long a key is remembered, in milliseconds, less the minute that a claim may take.
-const RETENTION_MS: u64 = (30 * 24 * 60 - 1) * 60 * 1_000;
-
 /// The claims of a run.
 #[derive(Debug, Default)]
 pub struct Claims {
     keys: BTreeSet<RunKey>,
-    /// The claim that holds each key in each history, how its run has ended, and the true time at which it won.
-    winners: BTreeMap<(History, RunKey), (u64, Option<RunState>, Timestamp)>,
+    /// The claim that holds each key in each history, and how its run has ended.
+    winners: BTreeMap<(History, RunKey), (u64, Option<RunState>)>,
     /// The last index that the member of each winning claim had confirmed when it won.
     won_at: BTreeMap<u64, u64>,
     /// The entries of all claims that have won.
@@ -45,20 +41,12 @@ impl Claims {
     /// # Errors
     ///
     /// Another has won the key, and has not withdrawn.
-    pub fn note_won(
-        &mut self,
-        history: History,
-        key: RunKey,
-        (claim, id): (u64, MessageId),
-        now: Timestamp,
-    ) -> Verdict {
+    pub fn note_won(&mut self, history: History, key: RunKey, (claim, id): (u64, MessageId)) -> Verdict {
         self.won += 1;
         self.entries.insert(id);
-        match self.winners.insert((history, key), (claim, None, now)) {
-            Some((first, _, at)) if now.as_millis() - at.as_millis() < RETENTION_MS => {
-                Err(format!("single runner: claims {first} and {claim} have both won {key:?}"))
-            }
-            _ => Ok(()),
+        match self.winners.insert((history, key), (claim, None)) {
+            Some((first, _)) => Err(format!("single runner: claims {first} and {claim} have both won {key:?}")),
+            None => Ok(()),
         }
     }
 
@@ -93,7 +81,7 @@ impl Claims {
 
     /// Notes how the run of a claim has ended. Without a state it never began.
     pub fn note_ended(&mut self, claim: u64, state: Option<RunState>) {
-        self.winners.retain(|_, (winner, end, _)| {
+        self.winners.retain(|_, (winner, end)| {
             *end = end.or(state.filter(|_| *winner == claim));
             *winner != claim || state.is_some()
         });
@@ -106,7 +94,7 @@ impl Claims {
     /// No caller was told that it has won, or the run has ended otherwise.
     pub fn check_at_rest(&self, key: RunKey, run: &Run) -> Verdict {
         let mut winners = self.winners.iter().filter(|((_, won), _)| *won == key);
-        if winners.any(|(_, (_, end, _))| end.unwrap_or(RunState::Running) == run.state) {
+        if winners.any(|(_, (_, end))| end.unwrap_or(RunState::Running) == run.state) {
             return Ok(());
         }
         Err(format!("recorded runs: {key:?} is held as {run:?}, and no such run has taken place"))
@@ -121,10 +109,10 @@ mod tests {
     fn a_second_winner_is_noticed_unless_the_first_has_withdrawn() {
         let (mut claims, key) = (Claims::default(), "backup".parse().unwrap());
         let won = |claim: u64| (claim, format!("{}:{claim}", uuid::Uuid::nil()).parse().unwrap());
-        claims.note_won(None, key, won(1), Timestamp::default()).unwrap();
+        claims.note_won(None, key, won(1)).unwrap();
         claims.note_ended(1, None);
-        claims.note_won(None, key, won(2), Timestamp::default()).unwrap();
+        claims.note_won(None, key, won(2)).unwrap();
         claims.note_ended(2, Some(RunState::Lost));
-        assert!(claims.note_won(None, key, won(3), Timestamp::default()).is_err());
+        assert!(claims.note_won(None, key, won(3)).is_err());
     }
 }

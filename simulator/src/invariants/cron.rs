@@ -48,6 +48,16 @@ impl Cron {
         if self.may_hold(name.key(), run) { Ok(()) } else { Err(format!("true success: {name:?} has not begun")) }
     }
 
+    /// The same for a key that has shrunk.
+    ///
+    /// # Errors
+    ///
+    /// Its run has not begun.
+    pub fn note_taken_long_ago(&self, request: u64) -> Verdict {
+        let name = &self.callers[&request];
+        if self.begun.contains(&name.key()) { Ok(()) } else { Err(format!("true success: {name:?} has not begun")) }
+    }
+
     /// Returns true if a request came from such a caller.
     pub fn is_caller(&self, request: u64) -> bool {
         self.callers.contains_key(&request)
@@ -70,6 +80,7 @@ impl Cron {
             match group.run(key) {
                 Some(run) if !self.may_hold(key, &run) => return Err(format!("spent key: {name:?} never began")),
                 Some(_) if is_missed => return Err(format!("recorded miss: {name:?} is listed although it has run")),
+                None if group.old_run(key).is_some() && self.begun.contains(&key) && !is_missed => {}
                 None if self.begun.contains(&key) => return Err(format!("spent key: {name:?} has run, and is free")),
                 None if !is_missed && !self.excused.contains(&key) => {
                     return Err(format!("recorded miss: {} has no trace of {name:?}", group.name()));

@@ -1,4 +1,4 @@
-//! What a group at level 3 says about a dialler that names the protocol of an earlier level.
+//! What a group at level 4 says about a dialler that names the protocol of an earlier level.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -7,30 +7,30 @@ use std::time::Duration;
 
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Cluster, PATIENCE, Peer};
-use overlay::{LEVEL_3_VERSION, PROTOCOL_VERSION};
+use overlay::{LEVEL_4_VERSION, PROTOCOL_VERSION};
 use serde_json::json;
 
 #[test]
 fn a_slow_newcomer_is_not_taken_for_an_old_release() {
     let mut mesh = Cluster::empty();
     let alice = mesh.start(mesh.on_disk("alice").with("--voters", 1));
-    eventually("the group is at level 3", || alice.ask(json!({"do": "status"}))["level"] == 3);
+    eventually("the group is at level 4", || alice.ask(json!({"do": "status"}))["level"] == 4);
 
     // This is how a current newcomer dials over a link with a round trip of 1.5 s.
     be_turned_away(alice);
     thread::sleep(Duration::from_secs(3));
-    dial(alice, LEVEL_3_VERSION);
-    assert!(!alice.process().stderr().concat().contains("0.1.2"), "{:?}", alice.process().stderr());
+    dial(alice, LEVEL_4_VERSION);
+    assert!(!alice.process().stderr().concat().contains("0.1.6"), "{:?}", alice.process().stderr());
 }
 
 #[test]
 fn a_dialler_that_does_not_come_back_may_be_an_old_release() {
     let mut mesh = Cluster::empty();
     let alice = mesh.start(mesh.on_disk("alice").with("--voters", 1));
-    eventually("the group is at level 3", || alice.ask(json!({"do": "status"}))["level"] == 3);
+    eventually("the group is at level 4", || alice.ask(json!({"do": "status"}))["level"] == 4);
 
     be_turned_away(alice);
-    let has_warned = || alice.process().stderr().concat().contains("it may run version 0.1.2 or older");
+    let has_warned = || alice.process().stderr().concat().contains("it may run version 0.1.6 or older");
     eventually_within(2 * PATIENCE, "alice warns", has_warned);
 }
 

@@ -5,6 +5,7 @@ mod clients;
 mod guards;
 mod missed;
 mod once;
+mod record;
 mod reports;
 mod slow;
 mod steering;

@@ -57,7 +57,7 @@ fn status_names_the_voters_and_no_spare() {
     let dave = Process::spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");
     let status = trio.json(0, "status");
-    assert_eq!((&status["voter_names"], &status["level"]), (&json!(["alice", "bob", "carol"]), &json!(3)));
+    assert_eq!((&status["voter_names"], &status["level"]), (&json!(["alice", "bob", "carol"]), &json!(4)));
     let rows = trio.ask(0, &["status"]).stdout;
     assert!(rows.iter().any(|row| row.starts_with("voters") && row.ends_with(": alice, bob, carol")), "{rows:#?}");
 }

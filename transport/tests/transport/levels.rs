@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use overlay::{DialError, LEVEL_3_VERSION, PROTOCOL_VERSION};
+use overlay::{DialError, LEVEL_3_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION};
 use secure::{PREAMBLE_BYTES, PlainRefusal, Preamble, Secret, Secrets};
 use transport::{Config, Event};
 
@@ -15,7 +15,7 @@ const FIRST_FLIGHT_BYTES: usize = 76;
 
 fn at_level_3(n: u128) -> Member {
     let member = Member::new(n);
-    member.mesh.require_level_3();
+    member.mesh.require_version(LEVEL_3_VERSION);
     member
 }
 
@@ -29,7 +29,7 @@ fn an_earlier_release_that_dials_is_told_another_version() {
     let _before = Raw::link(&a.address(), &Hello::new(2));
     a.until_reachable(id(2));
 
-    a.mesh.require_level_3();
+    a.mesh.require_version(LEVEL_3_VERSION);
     let mut after = Raw::connect(&a.address());
     let (_, first) = after.first_flight(&Hello::new(3));
     after.write(&first);
@@ -55,8 +55,13 @@ fn an_earlier_release_that_is_dialled_is_never_offered_its_own_version() {
 
 #[test]
 fn current_peers_link_whichever_of_them_knows_the_level() {
-    for (dialler_knows, acceptor_knows) in [(false, true), (true, false), (true, true)] {
-        let start = |n, knows| if knows { at_level_3(n) } else { Member::new(n) };
+    let versions = [PROTOCOL_VERSION, LEVEL_3_VERSION, LEVEL_4_VERSION];
+    for (dialler_knows, acceptor_knows) in versions.into_iter().flat_map(|one| versions.map(|other| (one, other))) {
+        let start = |n, version| {
+            let member = Member::new(n);
+            member.mesh.require_version(version);
+            member
+        };
         let (mut dialler, mut acceptor) = (start(1, dialler_knows), start(2, acceptor_knows));
         dialler.mesh.add_seed(acceptor.address());
         dialler.until(|event| match event {
@@ -71,9 +76,9 @@ fn current_peers_link_whichever_of_them_knows_the_level() {
 #[test]
 fn links_outlast_the_change_of_level() {
     let (mut a, mut b) = pair(1, 2);
-    a.mesh.require_level_3();
+    a.mesh.require_version(LEVEL_3_VERSION);
     exchange(&mut a, &mut b, b"one knows");
-    b.mesh.require_level_3();
+    b.mesh.require_version(LEVEL_3_VERSION);
     link(&mut Member::new(3), &mut a);
     exchange(&mut a, &mut b, b"both know");
     assert_eq!((a.changes(b.id()), b.changes(a.id())), ((1, 0), (1, 0)));

@@ -21,6 +21,7 @@ impl FindingKind {
             Self::NoQuorum => voters::NO_QUORUM,
             Self::QuorumAtRisk => voters::QUORUM_AT_RISK,
             Self::OutdatedVoters => voters::OUTDATED_VOTERS,
+            Self::OutdatedLevel => voters::OUTDATED_LEVEL,
             Self::ResizeStalled => voters::RESIZE_STALLED,
             Self::VoterInDoubt => voters::VOTER_IN_DOUBT,
             Self::AwaitingVoters => voters::AWAITING_VOTERS,
@@ -101,6 +102,9 @@ mod voters {
     pub(super) const OUTDATED_VOTERS: &str = "\
         set that member's --voters to the group's number, and list all voters and spares in its --leader; this can \
         wait for its next restart";
+    pub(super) const OUTDATED_LEVEL: &str = "\
+        run `folkmoot upgrade --to 4` once you no longer need the way back to version 0.1.6, and have upgraded the \
+        members that are away";
     pub(super) const RESIZE_STALLED: &str = "\
         start the spares that are lacking, or cancel the change by running `folkmoot voters N` with the present \
         number of voters";

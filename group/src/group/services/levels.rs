@@ -46,6 +46,11 @@ impl Group {
         Ok(())
     }
 
+    /// Returns true if the group is below the latest level, and [`upgrade_to`](Self::upgrade_to) would raise it now.
+    pub fn can_upgrade(&self, now: Instant) -> bool {
+        self.engine.gate.upgrade.own().bound < Level::LATEST && self.check_upgrade_to(Level::LATEST, now).is_ok()
+    }
+
     /// Checks that the group can move to `goal` without shutting out a member that it has or needs.
     fn check_upgrade_to(&self, goal: Level, now: Instant) -> Result<(), UpgradeError> {
         self.charter().ok_or(UpgradeError::NeedsVoters)?;

@@ -31,6 +31,9 @@ pub(crate) struct Labels {
     names: BTreeMap<RunKey, RunName>,
     /// The runs that have outlived the process that claimed them, each with its claim and the session that adopted it.
     adopted: BTreeMap<RunKey, (MessageId, Session)>,
+    /// The number of texts beyond which those of forgotten keys are dropped.
+    #[serde(skip)]
+    prune_above: usize,
 }
 
 impl Label {
@@ -57,10 +60,11 @@ impl Labels {
             self.adopted.insert(key, (label.claim, author));
         }
         self.adopted.retain(|key, _| record(*key).is_some_and(|run| run.state == RunState::Running));
-        // The texts of forgotten keys are dropped whenever the map grows, which is enough to bound it.
-        let is_new = self.names.insert(key, label.name).is_none();
-        if is_new {
+        self.names.insert(key, label.name);
+        // Dropping the texts of forgotten keys takes a pass over all, so it waits until there are enough for that.
+        if self.prune_above < self.names.len() {
             self.names.retain(|key, _| record(*key).is_some());
+            self.prune_above = self.names.len() + self.names.len() / 16;
         }
     }
 

@@ -24,6 +24,7 @@ use std::time::Duration;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use super::name::Family;
 use super::reserve::{self, Kinship};
 use super::{ClaimTime, MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Runs, Step};
 use crate::timestamp::Timestamp;
@@ -60,6 +61,15 @@ struct Key {
     /// stores it separately, since the bytes of level 2 are fixed.
     #[serde(skip)]
     kinship: Option<Kinship>,
+}
+
+/// A key as level 4 takes it over.
+pub(super) struct Inherited {
+    pub(super) key: RunKey,
+    pub(super) run: Run,
+    pub(super) born: Timestamp,
+    pub(super) has_begun: Option<bool>,
+    pub(super) family: Option<Family>,
 }
 
 impl Key {
@@ -126,6 +136,19 @@ impl Keys {
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (RunKey, &Run)> {
         self.0.iter().map(|(name, key)| (*name, &key.run))
+    }
+
+    /// Returns the keys in the order of their claims.
+    pub(super) fn into_oldest_first(self) -> impl Iterator<Item = Inherited> {
+        let mut keys = Vec::from_iter(self.0);
+        keys.sort_by_key(|(_, key)| key.index);
+        keys.into_iter().map(|(key, Key { run, born, has_begun, kinship, .. })| Inherited {
+            key,
+            run,
+            born,
+            has_begun,
+            family: kinship.map(|kinship| kinship.family),
+        })
     }
 
     /// Returns what a snapshot at level 3 adds to each key.

@@ -3,7 +3,7 @@
 //! A nightly job uses the names `backup-2026-12-29`, `backup-2026-12-30` and so on. The group decides who runs each by
 //! its [`RunKey`], a hash of fixed size. Without their digits the names are all `backup---`, and the hash of that is
 //! their [`Family`]. It lets the group recognise a recurring job without being told, and keep that job's newest keys
-//! when a more frequent one would push them out (see `reserve.rs`).
+//! when a more frequent one would push them out (see `level4.rs`).
 
 use std::str::FromStr;
 
@@ -19,7 +19,7 @@ pub struct RunName(String);
 
 /// The hash of a name without its digits, which the runs of one recurring job share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct Family([u8; 8]);
+pub(crate) struct Family(pub(super) [u8; 8]);
 
 impl RunName {
     /// Returns its key.

@@ -47,8 +47,8 @@ pub(super) static COMMANDS: &[Definition] = &[
                 .waits(Wait::AtLength),
         ),
     define("upgrade").read_by(upgrade).in_shell(
-        Subcommand::new(Section::Group, 8, "Wait until the group is at a level")
-            .about("Wait until the group is at level 3, which it reaches by itself")
+        Subcommand::new(Section::Group, 8, "Raise the group to a level")
+            .about("Raise the group to a level, and wait until it is there")
             .takes(&[GOAL])
             .after_help(UPGRADE_EXAMPLES)
             .waits(Wait::AtLength),
@@ -78,7 +78,7 @@ pub(super) static COMMANDS: &[Definition] = &[
 ];
 
 /// The option `--to` of `upgrade`.
-const GOAL: Parameter = Parameter::option("level", "LEVEL", "The least level to wait for [default: 3]")
+const GOAL: Parameter = Parameter::option("level", "LEVEL", "The level to reach [default: 3]")
     .written(Syntax::Long("to"))
     .of(ValueKind::Level)
     .sent_as("to");
@@ -95,7 +95,7 @@ EXAMPLES:
 
 const UPGRADE_EXAMPLES: &str = "\
 EXAMPLES:
-    folkmoot upgrade --to 3  succeed once the group is at level 3";
+    folkmoot upgrade --to 4  use all of 0.2.0, and give up the way back to 0.1.6";
 
 fn upgrade(given: &mut dyn Arguments) -> Result<Command, String> {
     let goal = match given.number("to")? {

@@ -27,7 +27,7 @@ fn row(KeyedRun { key, run: Run { code, runner, since, state } }: &KeyedRun) -> 
         RunState::Lost => "lost",
     };
     let code = code.map_or("-".into(), |code| code.to_string());
-    [key, runner, since, state, &code].map(cell)
+    [key, runner.as_deref().unwrap_or("-"), since, state, &code].map(cell)
 }
 
 fn cell(text: &str) -> String {

@@ -101,5 +101,6 @@ fn describe(Run { code, runner, since, state }: Run) -> String {
         (RunState::Finished, Some(code)) => format!("it ended with {code}"),
         _ => "vanished before its end, so it may be half done or still running".into(),
     };
+    let runner = runner.as_deref().unwrap_or("somebody");
     format!("{runner} began it at {since}, and {fate}")
 }

@@ -65,8 +65,8 @@ impl Driver<'_> {
             self.check(is_true);
         }
         if let Ok(Verdict::Won(id)) = *verdict {
-            let (history, now) = (self.group().history().log().regime(), self.scheduler.skewed(0).wall);
-            let is_first = self.invariants().claims.note_won(history, key, (claim, id), now);
+            let history = self.group().history().log().regime();
+            let is_first = self.invariants().claims.note_won(history, key, (claim, id));
             self.check(is_first);
             let log = self.process.group().history().log();
             let is_new = self.observer.invariants_mut().claims.note_place(key, claim, log.lineage(), log.decided());

@@ -30,6 +30,10 @@ impl Driver<'_> {
                 let is_true = self.invariants().cron.note_taken(request, run);
                 self.check(is_true);
             }
+            Ok(Verdict::TakenLongAgo(_)) => {
+                let is_true = self.invariants().cron.note_taken_long_ago(request);
+                self.check(is_true);
+            }
             Err(_) => {}
         }
     }

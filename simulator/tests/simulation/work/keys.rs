@@ -104,7 +104,7 @@ fn a_claimant_that_vanishes_before_its_verdict_is_not_reported_as_the_runner() {
 }
 
 #[test]
-fn a_group_reaches_level_3_by_itself_even_if_its_founders_restart_meanwhile() {
+fn a_group_reaches_level_3_or_4_by_itself_even_if_its_founders_restart_meanwhile() {
     for restart_after in 0..40 {
         let (mut world, hosts) = loud_world(restart_after.into(), 3);
         hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
@@ -112,6 +112,21 @@ fn a_group_reaches_level_3_by_itself_even_if_its_founders_restart_meanwhile() {
         hosts.iter().for_each(|host| world.crash(*host));
         recover(&mut world, &hosts);
         world.run(SECOND);
-        assert!(hosts.iter().all(|host| world.group(*host).unwrap().level() == Level::THREE), "{restart_after}");
+        // Founders that all die just after they have sealed their charter forget that the group is new.
+        let levels: Vec<_> = hosts.iter().map(|host| world.group(*host).unwrap().level()).collect();
+        assert!(levels.iter().all(|level| *level == levels[0] && Level::THREE <= *level), "{restart_after}");
     }
+}
+
+#[test]
+fn a_new_group_is_at_level_4_and_remembers_a_key_for_years() {
+    let (mut world, hosts) = loud_world(1, 3);
+    recover(&mut world, &hosts);
+    must_win(&mut world, hosts[0], "migrate-users");
+    assert!(hosts.iter().all(|host| world.group(*host).unwrap().level() == Level::FOUR));
+    world.pass_quietly(DAY * 800);
+    let taken = world.invariants().claims.taken;
+    world.claim(hosts[1], "migrate-users");
+    world.run(SECOND * 6);
+    assert_eq!(world.invariants().claims.taken, taken + 1);
 }

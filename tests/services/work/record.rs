@@ -1,0 +1,39 @@
+//! A group remembers its once-keys, however many the other jobs have.
+
+use std::thread;
+
+use serde_json::json;
+
+use crate::trio::Trio;
+
+#[test]
+fn minutely_keys_neither_starve_a_nightly_job_nor_make_the_group_forget_a_key() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    let run = |at, key| trio.ask(at, &["run", "--wait", "30s", "--once", key, "--", "echo", "ran"]);
+    assert_eq!(run(0, "poll-0").stdout, ["ran"]);
+    assert_eq!(run(0, "backup-2027-01-04").stdout, ["ran"]);
+
+    // These are more keys than the group has room for with all their details.
+    thread::scope(|scope| {
+        for customer in 1..=17 {
+            let mut cron = trio.connect(0);
+            scope.spawn(move || {
+                for minute in 0..100 {
+                    let key = format!("poll-{customer}-{minute}");
+                    let reply = cron.ask(&json!({"do": "once", "key": key, "wait_ms": 30_000})).unwrap();
+                    assert_eq!(reply["won"], true, "{key}: {reply}");
+                    cron.ask(&json!({"do": "finish", "code": 0})).unwrap();
+                }
+            });
+        }
+    });
+
+    assert_eq!(run(1, "backup-2027-01-05").stdout, ["ran"]);
+    for (key, runner) in [("backup-2027-01-04", "alice"), ("poll-0", "somebody")] {
+        let again = run(2, key);
+        assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
+        let why = again.stderr.concat();
+        assert!(why.contains(&format!("{runner} began it at")) && why.contains("ended with 0"), "{why}");
+    }
+}
