@@ -240,8 +240,8 @@ def claims(running: ExitStack, builds: Builds) -> None:
     keys = (f"job-{chr(ord('a') + number % 20)}-{number}" for number in count())
 
     def member(name: str, *before: str) -> Member:
-        options = ["--voters=1", "--port=0", f"--group={name}", f"--data-dir={name}", f"--control={name}.sock"]
-        return Member(site, [*before, str(builds["ours"] / "node"), *options])
+        options = [f"--{option}={name}" for option in ("name", "group", "data-dir")] + [f"--control={name}.sock"]
+        return Member(site, [*before, str(builds["ours"] / "node"), "--voters=1", "--port=0", *options])
 
     def run(name: str, runs: int) -> float:
         """Returns the microseconds for each run."""

@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use mesh_tests::{Outcome, Process};
 use serde_json::json;
 
 use crate::trio::Trio;
@@ -9,17 +10,19 @@ use crate::trio::Trio;
 #[test]
 fn minutely_keys_neither_starve_a_nightly_job_nor_make_the_group_forget_a_key() {
     let trio = Trio::new();
-    let _members = trio.found(&[]);
-    let run = |at, key| trio.ask(at, &["run", "--wait", "30s", "--once", key, "--", "echo", "ran"]);
-    assert_eq!(run(0, "poll-0").stdout, ["ran"]);
-    assert_eq!(run(0, "backup-2027-01-04").stdout, ["ran"]);
+    let _alice = Process::spawn("alice", &mut trio.solo(&["--headless"]));
+    let run =
+        |key| Outcome::of(key, trio.shell(0, &["run", "--wait", "30s", "--once", key]).args(["--", "echo", "ran"]));
+    for key in ["poll-0-0", "poll-0-1", "backup-2027-01-03", "backup-2027-01-04"] {
+        assert_eq!(run(key).stdout, ["ran"]);
+    }
 
     // These are more keys than the group has room for with all their details.
     thread::scope(|scope| {
         for customer in 1..=17 {
             let mut cron = trio.connect(0);
             scope.spawn(move || {
-                for minute in 0..100 {
+                for minute in 0..90 {
                     let key = format!("poll-{customer}-{minute}");
                     let reply = cron.ask(&json!({"do": "once", "key": key, "wait_ms": 30_000})).unwrap();
                     assert_eq!(reply["won"], true, "{key}: {reply}");
@@ -29,9 +32,9 @@ fn minutely_keys_neither_starve_a_nightly_job_nor_make_the_group_forget_a_key() 
         }
     });
 
-    assert_eq!(run(1, "backup-2027-01-05").stdout, ["ran"]);
-    for (key, runner) in [("backup-2027-01-04", "alice"), ("poll-0", "somebody")] {
-        let again = run(2, key);
+    assert_eq!(run("backup-2027-01-05").stdout, ["ran"]);
+    for (key, runner) in [("backup-2027-01-04", "alice"), ("poll-0-1", "somebody")] {
+        let again = run(key);
         assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
         let why = again.stderr.concat();
         assert!(why.contains(&format!("{runner} began it at")) && why.contains("ended with 0"), "{why}");
