@@ -129,12 +129,6 @@ pub(crate) enum Failure {
     /// A member that did not start.
     #[error(transparent)]
     Start(#[from] StartError),
-    /// A name that is only the beginning of this host's name, and that another member has.
-    #[error(
-        "the name `{0}` is in use, probably because it is only the beginning of this host's long name: start this \
-         member with --name \"$(hostname)\", which shortens the name in a way that keeps hosts apart"
-    )]
-    CutNameTaken(folkmoot::Name),
     /// A command of `folkmoot run` that cannot be started.
     #[error("cannot run `{}`: {source}", program.display())]
     Command {
@@ -252,7 +246,7 @@ impl Failure {
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
             Self::Secret(_) | Self::Allowed(_) | Self::InviteFile(_) | Self::Invitation(_) | Self::Token(_) => 2,
             Self::Start(StartError::Listen(ListenError::Config(_))) => 2,
-            Self::Name { .. } | Self::CutNameTaken(_) | Self::Start(StartError::NameRefused { .. }) => 3,
+            Self::Name { .. } | Self::Start(StartError::NameRefused { .. }) => 3,
             Self::Start(StartError::NotJoined { .. }) | Self::OtherInviter { .. } => 4,
             Self::Ticket(_) | Self::NotReached { .. } => 4,
             Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,

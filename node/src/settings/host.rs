@@ -5,18 +5,10 @@ use std::process::Command;
 
 use folkmoot::Name;
 
-/// Returns the name of a member whose settings file gives none: the beginning of the host name's first label.
+/// Returns the name of a member whose settings file gives none: the host name's first label, as in the units. Like any
+/// other host name that is too long, it is then [`shortened`].
 pub(crate) fn default_name() -> Option<String> {
-    Some(cut(&host_name()?))
-}
-
-/// Returns true if a name is the [default](default_name) one, and lacks the end of a long host name.
-pub(crate) fn is_cut(name: &Name) -> bool {
-    host_name().is_some_and(|host| first_label(&host) != name.as_str() && cut(&host) == name.as_str())
-}
-
-fn cut(host: &str) -> String {
-    first_label(host).chars().take(Name::MAX_CHARS).collect()
+    Some(first_label(&host_name()?).to_owned())
 }
 
 /// Returns the name to use in place of a given one that is too long, if that is this machine's host name.

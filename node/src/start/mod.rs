@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use folkmoot::internal::Listener;
 use folkmoot::text::escape;
-use folkmoot::{AllowFile, Builder, Config, Events, NameRefusal, Node, SecretFile, StartError, runtime};
+use folkmoot::{AllowFile, Builder, Config, Events, Node, SecretFile, StartError, runtime};
 use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
 use futures::stream::{BoxStream, Fuse};
@@ -32,7 +32,7 @@ use crate::session::Member;
 use crate::settings::configured::Link;
 use crate::settings::place::{self, Place};
 use crate::settings::saved::SecretChange;
-use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, directories, host};
+use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted, directories};
 use crate::web::Page;
 use crate::web::consul::Consul;
 
@@ -297,9 +297,6 @@ async fn report_start(started: Result<(Node, Events), StartError>, config: &Conf
             }
             _ => Err(StartError::Listen(error).into()),
         },
-        Err(StartError::NameRefused { name, reason: NameRefusal::InUse }) if host::is_cut(&name) => {
-            Err(Failure::CutNameTaken(name))
-        }
         Err(error) => Err(error.into()),
     }
 }
