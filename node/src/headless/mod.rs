@@ -69,6 +69,7 @@ struct Silent {
 
 impl Silent {
     fn watching(node: &Node) -> Self {
+        tracing::info!(target: diagnostics::PROGRESS, "joined the group {} as {}", escape(node.group()), node.name());
         let (changes, changed) = async_channel::bounded(1);
         transport::runtime::spawn_on_event_loop(state::report(node.clone(), changed));
         Self { changes }

@@ -10,7 +10,7 @@ use transport::runtime::{sleep, timeout};
 
 use crate::command::text::format;
 use crate::display::clock;
-use crate::logs::diagnostics::tell;
+use crate::logs::diagnostics::{PROGRESS, tell};
 use crate::platform::process::{is_managed, report_ready};
 use crate::stdio::journal::{self, Priority};
 use crate::stdio::stderr;
@@ -43,7 +43,7 @@ pub(super) async fn report(node: Node, changes: Receiver<()>) {
                 _ if now.text.is_empty() => {}
                 (true, false) => notice(&now.text),
                 (false, false) if is_managed() || *journal::IS_STDERR => notice(&now.text),
-                (false, false) => info!(target: LOG_TARGET, "{}", now.text),
+                (false, false) => info!(target: PROGRESS, "{}", now.text),
             }
         }
         if state != reported {

@@ -17,6 +17,10 @@ use crate::stdio::journal::{self, Priority};
 use crate::stdio::stderr;
 use crate::stdio::stdout::Output;
 
+/// The target of the few lines that tell what a member without a console is doing: that it has joined, who leads, and
+/// that its job starts. They show by default, because such a member has no other way to say so.
+pub(crate) const PROGRESS: &str = "node::progress";
+
 /// The output for diagnostics while a person types on the terminal that stderr is.
 static ABOVE_THE_PROMPT: OnceLock<Output> = OnceLock::new();
 
@@ -27,7 +31,7 @@ static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
 pub(crate) fn start(verbosity: u8, colours: bool) {
     stderr::start();
     IS_VERBOSE.store(verbosity > 0 || std::env::var_os(EnvFilter::DEFAULT_ENV).is_some(), Ordering::Relaxed);
-    let mut filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level(verbosity)));
+    let mut filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(directives(verbosity)));
     // The line editor would report every key.
     if let Ok(directive) = "rustyline=off".parse() {
         filter = filter.add_directive(directive);
@@ -42,12 +46,12 @@ pub(crate) fn start(verbosity: u8, colours: bool) {
     tracing_subscriber::registry().with(lines).with(logs::layer()).init();
 }
 
-/// Returns the lowest level that is visible with so many `-v`.
-fn level(verbosity: u8) -> &'static str {
+/// Returns what is visible with so many `-v`, in the syntax of `RUST_LOG`.
+fn directives(verbosity: u8) -> String {
     match verbosity {
-        0 => "warn",
-        1 => "info",
-        _ => "debug",
+        0 => format!("warn,{PROGRESS}=info"),
+        1 => "info".into(),
+        _ => "debug".into(),
     }
 }
 
