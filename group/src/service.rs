@@ -36,6 +36,7 @@ use std::time::Duration;
 
 pub use election::Willingness;
 use overlay::{Address, PeerId};
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 pub use self::charter::Relation;
@@ -94,6 +95,18 @@ pub struct Service {
     pub is_application_host: bool,
 }
 
+/// Whether the system permits a member to stop its work. It does not if the job has switched to another user.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum Stoppability {
+    /// Nothing suggests otherwise. Work that outlasts its stopping time has been killed, and is not waited for.
+    #[default]
+    Stoppable,
+    /// The work is being stopped, and some of it may not be signalled. It may yet end by itself, so a handover waits.
+    Uncertain,
+    /// That part has outlasted the stopping time. A successor would run the work twice, so a leader keeps the lease.
+    Unstoppable,
+}
+
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Duty {
@@ -139,6 +152,9 @@ pub enum StepDownError {
     /// The successor may not lead at the moment, for this reason.
     #[error("{0} cannot take over, because {1}")]
     Barred(Name, String),
+    /// This leader has failed to stop its job, which a successor would therefore run twice.
+    #[error("{0} is not permitted to stop its job, so it keeps the lead: end the job on that host, and try again")]
+    Unstoppable(Name),
     /// The successor did not take over in time.
     #[error("nobody took over, so the lead stays where it is: `doctor` may say why")]
     Declined,

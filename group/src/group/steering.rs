@@ -55,6 +55,12 @@ impl Group {
         self.step(now, |engine| engine.layers.begin_handover(cause, now.instant));
     }
 
+    /// If this member has just been handed the lead, asks `why` for its predecessor's trouble, as a clause such as "its
+    /// host check fails". That becomes part of the [record of leaders](Self::leaders), so call this after every input.
+    pub fn explain_handover(&mut self, why: impl FnOnce(PeerId) -> Option<String>) {
+        self.engine.members.explain_handover(why);
+    }
+
     /// Lets a handover wait, for the [patience](Self::patience) at most, until the caller has logged what the successor
     /// needs, such as the time that is left on each lock. Returns true if `delays` has changed.
     pub fn delay_handover(&mut self, delays: bool, now: Now) -> bool {

@@ -22,6 +22,7 @@
 //!
 //! The application holds *guards* while it works. A job cannot stop in an instant, so guards may outlive their lease by
 //! a *stopping time*, which the noted length includes. After that they have *expired*, and nobody waits for them.
+//! The exception is work that the member is known not to be permitted to kill. That counts as a guard until it ends.
 //!
 //! # Releases
 //!
@@ -82,6 +83,8 @@ pub(crate) struct Leasing {
     guards: Option<Guards>,
     /// The ballot of the first guards that have expired and are still not dropped.
     overdue: Option<Ballot<PeerId>>,
+    /// True while work runs that the application cannot kill, so that the expiry of its guards proves nothing.
+    has_unkillable_work: bool,
     /// The next time at which the lease begins or ends, or the guards expire.
     changes_at: Option<Instant>,
 }
@@ -189,6 +192,7 @@ impl Leasing {
             heard: None,
             guards: None,
             overdue: None,
+            has_unkillable_work: false,
             changes_at: None,
         }
     }
@@ -233,9 +237,9 @@ impl Leasing {
         term.last_note.note.is_some() && log.decided() < term.last_note.log_len
     }
 
-    /// Returns true while the application has guards that have not expired.
+    /// Returns true while the application has guards that have not expired, or work that it cannot kill.
     pub(crate) fn is_guarded(&self) -> bool {
-        self.guards.is_some()
+        self.guards.is_some() || self.has_unkillable_work
     }
 
     /// Returns the number of the last round, and that of the last one which a majority has granted. It is `None` unless
@@ -261,6 +265,11 @@ impl Leasing {
             term.ends_for_good = true;
             self.guards = term.rounds.until.map(|until| Guards { ballot, expire_at: until + self.stopping });
         }
+    }
+
+    /// Records whether work runs that the application cannot kill.
+    pub(crate) fn handle_unkillable_work(&mut self, has_any: bool) {
+        self.has_unkillable_work = has_any;
     }
 
     /// Ends a lease that has run out. This must precede each renewal, which would otherwise hide the gap.
@@ -300,7 +309,7 @@ impl Leasing {
         // The length never shrinks within a term, because rounds of the present length may already be granted.
         let length = self.timeout.min(self.limit).max(term.length);
         // While guards remain, the job may be running, and a release would let the successor start a second one.
-        let own = if wish.releases && self.guards.is_none() {
+        let own = if wish.releases && !self.is_guarded() {
             self.release_note(term.last_note, inherited, now)
         } else {
             Outstanding { length: length + self.stopping, holder: Some(self.holder) }

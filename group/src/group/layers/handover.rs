@@ -159,6 +159,11 @@ impl Handover {
         }
     }
 
+    /// Calls off the pending handover, whatever its cause.
+    pub(super) fn call_off(&mut self) {
+        self.pending = None;
+    }
+
     /// Ends the appointment if the lead has gone anywhere but from the appointing leader to this member.
     pub(super) fn review_appointment(&mut self, members: &Members) {
         let Some(appointment) = &mut self.appointment else { return };
@@ -181,7 +186,8 @@ impl Handover {
         let pending = self.pending.as_mut()?;
         if release == Release::Guarded {
             // The release is not even noted until the guards are gone, so its time must not run out meanwhile. This
-            // wait needs no limit here, because guards expire at the end of the stopping time.
+            // wait needs no limit here. At the end of the stopping time, either the guards expire or the handover is
+            // called off.
             pending.confirm_by = now + patience;
             return None;
         }

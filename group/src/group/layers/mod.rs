@@ -70,7 +70,7 @@ use crate::extension::Extension;
 use crate::fitness::Fitness;
 use crate::lease::{self, Action, Leasing, Record, Renewal, Wish};
 use crate::message::Message;
-use crate::service::Tags;
+use crate::service::{Stoppability, Tags};
 
 /// The state of all layers of one member.
 #[derive(Clone, Debug)]
@@ -99,6 +99,8 @@ pub(super) struct Layers {
     told_willingness: Willingness,
     /// True while this member may lead the log, but must not do a leader's work.
     pub(super) withholds_lease: bool,
+    /// Whether the application is permitted to stop its work.
+    pub(super) stoppability: Stoppability,
     /// True while a higher layer has something to log before this member hands over.
     pub(super) delays_handover: bool,
     /// The time that an answer may take: the timeout, or more over slow links.
@@ -137,6 +139,7 @@ impl Layers {
             willingness: Willingness::default(),
             told_willingness: Willingness::default(),
             withholds_lease: false,
+            stoppability: Stoppability::default(),
             delays_handover: false,
             patience: timeout,
             timeout,
@@ -311,7 +314,11 @@ impl Layers {
     /// Returns why this member, as the leader, does not yield to a peer of higher rank.
     pub(super) fn delay_of(&self, peer: PeerId, now: Instant) -> Option<Delay> {
         let reason = "a person has chosen another leader, so it waits for a vacancy or for `step-down`";
-        Delay::longest([Delay::as_long_as(self.handover.was_passed_over(peer), reason), self.damping.delay(peer, now)])
+        Delay::longest([
+            Delay::as_long_as(self.stoppability == Stoppability::Unstoppable, "the leader cannot stop its job"),
+            Delay::as_long_as(self.handover.was_passed_over(peer), reason),
+            self.damping.delay(peer, now),
+        ])
     }
 
     /// Begins to give up the lead. [`update_leadership`](Self::update_leadership) tells when that may go ahead.
@@ -351,6 +358,14 @@ impl Layers {
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
+        // A member that was told to leave does so whatever becomes of its work, or nothing could end it.
+        let is_leaving = intent == Intent::Leave || self.handover.is_leaving();
+        let stoppability = if is_leaving { Stoppability::Stoppable } else { self.stoppability };
+        self.leasing.handle_unkillable_work(stoppability != Stoppability::Stoppable);
+        if stoppability == Stoppability::Unstoppable {
+            self.handover.call_off();
+        }
+
         self.review_ballot(members, cx);
         self.doubts.review(members, cx);
         self.review_lease(record, intent, members, cx);
@@ -399,8 +414,10 @@ impl Layers {
     /// Tells the lease whether this member wants it, and makes the change to the log that the lease asks for.
     fn review_lease(&mut self, record: Record, intent: Intent, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
+        // Work that cannot be stopped goes on anyway, so the lease stays with it.
+        let wants_lease = !self.withholds_lease || self.stoppability == Stoppability::Unstoppable;
         // Voters grant a lease without writing anything, so they would go on granting it although all disks have failed.
-        let may_work = !self.withholds_lease && !self.checkup.is_last_resort();
+        let may_work = wants_lease && !self.checkup.is_last_resort();
         let releases = intent == Intent::Leave || !may_work || self.handover.is_pending();
         let wish = Wish { releases, has_quorum: cx.timeline.has_quorum() };
         let log = cx.timeline.history().log();

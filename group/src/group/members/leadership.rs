@@ -11,6 +11,9 @@ use overlay::PeerId;
 use crate::event::{Member, Via};
 use crate::group::settings::Settings;
 
+/// The most bytes of an explanation for a handover. Every snapshot of the log has the reasons of the last leaders.
+const MAX_EXPLANATION_BYTES: usize = 120;
+
 /// Creates this peer's state in the election.
 pub(super) fn election(settings: &Settings, now: Instant) -> Bully<PeerId> {
     let Settings { me, heartbeat, timeout, disk, .. } = settings;
@@ -50,9 +53,30 @@ pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
     }
 }
 
+/// Takes a leader's `reason`, which is a cause followed by its [`merit`], and replaces the cause with the news that the
+/// `former` leader has handed over, and `why`.
+pub(super) fn explained(reason: &str, former: &str, why: &str) -> String {
+    let merit = reason.rsplit("; ").next().unwrap_or_default();
+    let mut end = why.len().min(MAX_EXPLANATION_BYTES);
+    while !why.is_char_boundary(end) {
+        end -= 1;
+    }
+    format!("{former} handed over, because {}; {merit}", &why[..end])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_explanation_of_a_handover_replaces_its_cause_and_is_bounded() {
+        let reason = "a; was outranked; it was the oldest of 3 members";
+        assert_eq!(
+            explained(reason, "a;", "it is ill"),
+            "a; handed over, because it is ill; it was the oldest of 3 members"
+        );
+        assert_eq!(explained(reason, "a;", &format!("a{}", "€".repeat(200))).matches('€').count(), 39);
+    }
 
     #[test]
     fn only_the_highest_ranked_member_is_said_to_lead_by_rank() {

@@ -71,6 +71,8 @@ pub(super) struct Members {
     leader: Option<Leader>,
     /// The last leader before the present one, or before the present time without one.
     former_leader: Option<Leader>,
+    /// The member that has handed the lead to this one, until a higher layer has had its chance to say why.
+    yielder: Option<PeerId>,
     events: VecDeque<MembersEvent>,
 }
 
@@ -92,6 +94,7 @@ impl Members {
             election: leadership::election(settings, now),
             leader: None,
             former_leader: None,
+            yielder: None,
             events: VecDeque::new(),
         }
     }
@@ -501,6 +504,21 @@ impl Members {
         self.change_leader(Some(leader), outbox);
     }
 
+    /// Notes that this member has just been handed the lead by that one.
+    pub(super) fn handle_yielded(&mut self, yielder: PeerId) {
+        self.yielder = Some(yielder);
+    }
+
+    /// Adds to this leader's reason why its predecessor has handed over. `why` is asked once for each handover.
+    pub(super) fn explain_handover(&mut self, why: impl FnOnce(PeerId) -> Option<String>) {
+        let Some(yielder) = self.yielder.take() else { return };
+        if let Some(leader) = &mut self.leader
+            && let Some(why) = why(yielder)
+        {
+            leader.reason = leadership::explained(&leader.reason, self.peers.name_of(yielder).as_str(), &why);
+        }
+    }
+
     pub(super) fn announce_no_leader(&mut self, outbox: &mut Outbox) {
         self.change_leader(None, outbox);
     }
@@ -511,6 +529,7 @@ impl Members {
             self.former_leader = self.leader.take();
         }
         self.leader = leader;
+        self.yielder = None;
         outbox.emit(Event::Leader(self.leader.clone()));
     }
 

@@ -456,6 +456,12 @@ impl Membership {
             }
         }
         members.announce_leader(id, epoch, &cause, since, &mut cx.outbox);
+        // The election takes any handover to a member of higher rank for an outranking.
+        if id == members.me().id
+            && let election::Reason::Yielded(yielder) | election::Reason::Outranked(yielder) = reason
+        {
+            members.handle_yielded(yielder);
+        }
         true
     }
 

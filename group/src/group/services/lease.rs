@@ -15,7 +15,7 @@ use overlay::PeerId;
 
 use crate::group::layers::Cause;
 use crate::group::{Group, Now};
-use crate::service::StepDownError;
+use crate::service::{StepDownError, Stoppability};
 
 impl Group {
     /// Notes whether the application holds any guards of the [lease](Self::lease) with this ballot. A handover waits
@@ -29,6 +29,17 @@ impl Group {
                 engine.layers.leasing.handle_guards_dropped(ballot);
             }
         });
+    }
+
+    /// Notes whether the application is permitted to stop its work. Unless it is, no handover but that of a departure
+    /// goes ahead, even after the guards have expired.
+    pub fn handle_stoppability(&mut self, stoppability: Stoppability, now: Now) {
+        self.step(now, |engine| engine.layers.stoppability = stoppability);
+    }
+
+    /// Returns true while work runs here that the application has failed to stop, because it is not permitted to.
+    pub fn has_unstoppable_work(&self) -> bool {
+        self.engine.layers.stoppability == Stoppability::Unstoppable
     }
 
     /// Gives up a lease that the application has seen lapse. The next one has a greater ballot.

@@ -11,6 +11,7 @@ mod homes;
 mod names;
 mod races;
 mod removing;
+mod stopping;
 mod strangers;
 mod together;
 mod users;
