@@ -3,7 +3,7 @@
 # A job for `folkmoot run --on-leader` that writes to PostgreSQL once a second. The check of the token and the write are
 # one statement, so the database refuses a former leader however long that was paused.
 #
-# It fails while the database is away, so run it with `--restart on-failure`: its member then stays and keeps voting.
+# It fails while the database is away. Like any service, run it with `--restart always`.
 
 set -eu
 

@@ -66,6 +66,8 @@ pub enum Output {
     /// The new end of all guards, or `None` to end them now. If they have lapsed meanwhile, which their holders may have
     /// seen, leave them so and call [`group::Group::forfeit_lease`].
     ExtendGuards(Option<Instant>),
+    /// A person wants this member's [finished job](crate::Member::finish_job) to run again.
+    RerunJob(u64),
     /// A check to run: see [`Member::handle_check`](crate::Member::handle_check).
     Check(CheckRun),
     /// The outcome of a [claim](crate::Member::claim).

@@ -100,6 +100,17 @@ fn the_log_tells_why_a_job_moved() {
     logs(&bob, &["the command runs"]);
 }
 
+#[test]
+fn even_the_default_log_tells_of_joining_leading_and_starting_the_job() {
+    let trio = Trio::new();
+    let [alice, bob, _carol] = [0, 1, 2].map(|at| trio.start_job(at, &[], &["sleep", "600"]));
+    logs(&alice, &[&format!("joined the group {} as alice", trio.group)]);
+    logs(&alice, &["leader: alice (this member)"]);
+    logs(&alice, &["starts the job"]);
+    logs(&bob, &["work: on alice"]);
+    omits(&alice, &["the lease is granted"]);
+}
+
 /// Returns alice's answer to a command.
 fn ask(trio: &Trio, command: &Value) -> Value {
     trio.connect(0).ask(command).unwrap()

@@ -50,10 +50,10 @@ fn a_job_gets_its_variables_and_the_callers_umask_and_gives_its_exit_code() {
     let trio = Trio::new();
     let script =
         r#"cat; echo "${#FOLKMOOT_FENCE} $FOLKMOOT_NAME $FOLKMOOT_GROUP $(umask)"; "$0" leader --check && exit 42"#;
-    let member = alone(&trio, "", script);
+    let member = alone(&trio, "--restart never", script);
     assert_eq!((member.exit_code(), member.stdout()), (42, vec!["96 solo default 0027".to_owned()]));
-    assert_eq!(alone(&trio, "", "kill -USR1 $$").exit_code(), 128 + Signal::USR1.as_raw());
-    let retried = alone(&trio, "--restart on-failure", "echo run; test -e failed || { touch failed; exit 1; }");
+    assert_eq!(alone(&trio, "--restart never", "kill -USR1 $$").exit_code(), 128 + Signal::USR1.as_raw());
+    let retried = alone(&trio, "", "echo run; test -e failed || { touch failed; exit 1; }");
     assert_eq!((retried.exit_code(), retried.stdout().len()), (0, 2));
 }
 

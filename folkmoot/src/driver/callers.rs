@@ -47,6 +47,7 @@ pub(crate) enum Caller {
     MessageSettled(Sender<Result<(), NotStored>>),
     Placed(Sender<bool>),
     Readiness(Sender<Result<(), Unready>>),
+    RerunJob(Sender<()>),
     RunEnded(Sender<()>),
     Runs(Sender<Result<RunList, ClaimError>>),
     Settled(Sender<Settlement>),

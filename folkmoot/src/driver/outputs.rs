@@ -147,6 +147,7 @@ impl Outputs {
             Output::Claimed(id, verdict) => answer!(self.caller(id), Claimed, verdict),
             // This answer, about locks, goes out without waiting for the earlier events.
             Output::Answered(id, answer) => answer!(self.replies.take(id), Answered, answer),
+            Output::RerunJob(id) => answer!(self.caller(id), RerunJob, ()),
             Output::RunEnded(id) => answer!(self.caller(id), RunEnded, ()),
             Output::Edited(id, outcome) => answer!(self.caller(id), Edited, outcome),
             Output::AlertAnswered(id, answer) => answer!(self.caller(id), AlertAnswered, answer),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use group::Ended;
-use group::service::RunName;
+use group::service::{RunName, Stoppability};
 use history::MessageId;
 use member::{ClaimError, confirm_timeout};
 use transport::runtime;
@@ -82,6 +82,26 @@ impl Jobs<'_> {
     /// Bars this member from work for a reason that no check shows, or lifts that.
     pub async fn set_obstruction(self, reason: Option<String>) -> Result<(), Ended> {
         self.node.call(|cx| cx.member.set_obstruction(reason)).await
+    }
+
+    /// Says whether this member is permitted to stop its job. While it is not, it keeps the lead, unless it leaves.
+    pub async fn set_stoppability(self, stoppability: Stoppability) -> Result<(), Ended> {
+        self.node.call(move |cx| cx.member.set_stoppability(stoppability, cx.now)).await
+    }
+
+    /// Returns true if no other member is present, and no other voter is missing.
+    pub async fn is_only_member(self) -> Result<bool, Ended> {
+        let is_only = |cx: Context<'_>| {
+            let group = cx.member.group();
+            group.roster().count() <= 1 && group.history().log().voters().len() <= 1
+        };
+        self.node.call(is_only).await
+    }
+
+    /// Leaves this member without work, because its job has ended with success. Returns once a person names the member
+    /// in a [step-down](Node::step_down), so that the job should run again.
+    pub async fn finish_and_await_rerun(self) -> Result<(), Ended> {
+        self.node.ask_member(Caller::RerunJob, |member, request, _| member.finish_job(request)).await
     }
 
     /// Ends the lease of a guard that is still valid, so that the next one has a greater token.

@@ -7,6 +7,7 @@ use group::service::RunState;
 use group::{Now, Timestamp};
 use member::Member;
 use member::reports::ClockOffsets;
+use member::work::WorkState;
 
 use super::finding::{Finding, FindingKind};
 
@@ -29,9 +30,16 @@ pub(crate) fn sole_worker(member: &Member, now: Now) -> Option<Finding> {
     }
     let mut workers = member.work(now.instant).members;
     workers.retain(|worker| worker.program.is_some());
+    // A member with a job is idle only once that has ended with 0, and it does not step in then.
+    let has_any_finished = workers.iter().any(|worker| worker.state == WorkState::Idle);
+    workers.retain(|worker| worker.state != WorkState::Idle);
     let [worker] = &workers[..] else { return None };
     let problem = format!("of the hosts in reach, only {} has the job, so it cannot fail over", worker.name);
-    Some(Finding::new(FindingKind::SoleWorker, vec![worker.name.clone()], problem))
+    let mut found = Finding::new(FindingKind::SoleWorker, vec![worker.name.clone()], problem);
+    if has_any_finished {
+        found.remedy = "restart the members whose job has ended with 0, and give a service --restart always";
+    }
+    Some(found)
 }
 
 /// Reports each host whose clock differs from that of the median host.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use chat::{Alert, AlertError, Annotation, FileId, Person};
-use group::service::{Level, StepDownError, VoterCount};
+use group::service::{Level, StepDownError, Stoppability, VoterCount};
 use group::{Name, NameRefusal, Now, SayError};
 use history::MessageId;
 use keyspace::SessionId;
@@ -103,6 +103,17 @@ impl Member {
     /// Bars this member from work for a reason that no check shows, or lifts that.
     pub fn set_obstruction(&mut self, reason: Option<String>) {
         self.work.set_obstruction(reason);
+    }
+
+    /// Says whether this member is permitted to stop its job. Unless it is, it keeps the lead until it leaves.
+    pub fn set_stoppability(&mut self, stoppability: Stoppability, now: Now) {
+        self.group.handle_stoppability(stoppability, now);
+    }
+
+    /// Leaves this member without work, because its job has ended with success. [`Output::RerunJob`] follows once a
+    /// person names it in a [step-down](Self::step_down).
+    pub fn finish_job(&mut self, request: u64) {
+        self.work.finish_job(request);
     }
 
     /// Like [`group::Group::step_down`], but with fixed voters it prefers an heir that can work. There any member can name the

@@ -26,6 +26,11 @@ impl Handover {
     }
 
     pub(super) fn poll(&mut self, work: &Work, group: &Group, now: Instant) -> Option<Result<Leader, StepDownError>> {
+        if let Some(name) = work.unstoppable_leader(group)
+            && group.leader().map(|leader| leader.id) == self.former
+        {
+            return Some(Err(StepDownError::Unstoppable(name)));
+        }
         if work.is_leader_releasing(group) {
             self.deadline = None;
             return None;

@@ -26,6 +26,13 @@ const MAX_TEXT_CHARS: usize = 200;
 /// The reason that is shown for a member for which [`may_lead`] is false.
 pub(super) const LACKS_LOCKS: &str = "it runs without --locks";
 
+/// The reason of a member that is barred because it is not permitted to stop its job. The others recognise that state
+/// by this text, because a candidacy has no room for another field.
+pub(super) const UNSTOPPABLE: &str = "it is not permitted to stop its job";
+
+/// The reason of a member that is unfit only because it leaves. The others recognise that too.
+pub(super) const LEAVING: &str = "it is leaving";
+
 /// A message about work. The time of a setback travels as an age, which means the same on every member's clock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
@@ -49,7 +56,7 @@ pub(super) enum Tier {
     Unfit,
     /// Its work has failed, and it may not try again yet.
     Resting,
-    /// It has neither work nor a host check.
+    /// It has neither work nor a host check, or its job has finished.
     Idle,
     /// It has no work, but a host check, which passes.
     Checked,
@@ -80,8 +87,8 @@ pub(super) struct Candidacy {
     /// Why it does not work although it should, as a clause such as "its host check fails".
     pub(super) reason: Option<String>,
     pub(super) activity: Activity,
-    /// True if it has work, or had some until that failed. The others then expect work, and if none runs for a while,
-    /// they report a *stall*.
+    /// True if it has work, or had some until that failed or finished. The others then expect work, and if none runs
+    /// for a while, they report a *stall*.
     pub(super) expects_work: bool,
     /// The file name of its job. The arguments are left out, because they may hold secrets.
     pub(super) program: Option<String>,
@@ -102,6 +109,31 @@ impl Tier {
 impl Candidacy {
     pub(super) fn is_running(&self) -> bool {
         matches!(self.activity, Activity::Running(_))
+    }
+
+    /// Returns true if its job has ended with success, and runs there again only if a person asks for that.
+    pub(super) fn has_finished(&self) -> bool {
+        self.tier == Tier::Idle && self.program.is_some()
+    }
+
+    /// Returns true if it has a job that has not finished.
+    pub(super) fn has_job_to_run(&self) -> bool {
+        self.program.is_some() && !self.has_finished()
+    }
+
+    /// Returns true if it has failed to stop its job for lack of permission. As the leader it then keeps the lease.
+    pub(super) fn is_unstoppable(&self) -> bool {
+        self.tier == Tier::Barred && self.reason.as_deref() == Some(UNSTOPPABLE)
+    }
+
+    /// Returns what makes this member give up the lead, unless that is planned, like a restart or a `step-down`.
+    pub(super) fn trouble(&self) -> Option<&str> {
+        if self.reason.as_deref() == Some(LEAVING) {
+            // Under `--restart never`, a member leaves because its job has failed.
+            return if self.record.is_resting { Some(&self.record.reason) } else { None };
+        }
+        // The reason of a member that is ready is about an earlier failure, which would not make it hand over.
+        if self.tier == Tier::Ready { None } else { self.reason.as_deref() }
     }
 
     /// Returns when its work began, if that counts as working.
@@ -147,7 +179,35 @@ pub(crate) fn shorten(text: &mut String) {
 
 #[cfg(test)]
 mod tests {
+    use super::super::record::Failure;
     use super::*;
+
+    #[test]
+    fn only_a_handover_that_nobody_has_planned_is_explained() {
+        let trouble = |tier, reason: &str, has_failed| {
+            let mut record = Record::default();
+            if has_failed {
+                record.fail(Failure::Fatal("its job ended with 3".into()));
+            }
+            let candidacy = Candidacy {
+                name: "a".parse().unwrap(),
+                run: 1,
+                tier,
+                reason: Some(reason.into()),
+                activity: Activity::None,
+                expects_work: true,
+                program: None,
+                record,
+                machine: None,
+                is_releasing: true,
+            };
+            candidacy.trouble().map(str::to_owned)
+        };
+        assert_eq!(trouble(Tier::Barred, "its host check fails", false).unwrap(), "its host check fails");
+        assert_eq!(trouble(Tier::Unfit, LEAVING, true).unwrap(), "its job ended with 3");
+        assert_eq!(trouble(Tier::Unfit, LEAVING, false), None);
+        assert_eq!(trouble(Tier::Ready, "its job ended with 1", false), None);
+    }
 
     #[test]
     fn messages_keep_their_bytes() {

@@ -71,6 +71,8 @@ pub(crate) struct Work {
     new_contacts: Vec<PeerId>,
     /// The successor that a person has named at another member. The next poll acts on it.
     requested_heir: Option<Name>,
+    /// The request that is answered when this member's finished job may run again.
+    awaiting_rerun: Option<u64>,
     /// The time before which a handover that has failed is not tried again.
     retry_at: Option<Instant>,
     /// True while this member's copy of the keys and locks is behind. As the leader it could renew no lock, so it
@@ -98,6 +100,7 @@ impl Work {
             announced: None,
             new_contacts: Vec::new(),
             requested_heir: None,
+            awaiting_rerun: None,
             retry_at: None,
             is_loading: false,
             watch: Watch::default(),
@@ -155,6 +158,12 @@ impl Work {
         self.own.obstruction = reason;
     }
 
+    /// Notes that this member's job has ended with success, and should not start again by itself.
+    pub(crate) fn finish_job(&mut self, request: u64) {
+        self.own.has_finished = true;
+        self.awaiting_rerun = Some(request);
+    }
+
     /// Announces a last candidacy ahead of the goodbye, so that the others remember this member's final record.
     pub(crate) fn leave(&mut self, guards: &Guards, group: &Group, outbox: &mut Outbox, now: Instant) {
         self.own.leave(now);
@@ -169,6 +178,11 @@ impl Work {
     /// again.
     pub(crate) fn poll(&mut self, guards: &Guards, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         self.own.review(guards, group, now);
+        if !self.own.has_finished {
+            outbox.extend(self.awaiting_rerun.take().map(Output::RerunJob));
+        }
+        // A candidacy is sent ahead of the handover that it causes, so the latest one has the reason.
+        group.explain_handover(|former| Some(self.peers.last_of(former)?.trouble()?.to_owned()));
         outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
         self.wake_at = self.own.next_change(now.instant);
 
@@ -203,6 +217,17 @@ impl Work {
     /// Returns true while the leader is known to wait for its work to stop.
     pub(crate) fn is_leader_releasing(&self, group: &Group) -> bool {
         group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
+    }
+
+    /// Returns the leader's name if it is known to keep the lead because it is not permitted to stop its job.
+    pub(crate) fn unstoppable_leader(&self, group: &Group) -> Option<Name> {
+        let leader = group.leader()?;
+        let is_unstoppable = if leader.me {
+            group.has_unstoppable_work()
+        } else {
+            self.leaders_candidacy(group).is_some_and(Candidacy::is_unstoppable)
+        };
+        is_unstoppable.then(|| leader.name.clone())
     }
 
     /// Returns the work's failures in a row, on whichever hosts.

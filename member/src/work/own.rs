@@ -16,6 +16,9 @@
 //! if nobody else can work. The *hold* follows repeated lapses, and keeps this member from displacing a leader. A
 //! record is *exhausted* once the work has failed even after the longest rest.
 //!
+//! A job that ends with success and is not to start again has *finished*. Its member then has no work, so the others
+//! take their turn, until a person names it in `step-down`.
+//!
 //! [`Own::review`] brings all this up to date after every input, and [`Own::candidacy`] states the result.
 
 use std::time::{Duration, Instant};
@@ -27,7 +30,7 @@ use history::{Ballot, Earliest as _};
 use overlay::PeerId;
 use tracing::info;
 
-use super::candidacy::{Activity, Candidacy, LACKS_LOCKS, Tier, may_lead, shorten};
+use super::candidacy::{Activity, Candidacy, LACKS_LOCKS, LEAVING, Tier, UNSTOPPABLE, may_lead, shorten};
 use super::record::{FORGET_AFTER, Failure, Record, STEADY};
 use crate::check::{Check, CheckKind, CheckRun};
 use crate::guards::{Guards, LeaseState};
@@ -49,6 +52,9 @@ const OUTLAST: u32 = 4;
 
 /// How long work must last to clear a late failure of an earlier process, whose record does not say how long it took.
 const OUTLAST_UNKNOWN: Duration = Duration::from_secs(24 * 3_600);
+
+/// The reason that is shown for a member whose job has finished.
+const FINISHED: &str = "its job ended with 0, and runs there again after `step-down NAME`";
 
 /// The settings of a member's work.
 #[derive(Clone, Debug)]
@@ -104,6 +110,8 @@ pub(super) struct Own {
     /// True once this process has had a setback or steady work. What an earlier process left on record is then out of
     /// date.
     has_own_record: bool,
+    /// True while its job has finished.
+    pub(super) has_finished: bool,
     is_leaving: bool,
 }
 
@@ -160,6 +168,7 @@ impl Own {
             is_missed: false,
             has_failed_guard: false,
             has_own_record: false,
+            has_finished: false,
             is_leaving: false,
         }
     }
@@ -225,6 +234,12 @@ impl Own {
         self.record.is_resting = false;
     }
 
+    /// Lets the work run again, whether it rests or has finished, because a person has named this member.
+    pub(super) fn handle_named(&mut self) {
+        self.end_rest();
+        self.has_finished = false;
+    }
+
     /// Notes that this member gives the lead up by its own doing. That counts once for a tenure in which it has worked.
     pub(super) fn lapse(&mut self, now: Instant) {
         if let Some(tenure) = self.tenure.as_mut().filter(|tenure| tenure.has_worked) {
@@ -253,7 +268,7 @@ impl Own {
             self.tenure = Some(Tenure { since: now.instant, has_worked: false });
             // A person who names this member as the successor wants it to try again.
             if group.is_appointed() {
-                self.end_rest();
+                self.handle_named();
             }
         }
 
@@ -308,7 +323,8 @@ impl Own {
             tier,
             reason,
             activity: self.activity(now),
-            expects_work: has_work || self.is_missed,
+            // A service may end with 0 by mistake. If it has done so on every host, that must show as a stall.
+            expects_work: has_work || self.is_missed || self.has_finished,
             program: self.setup.program.clone(),
             record: self.record.clone(),
             machine: self.machine,
@@ -407,19 +423,29 @@ impl Own {
         self.has_own_record = true;
     }
 
-    /// Returns true if this member has a job, or a program that holds a guard, wants one, or has only just had one.
+    /// Returns true if this member has a job to run, or a program that holds a guard, wants one, or has only just had
+    /// one.
     fn has_work(&self, guards: &Guards, now: Instant) -> bool {
+        if guards.is_requested() || guards.is_held() {
+            return true;
+        }
+        // A finished job asks for no further guard, so a grace would only keep the next host waiting.
+        if self.has_finished {
+            return false;
+        }
         // A program that has lost its lease asks for the next guard only once it has stopped, so it gets that time too.
         let grace = if guards.are_out() { GRACE + self.stopping } else { GRACE };
         // Only a leader gets the grace, whose purpose is to keep the lead where it is until the next guard.
         let is_between_guards = self.tenure.is_some() && self.wanted_at.is_some_and(|at| now < at + grace);
-        self.setup.program.is_some() || guards.is_requested() || guards.is_held() || is_between_guards
+        self.setup.program.is_some() || is_between_guards
     }
 
     /// Judges this member. The first rule that applies decides.
     fn assess(&self, has_work: bool, group: &Group, now: Instant) -> Assessment {
         if let Some(reason) = self.why_barred(group) {
             Assessment { tier: Tier::Barred, reason: Some(reason) }
+        } else if !has_work && self.has_finished {
+            Assessment { tier: Tier::Idle, reason: Some(FINISHED.into()) }
         } else if !has_work && self.host_check.is_none() {
             // A member that only votes is not expected to work, so the troubles below are not held against it.
             Assessment { tier: Tier::Idle, reason: self.why_missed() }
@@ -439,13 +465,16 @@ impl Own {
     }
 
     fn why_barred(&self, group: &Group) -> Option<String> {
+        if group.has_unstoppable_work() {
+            return Some(UNSTOPPABLE.into());
+        }
         let describe = |why| format!("its state machine has stopped and needs a restart ({why})");
         group.machine_fault().map(describe).or_else(|| self.obstruction.clone()).or_else(|| self.host_objection())
     }
 
     fn why_unfit(&self, group: &Group, now: Instant) -> Option<String> {
         if self.is_leaving {
-            Some("it is leaving".into())
+            Some(LEAVING.into())
         } else if let Some(voter) = group.voter_view().refused_by() {
             Some(format!("{} has removed it", group.name_of(voter)))
         } else if !group.is_fit() {

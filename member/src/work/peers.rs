@@ -90,6 +90,12 @@ impl Peers {
         self.heard.get(&peer)
     }
 
+    /// Returns a peer's latest candidacy, even if that peer has gone since.
+    pub(super) fn last_of(&self, peer: PeerId) -> Option<&Candidacy> {
+        let of_absent = || self.absent.values().find(|absent| absent.id == peer).map(|absent| &absent.last_heard);
+        self.get(peer).or_else(of_absent).map(|heard| &heard.candidacy)
+    }
+
     /// Returns the candidacies of the peers in reach.
     pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> + Clone {
         self.heard.values().map(|heard| &heard.candidacy)

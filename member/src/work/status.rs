@@ -30,7 +30,7 @@ pub struct WorkStatus {
     /// When the running work began, by the clock of the member that does it.
     #[serde(serialize_with = "text_or_null")]
     pub since: Option<Timestamp>,
-    /// True if some member has work, or had some until it failed or became unreachable.
+    /// True if some member has work, or had some until it failed, finished or became unreachable.
     pub expected: bool,
     /// True if expected work has not run for [`STALL_AFTER`].
     pub stalled: bool,
@@ -70,7 +70,7 @@ pub struct MemberWork {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum WorkState {
-    /// It has neither work nor a host check, and only votes.
+    /// It only votes, because it has neither work nor a host check, or because its job has ended with success.
     Idle,
     /// It has work or a host check, and nothing speaks against it.
     Eligible,

@@ -57,8 +57,9 @@ impl Work {
         if self.may_move(group, now.instant) {
             let has_no_work = matches!(me.tier, Tier::Idle | Tier::Checked);
             // A new leader without work waits a moment, in case its program is about to ask for some. One that is not
-            // even fit to lead hands over at once.
-            let awaits_work = has_no_work && me.may_lead && self.own.is_new_leader(now.instant);
+            // even fit to lead hands over at once, and so does one whose job has finished.
+            let may_get_work = me.may_lead && !candidacy.has_finished();
+            let awaits_work = has_no_work && may_get_work && self.own.is_new_leader(now.instant);
             match succession::lead(&me, &others) {
                 Move::TakeTurn => {
                     self.own.end_rest();
@@ -162,9 +163,11 @@ impl Work {
     }
 
     /// Returns true if this member leads, and may begin a handover or cut its rest short. It may not while a handover
-    /// already waits for the work to stop, or soon after it has begun one that came to nothing.
+    /// already waits for the work to stop, while the work cannot be stopped, or soon after it has begun a handover that
+    /// came to nothing.
     fn may_move(&self, group: &Group, now: Instant) -> bool {
-        group.believes_to_lead() && !group.is_releasing() && self.retry_at.is_none_or(|at| at <= now)
+        let is_tied_to_work = group.is_releasing() || group.has_unstoppable_work();
+        group.believes_to_lead() && !is_tied_to_work && self.retry_at.is_none_or(|at| at <= now)
     }
 
     fn hand_over(&mut self, heir: PeerId, group: &mut Group, now: Now) {
@@ -187,6 +190,7 @@ impl Work {
             Tier::Resting | Tier::Due => {
                 Delay::until(own.record.waits(self.own.setback_at()).rest, format!("it rests, because {reason}"), now)
             }
+            Tier::Idle if own.has_finished() => Delay::as_long_as(true, reason),
             Tier::Idle | Tier::Checked => {
                 let has_work = |other: &Candidate| other.tier != Tier::Idle && other.tier != own.tier;
                 Delay::as_long_as(self.others(group, now).iter().any(has_work), "it has no work, and others do")

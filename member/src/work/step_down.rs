@@ -7,7 +7,8 @@
 //! is consulted first, and Ana gets the reason for a refusal.
 //!
 //! A member *rests* (backs off) after its work has failed. It is never chosen as the heir then, but Ana may name it,
-//! which ends the rest. An *observer* keeps a copy of the log but does no work, so it is never an heir.
+//! which ends the rest. She may also name a member whose job has *finished* by ending with 0, which then runs it again.
+//! An *observer* keeps a copy of the log but does no work, so it is never an heir.
 //!
 //! Work is either a *job*, a command that the member runs itself, or a program that asks its member for the lease. A
 //! candidacy gives the member's `Tier` of fitness, in which `Idle` and `Checked` both mean that it has no work.
@@ -16,7 +17,7 @@ use group::service::StepDownError;
 use group::{Group, Name, Now};
 use overlay::PeerId;
 
-use super::candidacy::{LACKS_LOCKS, Message, Tier, may_lead};
+use super::candidacy::{Candidacy, LACKS_LOCKS, Message, Tier, may_lead};
 use super::{Work, succession};
 use crate::envelope::{self, TAG_WORK};
 use crate::output::Outbox;
@@ -39,6 +40,9 @@ impl Work {
             // leaves the group's plain command, which succeeds only at the leader.
             _ => return group.step_down(heir, now),
         };
+        if let Some(name) = self.unstoppable_leader(group) {
+            return Err(StepDownError::Unstoppable(name));
+        }
         let Some(name) = heir else { return self.step_aside(group, now) };
 
         let me = group.me().id;
@@ -52,14 +56,14 @@ impl Work {
             return Err(StepDownError::Barred(heir_name, reason));
         }
 
-        // Naming the leader itself makes sense only as a way to end its rest.
+        // Naming the leader itself makes sense only as a way to end its rest, or to run its finished job again.
         let is_leader = heir_id == leader;
         if is_leader && let Some(candidacy) = self.candidacy_of(leader, group) {
-            if !candidacy.tier.is_resting() {
+            if !candidacy.tier.is_resting() && !candidacy.has_finished() {
                 return Err(StepDownError::Oneself(heir_name));
             }
             if leader == me {
-                self.own.end_rest();
+                self.own.handle_named();
                 return Ok(());
             }
         }
@@ -93,8 +97,9 @@ impl Work {
             // The leader runs the timers of the group's locks, which a member without `--locks` cannot do.
             return Some(LACKS_LOCKS.into());
         }
-        let leader_has_job = self.candidacy_of(leader, group).is_some_and(|leader| leader.program.is_some());
+        let leader_has_job = self.candidacy_of(leader, group).is_some_and(Candidacy::has_job_to_run);
         match candidacy.tier {
+            Tier::Idle if candidacy.has_finished() => None,
             // Where the work is a program, the heir's copy may be about to ask for it. A job is known from a member's
             // start, so the leader's job would only stop and come back.
             Tier::Idle | Tier::Checked if leader_has_job => Some("it has no job".into()),
@@ -128,9 +133,12 @@ impl Work {
             }
             // If even the best heir has no work, this leader's job would only stop and come back. But a member that is
             // merely unfit, say because it is catching up, may be able to run the job shortly.
-            let has_job = self.own_candidacy().is_some_and(|own| own.program.is_some());
+            let has_job = self.own_candidacy().is_some_and(Candidacy::has_job_to_run);
             let is_heir_without_work = matches!(candidacy.tier, Tier::Idle | Tier::Checked);
             if has_job && is_heir_without_work && others.iter().all(|other| other.tier != Tier::Unfit) {
+                if candidacy.has_finished() {
+                    return refuse(candidacy.reason.as_deref().unwrap_or_default());
+                }
                 return refuse("it has no job, and no other member can run it");
             }
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::OptionFuture;
 use futures::{FutureExt as _, StreamExt as _, select_biased};
+use group::service::Stoppability;
 use tracing::{error, info};
 use transport::clock::uptime;
 use transport::runtime::{sleep, timeout};
@@ -23,6 +24,10 @@ const DYING: Duration = Duration::from_secs(15);
 
 /// The longest wait for room on the line to the supervisor, which has none only if it has been paused for long.
 const SEND_TIMEOUT: Duration = Duration::from_millis(100);
+
+const NOT_PERMITTED: &str = "killing it is not permitted, as under sudo, so run the member as the job's user";
+
+const HANGS: &str = "its end is not confirmed long after SIGKILL, so a process or the supervisor hangs";
 
 /// The end of one run of a job.
 pub(super) enum End {
@@ -43,6 +48,9 @@ enum Stage {
 
 /// What entitles a job to run: the lease, or a named lock.
 pub(crate) trait Tenure {
+    /// True if nobody else gets it while this process stays, and is not permitted to stop the job.
+    const STAYS_WITH_JOB: bool = false;
+
     /// Returns its fencing token.
     fn token(&self) -> String;
 
@@ -58,7 +66,10 @@ pub(crate) trait Tenure {
     /// Notes that this process has been asked to end, which it does once the job has stopped.
     async fn prepare_to_leave(&self) {}
 
-    /// Notes that the job cannot be stopped, or has ended after all.
+    /// Notes whether the system permits this process to stop the job.
+    async fn set_stoppability(&self, _: Stoppability) {}
+
+    /// Notes that the job cannot be stopped for whatever reason, or has ended after all.
     async fn set_stuck(&self, _is_stuck: bool) {}
 }
 
@@ -76,6 +87,8 @@ pub(super) struct Attendant<'a, T> {
     /// The last deadline that the supervisor was given.
     until: Duration,
     stage: Stage,
+    /// What the supervisor has last reported.
+    stoppability: Stoppability,
     is_signalled: bool,
     terminal: Option<&'a mut Terminal>,
     /// True if the job is being stopped because it cannot have the terminal.
@@ -90,6 +103,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
             stop_after,
             head: None,
             stage: Stage::Running,
+            stoppability: Stoppability::Stoppable,
             is_signalled: false,
             terminal,
             lacks_terminal: false,
@@ -161,15 +175,18 @@ impl<'a, T: Tenure> Attendant<'a, T> {
             }
             Report::Stopping(kill_at) if self.stage == Stage::Running => self.stage = Stage::Terminating(kill_at),
             Report::Stopping(_) => {}
-            Report::Unstoppable => {
-                self.give_up("killing it is not permitted, as under sudo, so run the member as the job's user").await;
-            }
+            Report::Stoppability(Stoppability::Unstoppable) => self.give_up(Stoppability::Unstoppable).await,
+            // Once this process has given up, a late doubt is no news.
+            Report::Stoppability(Stoppability::Uncertain) if self.stage == Stage::Unstoppable => {}
+            Report::Stoppability(stoppability) => self.set_stoppability(stoppability).await,
             Report::Failed(number) => return Some(End::Unstartable(io::Error::from_raw_os_error(number))),
             Report::Ended { code, cause } => {
                 info!(target: LOG_TARGET, id = self.head, code, ?cause, "the command has ended");
+                // The bar goes first, or the member would hand over for it as soon as it may.
                 if self.stage == Stage::Unstoppable {
                     self.tenure.set_stuck(false).await;
                 }
+                self.set_stoppability(Stoppability::Stoppable).await;
                 let cause = if self.lacks_terminal && cause == Cause::Stopped { Cause::UsedTerminal } else { cause };
                 return Some(if self.is_signalled { End::Signalled(code, cause) } else { End::Ended(code, cause) });
             }
@@ -191,17 +208,33 @@ impl<'a, T: Tenure> Attendant<'a, T> {
             self.stage = Stage::Killing(uptime() + DYING);
             return;
         }
-        self.give_up("its end is not confirmed long after SIGKILL, so a process or the supervisor hangs").await;
+        // Without a refusal, the job may hang on a dead disk. Waiting for that would block every failover.
+        let was_refused = self.stoppability != Stoppability::Stoppable;
+        self.give_up(if was_refused { Stoppability::Unstoppable } else { Stoppability::Stoppable }).await;
     }
 
-    async fn give_up(&mut self, why: &str) {
+    /// Reports a job that has outlived SIGKILL, whether the system has refused that signal or not.
+    async fn give_up(&mut self, stoppability: Stoppability) {
         self.stage = Stage::Unstoppable;
-        let head = self.head.map(|head| format!(", in or below process group {head}")).unwrap_or_default();
-        error!(
-            target: LOG_TARGET,
-            "cannot stop the command: {why}. A successor starts anyway, so end its processes now{head}"
-        );
+        self.set_stoppability(stoppability).await;
         self.tenure.set_stuck(true).await;
+
+        let is_refused = stoppability == Stoppability::Unstoppable;
+        let why = if is_refused { NOT_PERMITTED } else { HANGS };
+        let outlook = if is_refused && T::STAYS_WITH_JOB && !self.is_signalled {
+            "If this member still leads, it keeps the lease. Otherwise a successor starts anyway"
+        } else {
+            "A successor starts anyway"
+        };
+        let head = self.head.map(|head| format!(", in or below process group {head}")).unwrap_or_default();
+        error!(target: LOG_TARGET, "cannot stop the command: {why}. {outlook}, so end its processes now{head}");
+    }
+
+    async fn set_stoppability(&mut self, stoppability: Stoppability) {
+        if stoppability != self.stoppability {
+            self.stoppability = stoppability;
+            self.tenure.set_stoppability(stoppability).await;
+        }
     }
 
     async fn stop_orphans(&self) -> Failure {

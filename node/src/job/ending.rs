@@ -20,8 +20,18 @@ pub(super) struct Ending {
     pub(super) failure: Option<Failure>,
     /// What the operator is told beyond the exit code, with the remedy.
     pub(super) advice: Option<&'static str>,
-    /// The code with which the member exits, unless the command starts again.
-    pub(super) exit: Option<u8>,
+    pub(super) next: Next,
+}
+
+/// What the member does after a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Next {
+    /// It starts the command again, unless the lead moves first.
+    Restart,
+    /// It stays without work, because its vote would go with it. Only a group's sole member exits, with 0.
+    Finish,
+    /// It exits with this code.
+    Exit(u8),
 }
 
 impl Ending {
@@ -52,10 +62,14 @@ impl Ending {
 
     /// Takes the reason for a failure, if any.
     pub(super) fn new(reason: Option<String>, code: u8, rule: Restart) -> Self {
-        let exits = rule == Restart::Never || rule == Restart::OnFailure && reason.is_none();
+        let next = match rule {
+            Restart::Never => Next::Exit(code),
+            Restart::OnFailure if reason.is_none() => Next::Finish,
+            Restart::OnFailure | Restart::Always => Next::Restart,
+        };
         // A member that exits cannot count further failures, and its service manager will start it again.
-        let failure = reason.map(if exits { Failure::Fatal } else { Failure::Transient });
-        Self { failure, advice: None, exit: exits.then_some(code) }
+        let failure = reason.map(if rule == Restart::Never { Failure::Fatal } else { Failure::Transient });
+        Self { failure, advice: None, next }
     }
 }
 
@@ -64,25 +78,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_rule_never_lets_a_failure_take_the_member_along() {
+    fn only_the_rule_never_lets_a_job_take_the_member_along() {
         let after = |code, cause, rule| {
-            let Ending { failure, exit, .. } = Ending::of(code, cause, Duration::ZERO, rule);
-            (failure.map(|failure| matches!(failure, Failure::Fatal(_))), exit)
+            let Ending { failure, next, .. } = Ending::of(code, cause, Duration::ZERO, rule);
+            (failure.map(|failure| matches!(failure, Failure::Fatal(_))), next)
         };
-        assert_eq!(after(3, Cause::Exited, Restart::Never), (Some(true), Some(3)));
-        assert_eq!(after(3, Cause::Exited, Restart::OnFailure), (Some(false), None));
-        assert_eq!(after(0, Cause::Exited, Restart::OnFailure), (None, Some(0)));
-        assert_eq!(after(0, Cause::LeftProcesses, Restart::OnFailure), (Some(false), None));
-        assert_eq!(after(0, Cause::UsedTerminal, Restart::Never), (Some(true), Some(USED_TERMINAL)));
-        assert_eq!(after(0, Cause::Exited, Restart::Always), (None, None));
+        assert_eq!(after(3, Cause::Exited, Restart::Never), (Some(true), Next::Exit(3)));
+        assert_eq!(after(0, Cause::Exited, Restart::Never), (None, Next::Exit(0)));
+        assert_eq!(after(0, Cause::UsedTerminal, Restart::Never), (Some(true), Next::Exit(USED_TERMINAL)));
+        assert_eq!(after(3, Cause::Exited, Restart::default()), (Some(false), Next::Restart));
+        assert_eq!(after(0, Cause::Exited, Restart::default()), (None, Next::Finish));
+        assert_eq!(after(0, Cause::LeftProcesses, Restart::OnFailure), (Some(false), Next::Restart));
+        assert_eq!(after(0, Cause::Exited, Restart::Always), (None, Next::Restart));
     }
 
     #[test]
     fn stopped_processes_are_reported_whatever_the_exit_code() {
         for code in [0, 3] {
-            let Ending { advice, exit, .. } = Ending::of(code, Cause::LeftProcesses, Duration::ZERO, Restart::Never);
+            let Ending { advice, next, .. } = Ending::of(code, Cause::LeftProcesses, Duration::ZERO, Restart::Never);
             assert!(advice.is_some_and(|advice| advice.contains("were stopped")), "{code}");
-            assert_eq!(exit, Some(code));
+            assert_eq!(next, Next::Exit(code));
         }
     }
 }

@@ -8,19 +8,21 @@ mod ending;
 pub(crate) mod unused;
 
 use std::ffi::OsString;
+use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use folkmoot::text::escape;
-use folkmoot::{Leading, Node};
+use folkmoot::{Fence, Leading, Node};
 use futures::{FutureExt as _, StreamExt as _, select_biased};
-use tracing::warn;
+use group::service::Stoppability;
+use tracing::{info, warn};
 use transport::runtime::sleep;
 
 pub(crate) use self::attendant::Tenure;
 use self::attendant::{Attendant, End};
-use self::ending::Ending;
-use crate::logs::diagnostics;
+use self::ending::{Ending, Next};
+use crate::logs::diagnostics::{self, PROGRESS};
 use crate::options::{CommandLine, Job};
 use crate::platform;
 use crate::platform::job::Terminal;
@@ -37,6 +39,10 @@ const RESTART_PAUSE: Duration = Duration::from_secs(1);
 /// Brief successes are no failures, since a job may poll. A service that does nothing looks the same, though.
 const ENDS_AT_ONCE: &str = "the command ended at once with 0, which counts as success, so it starts again here: if it \
                             should keep running, check its arguments";
+
+/// A service that has ended with 0 looks like a batch that is done, and each host that it passes is one standby less.
+const FINISHED: &str = "the command ended with 0, so this member stays without work until `step-down` names it: give a \
+                        service --restart always, and run a batch with --once";
 
 /// The exit code in place of 0 when the remaining processes of a command under a named lock had to be stopped.
 const INCOMPLETE: u8 = 77;
@@ -93,9 +99,9 @@ impl Supervised {
             End::Signalled(code, _) => Ok(Some(code)),
             End::Ended(_, Cause::Stopped) => Ok(None),
             End::Ended(code, cause) => {
-                let Ending { advice, exit, .. } = Ending::of(code, cause, Duration::ZERO, job.restart);
+                let Ending { advice, next, .. } = Ending::of(code, cause, Duration::ZERO, job.restart);
                 advice.into_iter().for_each(diagnostics::tell);
-                Ok(exit)
+                Ok(if let Next::Exit(code) = next { Some(code) } else { None })
             }
             End::Unstartable(source) => Err(Failure::Command { program: job.command.program, source }),
         }
@@ -115,7 +121,7 @@ impl Supervised {
         let job = self.job;
         let mut line = Line::<Report>::new(self.stream);
         let mut stopped_under = None;
-        let mut has_warned = false;
+        let mut repeats = Repeats::default();
         loop {
             let guard = select_biased! {
                 () = signals.next() => return Ok(Some(0)),
@@ -131,10 +137,11 @@ impl Supervised {
                 let _ = node.jobs().forfeit(guard).await;
                 continue;
             }
+            repeats.log_start(guard.fence());
             let began = Instant::now();
             let mut lease = Lease(&node, &guard);
             line.send(&start(&job, &lease, variables(&node, socket), false)).await;
-            match Attendant::new(&mut lease, job.stop_after, None).attend(&mut line, signals).await? {
+            let next = match Attendant::new(&mut lease, job.stop_after, None).attend(&mut line, signals).await? {
                 End::Signalled(code, _) => return Ok(Some(code)),
                 End::Ended(_, Cause::Stopped) => {
                     stopped_under = Some(guard.fence());
@@ -143,47 +150,85 @@ impl Supervised {
                 End::Ended(code, cause) => {
                     let ending = Ending::of(code, cause, began.elapsed(), job.restart);
                     let is_brief_success = ending.failure.is_none() && began.elapsed() < RESTART_PAUSE;
-                    if let Some(code) = conclude(guard, ending) {
-                        return Ok(Some(code));
+                    let next = conclude(guard, ending);
+                    if next == Next::Restart {
+                        repeats.log_restart(code, is_brief_success);
                     }
-                    if code != 0 {
-                        warn!(
-                            target: LOG_TARGET,
-                            "the command ended with {code}, and starts again here or on another member"
-                        );
-                    } else if is_brief_success && !has_warned {
-                        has_warned = true;
-                        warn!(target: LOG_TARGET, "{ENDS_AT_ONCE}");
+                    next
+                }
+                End::Unstartable(source) => conclude_unstartable(guard, &job, source)?,
+            };
+            match next {
+                Next::Exit(code) => return Ok(Some(code)),
+                Next::Restart => select_biased! {
+                    () = signals.next() => return Ok(Some(0)),
+                    () = sleep(RESTART_PAUSE).fuse() => {}
+                },
+                Next::Finish if node.jobs().is_only_member().await == Ok(true) => return Ok(Some(0)),
+                Next::Finish => {
+                    warn!(target: LOG_TARGET, "{FINISHED}");
+                    repeats = Repeats::default();
+                    // If the member leaves meanwhile, the next wait for a guard finds that out.
+                    select_biased! {
+                        () = signals.next() => return Ok(Some(0)),
+                        _ = line.heard.next() => return Err(Failure::Supervisor),
+                        _ = node.jobs().finish_and_await_rerun().fuse() => {}
                     }
                 }
-                End::Unstartable(source) => {
-                    let program = job.command.program.clone();
-                    let source = platform::job::find(&program).err().unwrap_or(source);
-                    let reason = format!("its job cannot start ({source})");
-                    let failure = Failure::Command { program, source };
-                    if conclude(guard, Ending::new(Some(reason), failure.code(), job.restart)).is_some() {
-                        return Err(failure);
-                    }
-                    warn!(target: LOG_TARGET, "{}", escape(&failure.to_string()));
-                }
-            }
-            select_biased! {
-                () = signals.next() => return Ok(Some(0)),
-                () = sleep(RESTART_PAUSE).fuse() => {}
             }
         }
     }
 }
 
-/// Tells the operator and the group how a run has ended. Returns the exit code if the member should leave.
-fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<u8> {
+/// What the log has said already, so that a job which polls does not fill it.
+#[derive(Default)]
+struct Repeats {
+    /// The lease under which a start was last logged.
+    started_under: Option<Fence>,
+    has_warned_of_brief_success: bool,
+}
+
+impl Repeats {
+    fn log_start(&mut self, fence: Fence) {
+        if self.started_under != Some(fence) {
+            self.started_under = Some(fence);
+            info!(target: PROGRESS, "this member holds the lease, and starts the job");
+        }
+    }
+
+    fn log_restart(&mut self, code: u8, is_brief_success: bool) {
+        if code != 0 {
+            warn!(target: LOG_TARGET, "the command ended with {code}, and starts again here or on another member");
+        } else if is_brief_success && !self.has_warned_of_brief_success {
+            self.has_warned_of_brief_success = true;
+            warn!(target: LOG_TARGET, "{ENDS_AT_ONCE}");
+        }
+    }
+}
+
+/// Tells the operator and the group how a run has ended, and returns what follows.
+fn conclude(guard: Leading, Ending { failure, advice, next }: Ending) -> Next {
     if let Some(advice) = advice {
         warn!(target: LOG_TARGET, "{advice}");
     }
     if let Some(failure) = failure {
         guard.end_with(failure);
     }
-    exit
+    next
+}
+
+/// Does the same for a command that could not be started. That is an error unless it is to be tried again.
+fn conclude_unstartable(guard: Leading, job: &Job, source: io::Error) -> Result<Next, Failure> {
+    let program = job.command.program.clone();
+    let source = platform::job::find(&program).err().unwrap_or(source);
+    let reason = format!("its job cannot start ({source})");
+    let failure = Failure::Command { program, source };
+    let next = conclude(guard, Ending::new(Some(reason), failure.code(), job.restart));
+    if next != Next::Restart {
+        return Err(failure);
+    }
+    warn!(target: LOG_TARGET, "{}", escape(&failure.to_string()));
+    Ok(next)
 }
 
 fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>, has_terminal: bool) -> Order {
@@ -215,6 +260,8 @@ fn variables(node: &Node, socket: Option<&Path>) -> Vec<(String, OsString)> {
 struct Lease<'a>(&'a Node, &'a Leading);
 
 impl Tenure for Lease<'_> {
+    const STAYS_WITH_JOB: bool = true;
+
     fn token(&self) -> String {
         self.1.fence().to_string()
     }
@@ -237,6 +284,10 @@ impl Tenure for Lease<'_> {
     async fn prepare_to_leave(&self) {
         // This fails only if the member has left already.
         let _ = self.0.jobs().give_up_seat().await;
+    }
+
+    async fn set_stoppability(&self, stoppability: Stoppability) {
+        let _ = self.0.jobs().set_stoppability(stoppability).await;
     }
 
     async fn set_stuck(&self, is_stuck: bool) {

@@ -30,9 +30,10 @@ OPTIONS:
     --on-leader       Start a member, and run CMD while it holds the lease. CMD
                       gets FOLKMOOT_FENCE, FOLKMOOT_NAME, FOLKMOOT_GROUP and
                       FOLKMOOT_CONTROL. `folkmoot --help` has the other options
-    --restart <WHEN>  What follows the end of CMD: never (leave the group),
-                      on-failure (best for a service) or always. After three
-                      quick failures another member tries [default: never]
+    --restart <WHEN>  When CMD starts again: always (best for a service),
+                      on-failure (after a success, stay without work) or never
+                      (leave the group). After three quick failures another
+                      member tries [default: on-failure]
     --host-check <C>  Lead only while this shell command succeeds
     --job-check <C>   Move CMD to another member if this one keeps failing
     --stop-after <S>  The time from SIGTERM to SIGKILL [default: 2]
@@ -46,7 +47,7 @@ OPTIONS:
                       or only to the first: all or first [default: all]
 
 EXAMPLES:
-    folkmoot run --on-leader --restart on-failure --config ops.env -- ./job.sh
+    folkmoot run --on-leader --restart always --config ops.env -- ./job.sh
             start this on every host, and job.sh runs on one of them at a time
     folkmoot run --once backup-2026-12-30 -- ./backup.sh
             run this on every host, and only one of them runs backup.sh
@@ -77,8 +78,8 @@ pub(crate) struct Job {
 /// The ends of a job after which it starts again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Restart {
-    #[default]
     Never,
+    #[default]
     OnFailure,
     Always,
 }

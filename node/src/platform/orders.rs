@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::io::BufReader;
 use futures::stream::{Fuse, LocalBoxStream};
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _};
+use group::service::Stoppability;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use transport::runtime::UnixStream;
@@ -58,8 +59,8 @@ pub(crate) enum Report {
     Terminal(TerminalEvent),
     /// What is left of the command is being stopped, and will be killed at this time.
     Stopping(Duration),
-    /// The system does not permit the supervisor to kill some of that.
-    Unstoppable,
+    /// The supervisor has found that the system does not permit it to kill some of that, or that it does again.
+    Stoppability(Stoppability),
     /// No process of the command is left, except those that may stay.
     Ended {
         code: u8,

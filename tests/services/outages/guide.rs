@@ -50,7 +50,7 @@ fn doctor_points_to_the_takeover_once_new_hosts_have_the_lost_names() {
 fn found() -> Option<Servers> {
     let mut servers = Servers::new()?;
     for host in FOUNDERS {
-        servers.launch(host, "folkmoot run --on-leader --restart on-failure --config ops.env -- ./job.sh");
+        servers.launch(host, "folkmoot run --on-leader --restart always --config ops.env -- ./job.sh");
     }
     servers.must_work(&FOUNDERS);
     servers.run_once(&FOUNDERS, "before");

@@ -86,6 +86,7 @@ fn a_failing_host_check_moves_the_job_and_one_success_brings_it_back() {
     trio.until_works(1);
     assert!(is_gone(&job));
     alice.complaint("why its job is stopped", |line| line.contains("its host check fails (exit code 1), so"));
+    trio.until_recorded("alice handed over, because its host check fails (exit code 1);");
     fs::remove_file(trio.path("alice.sick")).unwrap();
     trio.until_works(0);
 }

@@ -2,6 +2,7 @@
 
 mod checks;
 mod clients;
+mod endings;
 mod guards;
 mod missed;
 mod once;
@@ -10,6 +11,7 @@ mod reports;
 mod slow;
 mod steering;
 mod supervisor;
+mod unstoppable;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -47,6 +49,11 @@ impl Trio {
     fn until_works(&self, worker: usize) {
         let agrees = |status: Value| status["work"]["at"] == NAMES[worker] && status["work"]["why"].is_null();
         eventually_within(LIMIT, &format!("{} works", NAMES[worker]), || (0..3).all(|at| agrees(self.status(at))));
+    }
+
+    /// Waits until carol's `leaders` has a line with this text.
+    fn until_recorded(&self, text: &str) {
+        eventually_within(LIMIT, text, || self.ask(2, &["leaders"]).stdout.concat().contains(text));
     }
 
     /// Returns the finding of a kind in a member's diagnosis, or null.

@@ -34,6 +34,18 @@ fn a_follower_names_the_heir_which_ends_its_rest_but_not_its_bar() {
 }
 
 #[test]
+fn the_record_of_leaders_names_the_failure_with_which_a_member_has_left() {
+    let trio = Trio::new();
+    let job = ["sh", "-c", r#"until test -e "$FOLKMOOT_NAME.broken"; do sleep 0.05; done; exit 3"#];
+    let start = |at| trio.start_job(at, &["--restart", "never"], &job);
+    let [alice, _bob, _carol] = [0, 1, 2].map(start);
+    trio.until_works(0);
+    fs::write(trio.path("alice.broken"), "").unwrap();
+    assert_eq!(alice.exit_code(), 3);
+    trio.until_recorded("alice handed over, because its job ended with 3;");
+}
+
+#[test]
 fn a_founder_that_restarts_does_not_claim_to_have_founded_the_group_again() {
     let trio = Trio::new();
     for founds in [true, false] {

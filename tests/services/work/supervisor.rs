@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{PATIENCE, Process};
-use rustix::process::{Pid, Signal, getuid, kill_process};
+use rustix::process::{Signal, kill_process};
 use serde_json::json;
 use transport::clock::uptime;
 
@@ -24,7 +24,7 @@ fn a_missing_interpreter_is_named_at_the_start() {
     for (line, name) in [("#!/no/such/shell", "/no/such/shell"), ("#!/usr/bin/env no-such-shell", "no-such-shell")] {
         trio.write_program("job", &format!("{line}\n"));
         // The other founders never come, so only a check at the start can end this member.
-        let alice = trio.start_job(0, &["--restart", "on-failure"], &["./job"]);
+        let alice = trio.start_job(0, &[], &["./job"]);
         fails(&alice, 127, &format!("its interpreter {name}"));
     }
 }
@@ -34,7 +34,7 @@ fn a_standby_that_has_lost_its_interpreter_passes_the_job_on_and_keeps_voting() 
     let trio = Trio::new();
     symlink("/bin/sh", trio.path("shell")).unwrap();
     trio.write_program("job", "#!./shell\nexec sleep 600\n");
-    let start = |at, job: &[&str]| trio.start_job(at, &["--restart", "on-failure", "--stop-after", "0.2"], job);
+    let start = |at, job: &[&str]| trio.start_job(at, &["--stop-after", "0.2"], job);
     let [alice, bob, carol] = [start(0, &STAYS), start(1, &["./job"]), start(2, &STAYS)];
     trio.until_works(0);
     fs::remove_file(trio.path("shell")).unwrap();
@@ -50,7 +50,7 @@ fn a_standby_that_has_lost_its_interpreter_passes_the_job_on_and_keeps_voting() 
 fn a_script_without_an_interpreter_line_is_run_by_the_shell() {
     let trio = Trio::new();
     trio.write_program("job", "echo \"got $1\"; exit 9\n");
-    let alice = solo(&trio, &[], &["./job", "two words"]);
+    let alice = solo(&trio, &["--restart", "never"], &["./job", "two words"]);
     assert_eq!((alice.exit_code(), alice.stdout()), (9, vec!["got two words".to_owned()]));
 
     let _alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
@@ -110,42 +110,9 @@ fn a_job_outlasts_a_pause_of_its_supervisor_while_the_lease_goes_on() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
-fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
-    struct Survivor(Pid);
-    impl Drop for Survivor {
-        fn drop(&mut self) {
-            let _ = kill_process(self.0, Signal::KILL);
-        }
-    }
-    if !getuid().is_root() {
-        return testkit::skip("only root can run a job as another user");
-    }
-    let trio = Trio::new();
-    // Without this capability even root cannot signal another user's processes.
-    let member = trio.command(0, &["run", "--on-leader", "--voters", "3", "--stop-after", "0.2"]);
-    let mut command = trio.home.command("setpriv");
-    command.args(["--bounding-set=-kill", "--inh-caps=-kill"]);
-    command.arg(member.get_program()).args(member.get_args());
-    command.args(["--", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]).args(STAYS);
-    let alice = Process::spawn("alice", &mut command);
-    let [bob, _carol] = [1, 2].map(|at| trio.start_job(at, &[], &STAYS));
-    let survivor = Survivor(pids(&alice)[1]);
-    trio.until_works(0);
-
-    let _asking = Process::spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
-    alice.complaint("that its job survives", |line| line.contains("killing it is not permitted"));
-    pids(&bob);
-    trio.until_state(2, 0, "barred", "cannot stop its last job");
-    assert_eq!(trio.finding(2, "barred")["members"], json!(["alice"]));
-    drop(survivor);
-    trio.until_state(2, 0, "eligible", "");
-}
-
-#[test]
 fn a_job_that_reads_the_terminal_is_stopped_with_the_remedy() {
     let trio = Trio::new();
-    let member = trio.solo(&["run", "--on-leader"]);
+    let member = trio.solo(&["run", "--on-leader", "--restart", "never"]);
     let mut shell = trio.home.command("sh");
     shell.args(["-c", r#""$@"; echo "exit code $?""#, "sh"]);
     shell.arg(member.get_program()).args(member.get_args()).args(["--", "sh", "-c", "read -r password </dev/tty"]);
@@ -161,7 +128,7 @@ fn a_job_that_becomes_a_daemon_is_stopped_with_the_remedy_and_its_member_stays()
     let trio = Trio::new();
     let script = r#"setsid sh -c 'echo "pids $$"; echo >detached; exec sleep 60' & read -r _ <detached"#;
     let script = format!("[ -p detached ] || mkfifo detached; {script}");
-    let alice = solo(&trio, &["--restart", "on-failure"], &["sh", "-c", &script]);
+    let alice = solo(&trio, &[], &["sh", "-c", &script]);
     alice.complaint("with the remedy", |line| line.contains("keep it in the foreground"));
     assert!(pids(&alice).iter().all(is_gone));
     trio.until_state(0, 0, "resting", "its job put itself in the background");
@@ -177,7 +144,7 @@ fn commands_end_with_their_codes_although_sigchld_was_blocked_or_ignored() {
             env.arg(inherited).arg(command.get_program()).args(command.get_args());
             Process::spawn(inherited, env.args(["--", "sh", "-c", "sleep 0.1; exit 9"])).exit_code()
         };
-        assert_eq!(code(trio.solo(&["run", "--on-leader", "--host-check", "true"])), 9);
+        assert_eq!(code(trio.solo(&["run", "--on-leader", "--restart", "never", "--host-check", "true"])), 9);
         let _alice = Process::spawn("alice", &mut trio.solo(&["--json"]));
         trio.until_leads(0);
         assert_eq!(code(trio.shell(0, &["run", "--once", "key"])), 9);

@@ -23,6 +23,8 @@ pub(super) struct Family {
     head: Option<Pid>,
     /// The ids at which earlier searches found descendants. They may have been reused since.
     seen: HashSet<Pid>,
+    /// True if the last signals have met a process that this one is not permitted to signal.
+    is_out_of_reach: bool,
     status: Option<WaitStatus>,
     terminal_event: Option<TerminalEvent>,
 }
@@ -46,6 +48,7 @@ impl Family {
         Self {
             head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)),
             seen: HashSet::new(),
+            is_out_of_reach: false,
             status: None,
             terminal_event: None,
         }
@@ -58,6 +61,7 @@ impl Family {
     pub(super) fn signal(&mut self, signals: &[Signal], until: Duration) {
         // A process that has ended meanwhile needs none.
         signals.iter().for_each(|signal| _ = self.head.map(|head| process::kill_process_group(head, *signal)));
+        self.is_out_of_reach = self.head.map(process::test_kill_process_group) == Some(Err(Errno::PERM));
         let mut ids = all_ids();
         let after_head = |id: &Pid| Pid::as_raw(Some(*id)).wrapping_sub(Pid::as_raw(self.head)).cast_unsigned();
         ids.sort_by_key(|id| (!self.seen.contains(id), after_head(id)));
@@ -66,16 +70,17 @@ impl Family {
         let all = all.filter(|process| !process.is_supervisor || signals.contains(&Signal::KILL));
         for found in descendants_among(process::getpid(), all) {
             self.seen.insert(found.id);
+            // A signal to a group succeeds if it reaches any one process, so each has to be tested.
+            self.is_out_of_reach |= process::test_kill_process(found.id) == Err(Errno::PERM);
             if Some(found.group) != self.head {
                 signals.iter().for_each(|signal| _ = process::kill_process(found.id, *signal));
             }
         }
     }
 
-    /// Returns true if this process may not signal one of them.
+    /// Returns true if this process was not permitted to send the last [signals](Self::signal) to one of them.
     pub(super) fn is_out_of_reach(&self) -> bool {
-        let each = descendants(process::getpid()).into_iter().map(|process| process::test_kill_process(process.id));
-        self.head.map(process::test_kill_process_group).into_iter().chain(each).any(|it| it == Err(Errno::PERM))
+        self.is_out_of_reach
     }
 
     /// Collects the processes that have ended. Returns true if none is left.

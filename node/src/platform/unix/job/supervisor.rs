@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use async_signal::Signals;
 use futures::{FutureExt as _, Stream, StreamExt as _, select_biased};
+use group::service::Stoppability;
 use rustix::process::{Pid, Signal};
 use transport::clock::uptime;
 use transport::runtime::{block_on, sleep, timeout};
@@ -123,11 +124,16 @@ async fn watch(
     };
     let kill_at = until.min(uptime()) + stop_after;
     line.send(&Report::Stopping(kill_at)).await;
-    if !stop(&mut family, kill_at, signals).await {
-        line.send(&Report::Unstoppable).await;
-        while !stop(&mut family, kill_at, signals).await {
-            sleep(MAX_NAP).await;
+    ask_to_end(&mut family, kill_at);
+    let mut reported = Stoppability::Stoppable;
+    while !family.reap() {
+        let stoppability = kill_if_due(&mut family, kill_at);
+        // The first refusal is reported at once. By the time of the kill, the member may have released its lease.
+        if stoppability != reported {
+            reported = stoppability;
+            line.send(&Report::Stoppability(stoppability)).await;
         }
+        nap_while_stopping(kill_at, signals).await;
     }
     Report::Ended { code: family.code().unwrap_or_default(), cause }
 }
@@ -182,20 +188,41 @@ async fn cause(family: &mut Family, until: Duration, signals: &mut Signals) -> C
 /// Asks all processes to end, kills them from `kill_at` on, and returns true when none is left. Returns false soon after that
 /// time if one of them cannot be killed.
 pub(super) async fn stop(family: &mut Family, kill_at: Duration, signals: &mut (impl Stream + Unpin)) -> bool {
+    ask_to_end(family, kill_at);
+    while !family.reap() {
+        if kill_if_due(family, kill_at) == Stoppability::Unstoppable {
+            return false;
+        }
+        nap_while_stopping(kill_at, signals).await;
+    }
+    true
+}
+
+fn ask_to_end(family: &mut Family, kill_at: Duration) {
     if !family.reap() && uptime() < kill_at {
         family.signal(&[Signal::TERM, Signal::CONT], kill_at);
     }
-    while !family.reap() {
-        let left = kill_at.saturating_sub(uptime());
-        if left.is_zero() {
-            family.signal(&[Signal::KILL], Duration::MAX);
-        }
-        let overdue = uptime().saturating_sub(kill_at).min(MAX_NAP);
-        if overdue == MAX_NAP && family.is_out_of_reach() {
-            return false;
-        }
-        // A process that hangs in the kernel may stay for days.
-        timeout(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue), signals.next()).await;
+}
+
+/// Kills all processes if `kill_at` has come. Returns whether the system permits that, as far as the signals have shown.
+fn kill_if_due(family: &mut Family, kill_at: Duration) -> Stoppability {
+    if kill_at <= uptime() {
+        family.signal(&[Signal::KILL], Duration::MAX);
     }
-    true
+    if !family.is_out_of_reach() {
+        Stoppability::Stoppable
+    } else if uptime() < kill_at + MAX_NAP {
+        // Such a process may still follow one that has been signalled, as when sudo passes a signal on.
+        Stoppability::Uncertain
+    } else {
+        Stoppability::Unstoppable
+    }
+}
+
+/// Waits until the next look at a job that is being stopped.
+async fn nap_while_stopping(kill_at: Duration, signals: &mut (impl Stream + Unpin)) {
+    let left = kill_at.saturating_sub(uptime());
+    // A process that hangs in the kernel may stay for days.
+    let overdue = uptime().saturating_sub(kill_at).min(MAX_NAP);
+    timeout(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue), signals.next()).await;
 }
