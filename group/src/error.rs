@@ -62,6 +62,18 @@ pub enum RemoveError {
     /// The leader refuses.
     #[error(transparent)]
     Refused(#[from] RemoveRefusal),
+    /// The group has fixed voters, and no leader could show within 5 s that a majority of them follows it.
+    #[error(
+        "no quorum of the voters answered within 5 s, and this host may be the one that is cut off: run the command on \
+         a host that has a quorum, or first repair the network or start the missing voters"
+    )]
+    NoQuorum,
+    /// The group has fixed voters, and those that can vote are a majority only with this one.
+    #[error(
+        "the group would lose its quorum without {0}: first replace any missing voter, or if it is the only voter, stop \
+         it while a spare is running"
+    )]
+    NeededVoter(Name),
     /// See [`LeaderError`].
     #[error(transparent)]
     Leader(#[from] LeaderError),

@@ -107,7 +107,7 @@ pub use self::timeline::{Direction, HistoryQuery, Hole, Searchable, Selection};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::envelope::Envelope;
-use crate::error::{BacklogFull, Ended, LeaderError, MsgError, SayError, TakeoverError};
+use crate::error::{BacklogFull, Ended, MsgError, RemoveError, SayError, TakeoverError};
 use crate::event::Private;
 use crate::extension::{self, Extension};
 use crate::message::Request;
@@ -201,12 +201,12 @@ impl Group {
     }
 
     /// Notes that another peer refuses this one, because the group has removed it. `by` is the id that the other peer
-    /// has proved, if any.
+    /// has proved, if any, and `ban` the number of the decision, if it has given that.
     ///
     /// One refusal may be a mistake, since the other peer may have missed a readmission. So [`Output::Expelled`]
     /// follows only if no member is reachable, or if at least as many have been refusing this one for a while as are
-    /// reachable.
-    pub fn handle_barred(&mut self, by: Option<PeerId>, now: Now) {
+    /// reachable. It never follows from a ban that this peer knows to be undone.
+    pub fn handle_barred(&mut self, by: Option<PeerId>, ban: Option<u64>, now: Now) {
         let Engine { gate, members, membership, cx, .. } = self.at(now);
         // A group that was restored from this group's backup, for example as a drill, knows this member's id. But it
         // has another charter, and its removals count only there.
@@ -217,9 +217,13 @@ impl Group {
         // the roster here. It still counts if it is a voter, or if it has begun to refuse before.
         let voters = cx.timeline.history().log().voters();
         let refuser = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
-        // A non-member may not know that the group has readmitted this peer. The *register* is the record of removals
-        // and readmissions.
-        let is_outdated = refuser.is_none() && members.known_register().has_allowed(members.me().id);
+        let is_outdated = match ban {
+            Some(ban) => members.is_readmitted_after(ban),
+            // A peer of 0.1.6 does not say which ban it means. A non-member may not know that the group has readmitted
+            // this peer, but a member may have removed it again.
+            None => refuser.is_none() && members.known_register().readmission_of(members.me().id).is_some(),
+        };
+        // Even an outdated refusal suspends a fixed voter's work, since it could hide a takeover from this peer.
         if let Some(refuser) = refuser {
             members.note_refusal(refuser, now.instant);
         }
@@ -233,7 +237,14 @@ impl Group {
     }
 
     /// Notes that an address to join through failed.
-    pub fn handle_seed_failed(&mut self, address: Address, error: DialError, now: Now) {
+    pub fn handle_seed_failed(&mut self, address: Address, mut error: DialError, now: Now) {
+        // A member that has missed this peer's readmission will hear of it from the others. Until then it is only out of
+        // reach, which is no reason to give up.
+        if let DialError::Barred { ban: Some(ban) } = error
+            && self.engine.members.is_readmitted_after(ban)
+        {
+            error = DialError::Connect("it has not heard that this member was let back in".into());
+        }
         // A fixed voter that has just started waits a moment before it leads, in case another voter has removed it. If
         // nothing listens at that voter's address, there is no need to wait for it.
         let suspension = &mut self.engine.layers.suspension;
@@ -300,6 +311,7 @@ impl Group {
     /// [`poll_displaced`](Self::poll_displaced).
     pub fn recover(&mut self, recovered: Recovered, now: Now) {
         self.engine.members.remember_names(recovered.names);
+        self.engine.layers.observers = layers::Observers::stored(recovered.observers);
         self.engine.cx.timeline.note_shown(recovered.displaced);
         // A sole voter whose damaged store was moved aside would otherwise found an empty group. Clients would take
         // that for the old one, and finished jobs would run again.
@@ -477,10 +489,10 @@ impl Group {
     /// Asks the leader to remove the member that has this name, or that had it last, for good. The answer follows as
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
-        // A host that is cut off must not remove the majority of the fixed voters. The leader checks this too, but a
-        // request is repeated, and the next leader may not know of earlier removals.
-        if self.voter_view().would_bar_majority(&name) {
-            self.engine.cx.outbox.push(Output::Removed(id, Err(LeaderError::NoLeader.into())));
+        // The leader would not remove such a voter either, but its answer cannot say why.
+        if let Some(voter) = self.engine.needed_voter(&name) {
+            let error = RemoveError::NeededVoter(self.name_of(voter));
+            self.engine.cx.outbox.push(Output::Removed(id, Err(error)));
             return;
         }
         self.ask(id, Request::Remove(name), now);

@@ -82,6 +82,16 @@ impl Register {
         self.decisions.iter().filter(|decision| decision.bars).map(|decision| &decision.peer)
     }
 
+    /// Returns the id of each barred peer with the number of the decision that bars it, the latest last.
+    pub fn bans(&self) -> impl Iterator<Item = (PeerId, u64)> {
+        self.decisions.iter().filter(|decision| decision.bars).map(|decision| (decision.peer.id, decision.number))
+    }
+
+    /// Returns the number of the decision that bars a peer, if it is barred.
+    pub(crate) fn ban_of(&self, peer: PeerId) -> Option<u64> {
+        self.bans().find(|(barred, _)| *barred == peer).map(|(_, ban)| ban)
+    }
+
     /// Returns the count of decisions and the number of the latest: a cheap way to notice that there is a new one.
     pub fn revision(&self) -> (usize, u64) {
         (self.decisions.len(), self.last_number())
@@ -97,9 +107,10 @@ impl Register {
         self.barred().any(|barred| barred.id == peer)
     }
 
-    /// Returns true if the last decision about a peer lets it back in.
-    pub(crate) fn has_allowed(&self, peer: PeerId) -> bool {
-        self.decisions.iter().any(|decision| decision.peer.id == peer && !decision.bars)
+    /// Returns the number of the last decision about a peer, if that lets it back in.
+    pub(crate) fn readmission_of(&self, peer: PeerId) -> Option<u64> {
+        let decision = self.decisions.iter().find(|decision| decision.peer.id == peer)?;
+        if decision.bars { None } else { Some(decision.number) }
     }
 
     /// Returns true if the last decision of all bars this peer.

@@ -127,6 +127,9 @@ pub enum Duty {
         /// counts of synced commits to each other, and storing one report would otherwise cause the next, without end.
         is_urgent: bool,
     },
+    /// Put this list of the known observers on the disk, to come back in
+    /// [`Recovered::observers`](crate::Recovered::observers). It replaces the one before, and needs no sync.
+    StoreObservers(Vec<PeerId>),
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.
     Quarantine,
     /// From now on peers that do not understand this level get no new links, because they would misread the log.

@@ -127,7 +127,7 @@ impl ChatLayer {
                 return self.receive(direct, group, outbox, now);
             }
             group::Output::Direct(ref direct) => self.chat.handle_private(&direct.private, direct.user),
-            group::Output::Bar(ref peers) => self.chat.handle_removed(peers.iter().copied()),
+            group::Output::Bar(ref peers) => self.chat.handle_removed(peers.iter().map(|(peer, _)| *peer)),
             group::Output::Admitted(ref members) => {
                 members.iter().for_each(|member| self.handle_joined(member.id, &member.name, member.via, group, now));
             }

@@ -37,6 +37,8 @@ pub enum Event {
     Barred {
         /// The id of the other peer, if it has proved that.
         by: Option<PeerId>,
+        /// The number of the decision that has removed this peer, if the other has given it.
+        ban: Option<u64>,
     },
     /// The dial of a seed failed. The next one follows, unless the address is this peer's own.
     SeedFailed {

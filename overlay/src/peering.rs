@@ -24,7 +24,7 @@ mod probes;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -188,8 +188,9 @@ impl Peering {
         }
     }
 
-    /// Replaces the peers that the group has removed. They get no links from now on.
-    pub fn set_barred(&mut self, barred: BTreeSet<PeerId>, now: Instant) {
+    /// Replaces the peers that the group has removed, each with the number of that decision. They get no links from
+    /// now on.
+    pub fn set_barred(&mut self, barred: BTreeMap<PeerId, u64>, now: Instant) {
         self.access.set_barred(barred);
         self.pursue_all(now);
     }
@@ -215,6 +216,12 @@ impl Peering {
     /// Returns the reason why a peer gets no link, if there is one.
     pub fn refusal(&self, peer: PeerId) -> Option<Refusal> {
         self.access.refusal(peer)
+    }
+
+    /// Returns the number of the decision that has removed a peer, if one has. It goes with the refusal, so that a peer
+    /// which was let back in can tell whether this one has missed that.
+    pub fn ban_of(&self, peer: PeerId) -> Option<u64> {
+        self.access.ban_of(peer)
     }
 
     /// Returns the reason to end the link to a peer, if there is one.

@@ -96,8 +96,13 @@ pub enum DialError {
     NotLetIn,
     /// Too many strangers wait there. Nobody has proved that the answer came from a peer.
     Busy,
-    /// A peer answered, and refused.
+    /// A peer answered, and refused. [`Refusal::Barred`] becomes [`Barred`](Self::Barred) instead.
     Refused(Refusal),
+    /// A peer answered that the group has removed this one.
+    Barred {
+        /// The number of that decision, which a later one may have undone. A peer of 0.1.6 gives none.
+        ban: Option<u64>,
+    },
     /// A peer answered that this one refuses: it is barred, or not allowed.
     Excluded,
 }
@@ -109,7 +114,7 @@ impl DialError {
     /// Returns true if another attempt is useless until somebody changes something.
     pub fn is_final(&self) -> bool {
         match self {
-            Self::Version(_) | Self::NotLetIn | Self::Excluded => true,
+            Self::Version(_) | Self::NotLetIn | Self::Barred { .. } | Self::Excluded => true,
             Self::Refused(refusal) => refusal.is_final(),
             _ => false,
         }
@@ -135,6 +140,7 @@ impl fmt::Display for DialError {
             Self::NotLetIn => f.write_str("it did not let this member in: it has another secret or another group"),
             Self::Busy => f.write_str("too many strangers wait there"),
             Self::Refused(refusal) => write!(f, "refused: {refusal}"),
+            Self::Barred { .. } => write!(f, "refused: {}", Refusal::Barred),
             Self::Excluded => f.write_str("the member there is removed, or not on the list of allowed members"),
         }
     }

@@ -14,7 +14,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, lineage, names, origin, records, replaced, schema, witness};
+use super::{charter, lineage, names, observers, origin, records, replaced, schema, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -24,6 +24,7 @@ const MAX_REMEMBERED: u32 = 256;
 pub(super) enum Chore {
     Charter(Charter),
     Delete(Expired),
+    Observers(Vec<PeerId>),
     Origin(Origin),
     /// A policy for the rest of this run.
     Replaced(Replaced),
@@ -108,7 +109,7 @@ impl Database {
             self.overwrites = overwrites;
         }
         let is_awaited = self.records.iter().any(Record::is_durable)
-            || self.chores.iter().any(|chore| !matches!(chore, Chore::Witness(_)));
+            || self.chores.iter().any(|chore| !matches!(chore, Chore::Observers(_) | Chore::Witness(_)));
         let synchronous = is_awaited || batches.iter().any(Batch::promises);
         if self.synchronous != synchronous {
             schema::set_synchronous(&self.connection, synchronous)?;
@@ -129,6 +130,7 @@ impl Database {
                     policy.keeps_snapshots = true;
                 }
                 Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log, &mut displaced)?,
+                Chore::Observers(peers) => observers::write(&transaction, peers)?,
                 Chore::Origin(adopted) => origin::write(&transaction, adopted)?,
                 Chore::Replaced(replaced) => policy.replaced = *replaced,
                 Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,

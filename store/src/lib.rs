@@ -68,6 +68,7 @@ pub mod lock;
 mod log_bounds;
 mod messages;
 mod names;
+mod observers;
 mod open;
 mod origin;
 mod patterns;

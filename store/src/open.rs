@@ -24,7 +24,7 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, charter, identity, inherited, lineage, names, origin, records, salvage, witness};
+use super::{backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, witness};
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
 
@@ -279,6 +279,7 @@ fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<R
         lineage: lineage::read(connection)?,
         origin: origin::read(connection)?,
         names: names::read(connection)?,
+        observers: observers::read(connection)?,
         displaced: displaced.sessions.clone(),
         former_id: former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id))),
         ..Recovered::default()

@@ -8,7 +8,6 @@ use chat::Record;
 use futures::channel::oneshot;
 use group::Name;
 use group::fitness::DiskSample;
-use group::service::WitnessRecord;
 use overlay::PeerId;
 
 use super::batch::{Batch, Refusal};
@@ -105,11 +104,11 @@ impl Queue {
         written
     }
 
-    /// Replaces any record that is still waiting, so that they do not pile up before a disk that hangs.
-    pub(super) fn put_witness(&self, record: WitnessRecord) {
+    /// Replaces any chore of the same kind that is still waiting, so that they do not pile up before a disk that hangs.
+    pub(super) fn put_latest(&self, chore: Chore) {
         let (_, chores, _) = &mut self.lock().extras;
-        chores.retain(|chore| !matches!(chore, Chore::Witness(_)));
-        chores.push(Chore::Witness(record));
+        chores.retain(|waiting| std::mem::discriminant(waiting) != std::mem::discriminant(&chore));
+        chores.push(chore);
     }
 
     pub(super) fn take_extras(&self) -> Extras {

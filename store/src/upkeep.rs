@@ -45,7 +45,12 @@ impl Upkeep<'_> {
 
     /// Writes the member's record as a witness. Unlike the other writes, it does not wait for the disk by itself.
     pub fn save_witness(self, record: WitnessRecord) {
-        self.queue.put_witness(record);
+        self.queue.put_latest(Chore::Witness(record));
+    }
+
+    /// Replaces the list of known observers, together with the next batch.
+    pub fn save_observers(self, observers: Vec<PeerId>) {
+        self.queue.put_latest(Chore::Observers(observers));
     }
 
     /// Records a run on another copy of this directory, so that the next one here gets a higher number.

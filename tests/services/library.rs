@@ -5,7 +5,9 @@ use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use folkmoot::runtime::{block_on, timeout};
-use folkmoot::{Builder, Bytes, ChangeError, Config, DiskError, Entry, Node, StateMachine, SubmitError, Unavailable};
+use folkmoot::{
+    Builder, Bytes, ChangeError, Config, DiskError, Entry, Node, RemoveError, StateMachine, SubmitError, Unavailable,
+};
 use futures::future::{join, join3};
 use futures::{FutureExt as _, StreamExt as _};
 use mesh_tests::PATIENCE;
@@ -52,6 +54,21 @@ fn a_handover_waits_for_the_guard() {
             };
             let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
             assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
+        });
+    });
+}
+
+#[test]
+fn the_library_removes_no_voter_without_a_quorum() {
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        let [bob, carol] = [1, 2].map(|at| trio.start(at, &["--voters", "3"]));
+        block_on(async {
+            let (alice, _) = soon(builder(&trio, 0).start()).await.unwrap();
+            drop(soon(alice.leading()).await.unwrap());
+            eventually("all three have met", || (1..3).all(|at| trio.status(at)["members"] == 3));
+            assert!(bob.stop() && carol.stop());
+            assert_eq!(soon(alice.remove("bob".parse().unwrap())).await, Err(RemoveError::NoQuorum));
         });
     });
 }

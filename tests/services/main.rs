@@ -22,6 +22,7 @@ mod other_systems;
 mod outages;
 mod power;
 mod preload;
+mod removals;
 mod restores;
 mod retiring;
 mod stale_copies;

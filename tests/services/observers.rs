@@ -5,7 +5,7 @@ use std::process::Command;
 use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Outcome, Process};
 use rustix::process::Signal;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::preload::SLOW_CLOCK;
 use crate::trio::{Trio, event, fails};
@@ -120,22 +120,25 @@ fn a_lock_that_cannot_be_granted_yet_points_to_no_holder() {
 }
 
 #[test]
-fn a_removal_without_a_quorum_begins_with_the_doubt() {
+fn an_absent_observer_is_removed_without_a_quorum_even_after_a_restart() {
     let trio = Trio::new();
-    let [alice, bob, _carol] = trio.found(&[]);
-    let alices_id = trio.status(0)["id"].clone();
-    assert!(alice.signal(Signal::KILL) && bob.signal(Signal::KILL));
-    eventually("carol leads alone", || trio.status(2)["quorum"] == false && trio.json(2, "leader")["me"] == true);
+    let [alice, bob, carol] = trio.found(&[]);
+    let app = Process::spawn("app", newcomer(&trio, "app").arg("--observer"));
+    let id = event(&app, "ready")["id"].clone();
+    stop(&app);
+    drop([bob, carol]);
+    stop(&alice);
+    let alice = trio.start(0, &[]);
+    event(&alice, "ready");
+    eventually("alice misses both", || trio.status(0)["missing"].as_array().is_some_and(|it| it.len() == 2));
 
-    let removal = trio.ask(2, &["remove", "alice"]);
-    let undo = format!("`folkmoot allow {}`", Value::as_str(&alices_id).unwrap());
-    let first = &removal.stdout[0];
-    assert!(removal.code == 0 && first.starts_with("this host may be the one that is cut off"), "{removal:?}");
-    assert!(first.contains(&undo), "{first}");
+    let reply = trio.ask(0, &["remove", "app"]).expect_success("the removal");
+    assert!(reply.contains("do not know of this yet"), "{reply}");
+    assert_eq!(trio.status(0)["barred"], json!([{"id": id, "name": "app"}]));
 }
 
 /// Returns the command of a further member with a data directory.
-fn newcomer(trio: &Trio, name: &str) -> Command {
+pub(crate) fn newcomer(trio: &Trio, name: &str) -> Command {
     let mut command = trio.home.node(["--json", "--name", name, "--data-dir", name, "--group", &trio.group]);
     command.args(["--port", "0", "--control", &format!("{name}.sock")]);
     command.args(trio.ports.map(|port| format!("--leader=127.0.0.1:{port}")));

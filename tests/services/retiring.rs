@@ -102,15 +102,6 @@ fn a_group_that_was_founded_again_fails_doctor() {
 }
 
 #[test]
-fn a_removal_without_a_quorum_names_the_voters_that_do_not_know() {
-    let mut hosts = Hosts::backed_up("abc");
-    hosts.wipe("bc");
-    hosts.finding('a', "no_quorum");
-    let reply = hosts.succeed('a', "remove c");
-    assert!(reply.contains("the absent voters (b) do not know of this yet"), "{reply}");
-}
-
-#[test]
 fn a_replacement_without_locks_is_not_ready() {
     let mut hosts = Hosts::backed_up("abc");
     hosts.wipe("c");

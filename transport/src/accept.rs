@@ -96,10 +96,15 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
     let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
     let limit = usual + (patience - shared.timeout);
-    let verdict = shared.update_peering(|peering, now| peering.handle_hello(info, expected, token, now));
+    let (verdict, ban) =
+        shared.update_peering(|peering, now| (peering.handle_hello(info, expected, token, now), peering.ban_of(peer)));
     if let Err(refusal) = verdict {
         debug!(%peer, %refusal, "refused");
         other(&name).rejected(refusal);
+        if let (Refusal::Barred, Some(ban)) = (refusal, ban) {
+            runtime::timeout(limit, handshake::refuse_removed(handshaken.wire, &shared.local, ban)).await;
+            return;
+        }
         let latest = lock(&shared.certificates).get(peer).cloned();
         let refused = handshake::refuse(handshaken.wire, &shared.local, refusal, latest.as_ref());
         runtime::timeout(limit, refused).await;

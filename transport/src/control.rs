@@ -51,6 +51,9 @@ pub(crate) enum Control {
     Accepts(Vec<SecretId>),
     /// The secret of the group, for the bearer of a one-time invitation. The connection closes behind it.
     Secret(HandedSecret),
+    /// The number of the decision that has removed the dialler. It follows the acceptor's [`Refusal::Barred`] in a
+    /// record of its own, because 0.1.6 could not decode a longer refusal, and reads nothing after one.
+    Ban(u64),
 }
 
 impl Control {
@@ -163,6 +166,7 @@ mod tests {
             (refused(Refusal::Malformed), format!("00000001{proof}0000000400")),
             (refused(Refusal::Full), format!("00000001{proof}0000000500")),
             (refused(Refusal::Unexpected), format!("00000001{proof}0000000600")),
+            (Control::Ban(9), "000000080000000000000009".into()),
             (Control::Up, "00000002".into()),
             (
                 Control::Ping(Ping { sequence: 1, echo: 2, held_us: 3, table: 4 }),

@@ -44,6 +44,8 @@ pub enum Event {
     Barred {
         /// The id of the other peer, if it has proved that.
         by: Option<PeerId>,
+        /// The number of the decision that has removed this peer, if the other has given it.
+        ban: Option<u64>,
     },
     /// The dial of a seed, an address through which to join, failed. The mesh tries again until it succeeds, unless the
     /// address is this peer's own.
@@ -62,7 +64,7 @@ impl From<overlay::Event> for Event {
             overlay::Event::Path { peer, direct } => Self::Path { peer, direct },
             overlay::Event::Unreachable { peer, reason } => Self::Unreachable { peer, reason },
             overlay::Event::IdInUse => Self::IdInUse,
-            overlay::Event::Barred { by } => Self::Barred { by },
+            overlay::Event::Barred { by, ban } => Self::Barred { by, ban },
             overlay::Event::SeedFailed { address, error } => Self::SeedFailed { address, error },
         }
     }

@@ -163,6 +163,14 @@ pub(crate) async fn refuse(mut wire: Wire, local: &LocalPeer, reason: Refusal, l
     }
 }
 
+/// Refuses a peer that the group has removed by the decision with the number `ban`, and closes the connection.
+pub(crate) async fn refuse_removed(mut wire: Wire, local: &LocalPeer, ban: u64) {
+    let refusal = Control::Refused(local.refused(Refusal::Barred, None));
+    if wire.send(&refusal).await.is_ok() && wire.send(&Control::Ban(ban)).await.is_ok() {
+        close_politely(&wire.stream).await;
+    }
+}
+
 /// Proves the first secret, says hello, names the member that it looks for, and reads the acceptor's hello: the
 /// dialler's first step.
 ///
@@ -187,7 +195,14 @@ pub(crate) async fn introduce(
                 Err((DialError::Refused(refusal), proved_id))
             }
         },
-        Control::Refused(refused) => Err(local.believe(&refused, run_key)),
+        Control::Refused(refused) => match local.believe(&refused, run_key) {
+            (DialError::Refused(Refusal::Barred), by) => {
+                // An acceptor of 0.1.6 ends the stream instead.
+                let ban = if let Ok(Control::Ban(ban)) = wire.receive().await { Some(ban) } else { None };
+                Err((DialError::Barred { ban }, by))
+            }
+            failure => Err(failure),
+        },
         _ => Err((DialError::NoPeer("no hello".into()), None)),
     }
 }

@@ -235,10 +235,11 @@ impl Mesh {
         Ok(())
     }
 
-    /// Replaces the peers that the group has removed. Their links end at once, and nothing leads to them any longer.
-    pub fn set_barred(&self, barred: BTreeSet<PeerId>) {
+    /// Replaces the peers that the group has removed, each with the number of that decision. Their links end at once,
+    /// and nothing leads to them any longer.
+    pub fn set_barred(&self, barred: BTreeMap<PeerId, u64>) {
         self.shared.update_peering(|peering, now| peering.set_barred(barred.clone(), now));
-        self.shared.update_overlay(|overlay| overlay.set_barred(barred, Instant::now()));
+        self.shared.update_overlay(|overlay| overlay.set_barred(barred.into_keys().collect(), Instant::now()));
         self.shared.end_unwelcome_links();
     }
 

@@ -244,7 +244,7 @@ impl Link {
             Control::Accepts(accepts) => self.handle_accepts(accepts),
             Control::Refused(_) => self.end(Unreachable::Ended),
             // These belong to the handshake, which is over.
-            Control::Hello(_) | Control::Up | Control::Secret(_) => self.end(Unreachable::Malformed),
+            Control::Hello(_) | Control::Up | Control::Secret(_) | Control::Ban(_) => self.end(Unreachable::Malformed),
         }
         None
     }

@@ -343,7 +343,7 @@ impl Driver {
             }
             transport::Event::Frames { from, frames } => group.handle_frames(from, frames, now),
             transport::Event::IdInUse => self.give_way_to_later_run(),
-            transport::Event::Barred { by } => group.handle_barred(by, now),
+            transport::Event::Barred { by, ban } => group.handle_barred(by, ban, now),
             transport::Event::SeedFailed { address, error } => {
                 self.monitor.handle_seed_failed(&address, &error, group.is_member());
                 group.handle_seed_failed(address, error, now);

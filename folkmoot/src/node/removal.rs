@@ -15,8 +15,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// The leader refuses, no leader answered within 5 s, or this member has left. A removal that would bar a
-    /// majority of the fixed voters fails too, as if no leader had answered.
+    /// The leader refuses, no leader answered within 5 s, or this member has left. With fixed voters, the removal of a
+    /// voter or a spare also fails unless the group has a quorum, and keeps it without that member.
     pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
         self.ask_group(Caller::Removed, move |group, id, now| group.remove(id, name, now))
             .await

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use chat::Chat;
 use futures::StreamExt as _;
 use group::kinship::{Kin, Kinship};
-use overlay::{Address, Class, DialError, Farewell, Refusal};
+use overlay::{Address, Class, DialError, Farewell};
 use secure::{Identity, SecretId};
 use transport::{Event, Events, Mesh, runtime};
 
@@ -118,7 +118,7 @@ async fn next_answer(kin: &Kin, mesh: &Mesh, events: &mut Events, attempts: &mut
                     return Some(kinship);
                 }
             }
-            Event::SeedFailed { address, error: error @ DialError::Refused(Refusal::Barred) } => {
+            Event::SeedFailed { address, error: error @ DialError::Barred { .. } } => {
                 attempts.insert(address, Some(error));
                 return None;
             }

@@ -1,4 +1,4 @@
-//! What the program needs to give up lost voters, and to warn before a command costs the group its quorum.
+//! What the program needs to give up lost voters, and to say who is missing.
 //!
 //! For example, `remove --lost bob` first asks [`Voters::find_lost`] whom the name means. [`Voters::remove_lost`] then removes
 //! that member, has the leader take over without its vote, and returns once messages are confirmed again.
@@ -59,23 +59,6 @@ impl Voters<'_> {
             .call(move |cx| {
                 let group = cx.member.group();
                 group.charter().is_none() && group.history().log().voters().contains(&peer)
-            })
-            .await
-    }
-
-    /// Returns true if a removal would leave no majority of the fixed voters allowed in.
-    pub async fn would_bar_majority(self, name: Name) -> Result<bool, Ended> {
-        self.node.call(move |cx| cx.member.group().voter_view().would_bar_majority(&name)).await
-    }
-
-    /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
-    pub async fn needs_vote_of(self, name: Name) -> Result<bool, Ended> {
-        self.node
-            .call(move |cx| {
-                let log = cx.member.group().history().log();
-                let members = cx.member.group().members();
-                let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
-                log.fixed_voters().is_some() && cx.member.group().has_quorum() && !log.has_majorities(stays)
             })
             .await
     }

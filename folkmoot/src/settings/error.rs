@@ -139,10 +139,9 @@ pub enum StartError {
 impl StartError {
     /// Returns the error of a member whose attempts to join failed. A refusal of this very member says most.
     pub(crate) fn not_joined(limit: Duration, attempts: Vec<(Address, Option<DialError>)>, me: PeerId) -> Self {
-        let refuses = |why| attempts.iter().any(|(_, error)| *error == Some(DialError::Refused(why)));
-        if refuses(Refusal::Barred) {
+        if attempts.iter().any(|(_, error)| matches!(error, Some(DialError::Barred { .. }))) {
             Self::Removed
-        } else if refuses(Refusal::NotAllowed) {
+        } else if attempts.iter().any(|(_, error)| *error == Some(DialError::Refused(Refusal::NotAllowed))) {
             Self::NotAllowed(me)
         } else {
             Self::NotJoined { limit, attempts }

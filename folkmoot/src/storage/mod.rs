@@ -133,6 +133,10 @@ impl Storage {
                     self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
                 }
             }
+            Output::Duty(Duty::StoreObservers(observers)) => {
+                self.store.upkeep().save_observers(observers);
+                self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
+            }
             Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
             Output::SyncRecords => self.push(Job::SyncRecords),

@@ -19,7 +19,7 @@ mod users;
 use overlay::{Incarnation, PeerId, PeerInfo, Unreachable};
 use tracing::info;
 
-pub(super) use self::removal::{allow, compare_decisions, recall_decisions, remove, would_bar_majority};
+pub(super) use self::removal::{allow, compare_decisions, recall_decisions, remove};
 pub(super) use self::users::{RefusedUser, follow_claims, rename};
 use super::context::Context;
 use super::members::Members;

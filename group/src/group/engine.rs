@@ -19,7 +19,7 @@
 //!
 //! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
 //! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
-//! tracks the application's own state.
+//! tracks the application's own state, and [`removals`] holds back the removals that need a quorum.
 //!
 //! The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries. A group
 //! with *fixed voters* has a set number of *seats* for them, and a *spare* is a member that could take one. Such a
@@ -28,6 +28,7 @@
 //! something for the group itself.
 
 mod receive;
+mod removals;
 mod saved_state;
 mod to_leader;
 mod visibility;
@@ -38,6 +39,7 @@ use history::Earliest as _;
 use overlay::PeerId;
 use tracing::{info, warn};
 
+use self::removals::RemovalBarriers;
 use self::saved_state::SavedState;
 use super::admission;
 use super::context::Context;
@@ -73,6 +75,8 @@ pub(super) struct Engine {
     pub(super) requests: Requests,
     /// The responses that this peer has cached as the leader.
     pub(super) replies: Replies,
+    /// The barriers for which this peer, as the leader, makes requests for removals wait.
+    removal_barriers: RemovalBarriers,
     /// Pending roster changes, or *claims*, for the users of this peer's gateway, who chat through it without being
     /// members.
     pub(super) users: Users,
@@ -115,6 +119,7 @@ impl Engine {
             membership,
             requests: Requests::default(),
             replies: Replies::default(),
+            removal_barriers: RemovalBarriers::default(),
             users: Users::default(),
             direct,
             voting: Voting::new(fold),

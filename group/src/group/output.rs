@@ -78,8 +78,9 @@ pub enum Output {
     Depart,
     /// The end of this peer's membership, because somebody removed it.
     Expelled,
-    /// All peers that must not be linked from now on, because the group has removed them.
-    Bar(Vec<PeerId>),
+    /// All peers that must not be linked from now on, because the group has removed them. Each comes with the number of
+    /// that decision.
+    Bar(Vec<(PeerId, u64)>),
     /// The outcome of a request to remove a member: its id.
     Removed(u64, Result<PeerId, RemoveError>),
     /// The outcome of a request to let a removed peer back in.

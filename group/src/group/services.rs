@@ -53,6 +53,9 @@ impl Group {
         if let Some(duty) = gate.poll_duty() {
             return Some(duty);
         }
+        if let Some(observers) = layers.observers.poll_change() {
+            return Some(Duty::StoreObservers(observers));
+        }
         // A quarantine stops the use of a damaged disk. It is wanted once the others have a quorum without it.
         let wants_quarantine = std::mem::take(&mut layers.checkup.integrity.wants_quarantine);
         wants_quarantine.then_some(Duty::Quarantine)

@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use overlay::PeerId;
 
-use super::{Group, admission};
+use super::Group;
 use crate::awaited::{Awaited, AwaitedVoter};
 use crate::name::Name;
 use crate::service::ForeignGroup;
@@ -53,12 +53,6 @@ impl VoterView<'_> {
         let mut voters: Vec<_> = missing.map(|id| self.describe(id, self.group.name_of(id))).collect();
         voters.sort_by_key(|voter| voter.name.key());
         voters
-    }
-
-    /// Returns true if the leader would refuse a removal, which bans a member, because it would leave no majority of
-    /// the fixed voters allowed in. The name may [stand for an id](Name::for_id).
-    pub fn would_bar_majority(self, name: &Name) -> bool {
-        admission::would_bar_majority(&self.group.engine.members, name, &self.group.engine.cx)
     }
 
     /// Returns a fixed voter that refuses this member as removed. This member does none of a leader's work meanwhile,

@@ -136,16 +136,6 @@ pub(crate) enum CommandError {
     BesideForeigners(Box<Self>, String),
     #[error("this member is from before a restore: {0}")]
     LeftBehind(String),
-    #[error(
-        "nobody was removed: the group would lose its quorum without {0}: first replace any missing voter, or if it is \
-         the only voter, stop it while a spare is running"
-    )]
-    NeededVoter(Name),
-    #[error(
-        "nobody was removed: without {0}, no majority of the voters would be allowed in, and this host may be the one \
-         that is cut off; if the missing voters are gone for good, run `folkmoot takeover` first, and remove them then"
-    )]
-    BarsMajority(Name),
     #[error(transparent)]
     StepDown(#[from] StepDownError),
     #[error(transparent)]

@@ -25,7 +25,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     match verdict {
         Ok(()) => {
             let notice = format!("messages get their numbers without its vote; {aftermath}");
-            Ok(Reply::Removed { id, caution: None, notice, hooks, name, warnings })
+            Ok(Reply::Removed { id, notice, hooks, name, warnings })
         }
         Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {aftermath}"))),
     }

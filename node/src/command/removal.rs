@@ -52,12 +52,6 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     // After the ban, nobody can ask it what it holds.
     let present_id = if is_here { holder.as_ref().map(|holder| holder.id) } else { None };
     let last_copies = node.lost_files().last_copies(id.or(present_id)).await?;
-    if is_here && node.voters().needs_vote_of(name.clone()).await? {
-        return Err(CommandError::NeededVoter(name));
-    }
-    if node.voters().would_bar_majority(id.map_or_else(|| name.clone(), Name::for_id)).await? {
-        return Err(CommandError::BarsMajority(name));
-    }
     let removed = match id {
         Some(id) => node.removals().remove_member(id, name.clone()).await?,
         None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {
@@ -92,17 +86,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    let has_fixed_voters = status.details.fixed_voters.is_some();
-    let caution = (has_fixed_voters && !status.quorum).then(|| may_be_cut_off(removed));
-    Ok(Reply::Removed { id: removed, caution, notice, hooks, name: given, warnings })
-}
-
-/// Returns the warning for a host without a quorum, to which healthy voters look just like dead ones.
-fn may_be_cut_off(removed: PeerId) -> String {
-    format!(
-        "this host may be the one that is cut off, because it has no quorum: if the others are running, `folkmoot allow \
-         {removed}` on this host undoes the removal"
-    )
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings })
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.

@@ -166,9 +166,6 @@ pub(crate) enum Reply {
     Removed {
         #[serde(serialize_with = "text::display")]
         id: PeerId,
-        /// Why the removal may have been a mistake. People read this first.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        caution: Option<String>,
         /// The way back that is still open, and the commands that close it.
         notice: String,
         hooks: Vec<Name>,
@@ -314,14 +311,9 @@ pub(crate) fn shown(
         }
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
-        Ok(Reply::Removed { id, caution, notice, name, .. }) => {
+        Ok(Reply::Removed { id, notice, name, .. }) => {
             let name = escape(name);
-            let removed =
-                format!("{name} is removed (@allow {id} lets it back in, or `folkmoot allow` with that id); {notice}");
-            match caution {
-                Some(caution) => format!("{caution}\n{removed}"),
-                None => removed,
-            }
+            format!("{name} is removed (@allow {id} lets it back in, or `folkmoot allow` with that id); {notice}")
         }
         Ok(Reply::Diagnosis(reply)) => reply.text(),
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),

@@ -57,7 +57,6 @@ fn each_reply_has_its_fields() {
     has(Reply::Proposals { proposals: Vec::new() }, json!({ "proposals": [] }));
     has(Reply::Leaders { leaders: Vec::new() }, json!({ "leaders": [] }));
     let removed = Reply::Removed {
-        caution: None,
         id: id(),
         notice: "change the secret".into(),
         hooks: Vec::new(),

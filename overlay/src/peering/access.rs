@@ -9,8 +9,8 @@ use crate::refusal::Refusal;
 /// The rules about single peers. Without any, everybody may be linked.
 #[derive(Debug, Default)]
 pub(super) struct Access {
-    /// The peers that the group has removed.
-    barred: BTreeSet<PeerId>,
+    /// The peers that the group has removed, each with the number of that decision.
+    barred: BTreeMap<PeerId, u64>,
     /// The only peers that may be linked, if there is a list.
     allowed: Option<BTreeSet<PeerId>>,
     /// The peers whose history cannot be mixed with this one's, each with its last run that had a link.
@@ -18,7 +18,7 @@ pub(super) struct Access {
 }
 
 impl Access {
-    pub(super) fn set_barred(&mut self, barred: BTreeSet<PeerId>) {
+    pub(super) fn set_barred(&mut self, barred: BTreeMap<PeerId, u64>) {
         self.barred = barred;
     }
 
@@ -44,11 +44,16 @@ impl Access {
 
     /// Returns the reason why a peer may not be linked, if there is one.
     pub(super) fn refusal(&self, peer: PeerId) -> Option<Refusal> {
-        if self.barred.contains(&peer) {
+        if self.barred.contains_key(&peer) {
             return Some(Refusal::Barred);
         }
         let is_listed = self.allowed.as_ref().is_none_or(|allowed| allowed.contains(&peer));
         (!is_listed || self.foreign.contains_key(&peer)).then_some(Refusal::NotAllowed)
+    }
+
+    /// Returns the number of the decision that has removed a peer, if one has.
+    pub(super) fn ban_of(&self, peer: PeerId) -> Option<u64> {
+        self.barred.get(&peer).copied()
     }
 
     /// Returns the reason to end the link to a peer, if there is one.
@@ -70,11 +75,11 @@ mod tests {
         let mut access = Access::default();
         assert_eq!(access.refusal(eve), None);
         access.set_allowed(Some(BTreeSet::from([bob, eve])));
-        access.set_barred(BTreeSet::from([eve]));
+        access.set_barred(BTreeMap::from([(eve, 1)]));
         let refusals = [bob, carol, eve].map(|peer| access.refusal(peer));
         assert_eq!(refusals, [None, Some(Refusal::NotAllowed), Some(Refusal::Barred)]);
         access.set_allowed(None);
-        access.set_barred(BTreeSet::new());
+        access.set_barred(BTreeMap::new());
         assert_eq!([carol, eve].map(|peer| access.end_of(peer)), [None, None]);
     }
 }

@@ -60,10 +60,10 @@ impl Peering {
         match reached {
             Err((DialError::Refused(Refusal::Outdated), _)) => self.handle_copy(),
             // The two sides of a partition may have removed each other. A removed peer's word must stop nobody.
-            Err((DialError::Refused(Refusal::Barred), Some(by))) if self.refusal(by) == Some(Refusal::Barred) => {
+            Err((DialError::Barred { .. }, Some(by))) if self.refusal(by) == Some(Refusal::Barred) => {
                 reached = Err((DialError::Connect("it was removed".into()), Some(by)));
             }
-            Err((DialError::Refused(Refusal::Barred), by)) => self.events.push_back(Event::Barred { by }),
+            Err((DialError::Barred { ban }, by)) => self.events.push_back(Event::Barred { by, ban }),
             _ => {}
         }
         let Some((target, address, outcome)) = self.dials.note(dial, reached) else { return };

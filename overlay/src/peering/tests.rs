@@ -350,7 +350,7 @@ fn a_barred_peer_is_neither_dialled_nor_linked_until_it_is_allowed_again() {
     let mut dialler = Dialler::new(1);
     dialler.link(2);
     dialler.peering.handle_hello(&info(3), None, 7, dialler.now).unwrap();
-    dialler.peering.set_barred(BTreeSet::from([id(2), id(3)]), dialler.now);
+    dialler.peering.set_barred([(id(2), 1), (id(3), 2)].into(), dialler.now);
     assert_eq!(dialler.peering.end_of(id(2)), Some(Unreachable::Barred));
     dialler.peering.handle_link_down(id(2), Unreachable::Barred, dialler.now);
     dialler.peering.add_member(id(3), address(3), true, dialler.now);
@@ -359,7 +359,7 @@ fn a_barred_peer_is_neither_dialled_nor_linked_until_it_is_allowed_again() {
     assert!(!dialler.peering.handle_consent(&info(2), dialler.now));
     assert_eq!(dialler.peering.handle_hello(&info(2), None, 8, dialler.now), Err(Refusal::Barred));
 
-    dialler.peering.set_barred(BTreeSet::new(), dialler.now);
+    dialler.peering.set_barred([].into(), dialler.now);
     assert_eq!(dialler.peering.handle_hello(&info(2), None, 8, dialler.now), Ok(()));
     assert_eq!(dialler.connection().unwrap().expected, Some(id(2)), "it is still a member");
 }
@@ -378,8 +378,8 @@ fn a_refused_dialler_leaves_no_consent_that_would_stop_later_dials() {
 fn whoever_is_barred_hears_of_it_from_the_peer_that_refuses_it() {
     let mut dialler = Dialler::new(1);
     dialler.peering.add_member(id(2), address(2), true, dialler.now);
-    dialler.dial(Err((DialError::Refused(Refusal::Barred), Some(id(2))))).unwrap();
-    assert_eq!(dialler.events(), [Event::Barred { by: Some(id(2)) }]);
+    dialler.dial(Err((DialError::Barred { ban: Some(7) }, Some(id(2))))).unwrap();
+    assert_eq!(dialler.events(), [Event::Barred { by: Some(id(2)), ban: Some(7) }]);
 }
 
 #[test]

@@ -35,7 +35,7 @@ impl Invariants {
             }
             Output::Removed(id, answer) => {
                 self.coverage.removals += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, !matches!(answer, Err(RemoveError::Leader(_))))
+                self.requests.note_answer(*id, !matches!(answer, Err(RemoveError::Leader(_) | RemoveError::NoQuorum)))
             }
             Output::Allowed(id, answer) => {
                 self.coverage.allowed += u64::from(answer.is_ok());

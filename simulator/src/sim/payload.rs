@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use bytes::Bytes;
-use overlay::{Class, Farewell, LinkState, Message, PeerId, Refusal, Relay};
+use overlay::{Class, DialError, Farewell, LinkState, Message, PeerId, Relay};
 
 /// The content of one transmission.
 #[derive(Clone, Debug)]
@@ -11,7 +11,7 @@ pub(crate) enum Payload {
     /// The dialler's hello, with the member that it expects.
     Hello(Option<PeerId>),
     /// The acceptor's consent or refusal.
-    Answer(Result<(), Refusal>),
+    Answer(Result<(), DialError>),
     /// The dialler's decision to use the connection as the link.
     Up,
     /// Link-state gossip.

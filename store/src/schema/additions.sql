@@ -103,3 +103,8 @@ CREATE TABLE IF NOT EXISTS origin (
   bytes BLOB NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
+
+-- The peers whose latest hello said that they are observers. The one that was met last has the highest rowid.
+CREATE TABLE IF NOT EXISTS observers (
+  peer BLOB NOT NULL
+) STRICT;

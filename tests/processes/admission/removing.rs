@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::{Cluster, Home, Launch, Peer};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// The exit code of a member that somebody removed.
 const REMOVED: i32 = 7;
@@ -47,6 +47,13 @@ impl Lasting {
         let peer = self.mesh.start(launch);
         peer.ready();
         peer
+    }
+
+    /// Gives a member a command that must succeed.
+    #[track_caller]
+    fn must(&self, member: &str, command: &Value) {
+        let reply = self.mesh.peer(member).ask(command.clone());
+        assert!(reply.is("reply"), "{reply:?}");
     }
 }
 
@@ -142,6 +149,46 @@ fn a_removed_leader_stays_out_even_if_everybody_else_was_away_until_somebody_all
     assert!(reply.is("reply"), "{reply:?}");
     assert_eq!(group.start("alice").id(), alice);
     group.mesh.agree();
+}
+
+#[test]
+fn a_readmitted_member_waits_for_one_that_missed_it_and_exits_when_it_is_removed_again() {
+    let mut group = Lasting::of(&["alice", "bob", "carol"]);
+    let carol = group.mesh.peer("carol").id();
+    let remove = json!({ "do": "remove", "name": "carol" });
+    let allow = json!({ "do": "allow", "id": carol });
+    group.must("alice", &remove);
+    assert_eq!(group.mesh.peer("carol").process().exit_code(), REMOVED);
+    group.mesh.all("carol is barred", |peer| peer.ask(json!({ "do": "status" }))["barred"] != json!([]));
+    group.mesh.leave("bob");
+    group.must("alice", &allow);
+    group.start("carol");
+    group.mesh.leave("carol");
+    group.mesh.leave("alice");
+
+    // Bob refuses carol until alice brings him the news.
+    group.start("bob");
+    assert_eq!(group.start("carol").members().len(), 1);
+    group.start("alice");
+    group.mesh.all("all three have met", |peer| peer.view().members.len() == 3);
+    group.mesh.agree();
+
+    // The latest decision that carol knows still lets her in, both while she runs and at her next start.
+    group.must("alice", &remove);
+    assert_eq!(group.mesh.peer("carol").process().exit_code(), REMOVED);
+    let again = group.launch("carol").run();
+    assert_eq!(again.code, REMOVED, "{again:?}");
+}
+
+#[test]
+fn a_member_starts_although_one_that_it_has_removed_refuses_it() {
+    let mut group = Lasting::of(&["alice", "bob"]);
+    group.mesh.leave("bob");
+    group.must("alice", &json!({ "do": "remove", "name": "bob" }));
+    group.mesh.leave("alice");
+    group.start("bob");
+    group.must("bob", &json!({ "do": "remove", "name": "alice" }));
+    assert_eq!(group.start("alice").members().len(), 1);
 }
 
 #[test]

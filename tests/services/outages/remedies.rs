@@ -24,34 +24,26 @@ fn a_cut_off_host_is_told_to_look_at_the_others_and_repairing_the_network_loses_
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
-fn a_cut_off_host_cannot_remove_both_of_the_others() {
+fn a_cut_off_host_removes_nobody() {
     let Some(servers) = Servers::with_job() else { return };
     cut_gamma_off(&servers);
-    assert_eq!(servers.ask("gamma", "remove alpha").code, 0);
-    let refused = servers.ask("gamma", "remove beta");
-    assert!(refused.code == 1 && refused.stderr.concat().contains("`folkmoot takeover` first"), "{refused:?}");
+    let refused = servers.ask("gamma", "remove alpha");
+    assert!(refused.code == 1 && refused.stderr.concat().contains("may be the one that is cut off"), "{refused:?}");
 
     servers.network.mend();
-    servers.until("alpha exits", || !servers.member("alpha").is_running());
-    must_be_whole(&servers, &["beta", "gamma"], &["first"]);
+    must_be_whole(&servers, &FOUNDERS, &["first"]);
 }
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
-fn the_majority_may_remove_a_cut_off_host_that_has_removed_one_of_them() {
-    let Some(mut servers) = Servers::with_job() else { return };
+fn the_majority_may_remove_a_cut_off_host() {
+    let Some(servers) = Servers::with_job() else { return };
     cut_gamma_off(&servers);
     servers.must_work(&MAJORITY);
     servers.until_says("alpha", "doctor", "run `folkmoot remove NAME`");
     assert_eq!(servers.ask("alpha", "remove gamma").code, 0);
-    assert_eq!(servers.ask("gamma", "remove alpha").code, 0);
 
-    // At its start, alpha meets only the host that refuses it.
-    servers.switch_off(&MAJORITY);
     servers.network.mend();
-    servers.start(&["alpha"]);
-    servers.until("alpha goes on alone", || servers.status("alpha")["quorum"] == false);
-    servers.start(&["beta"]);
     servers.until("gamma exits", || !servers.member("gamma").is_running());
     must_be_whole(&servers, &MAJORITY, &["first"]);
 }

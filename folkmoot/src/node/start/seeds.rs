@@ -62,8 +62,7 @@ pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) 
 /// first turn. If a removed member then refused this one, this member would believe it and exit.
 pub(super) fn bar_removed(mesh: &Mesh, saved: &Saved) {
     let me = mesh.me().id;
-    let removed = saved.restored.register.barred().map(|barred| barred.id);
-    mesh.set_barred(removed.filter(|peer| *peer != me).collect());
+    mesh.set_barred(saved.restored.register.bans().filter(|(peer, _)| *peer != me).collect());
 }
 
 pub(crate) fn dial(mesh: &Mesh, seeds: &[Address], remembered: Vec<(PeerId, Address)>) {

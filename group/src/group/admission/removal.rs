@@ -68,28 +68,6 @@ pub(crate) fn allow(members: &mut Members, peer: PeerId, cx: &mut Context) -> Op
     Some(true)
 }
 
-/// Returns true if the group has fixed voters, and after this removal those that are not barred would be no majority.
-///
-/// Such a removal must be refused. A host that is cut off cannot tell the others from dead ones, and if it removed
-/// them, they would all exit when the link returns. The name may also be an encoded id (see `Name::for_id`).
-///
-/// *Voters* are the members whose majority confirms log entries. With *fixed voters*, they have a set number of
-/// *seats*.
-pub(crate) fn would_bar_majority(members: &Members, name: &Name, cx: &Context) -> bool {
-    let log = cx.timeline.history().log();
-    let Some(seats) = log.fixed_voters() else { return false };
-    // A sole voter that is present leaves before it is barred, and passes its seat on.
-    if seats == 1 && cx.timeline.has_quorum() {
-        return false;
-    }
-    let peer = name.as_id().or_else(|| members.roster()?.member_called(name).ok());
-    let Some(peer) = peer else { return false };
-    let is_allowed = |voter| !members.known_register().is_barred(voter);
-    // Removing a non-voter or a barred peer costs no vote, so it is allowed even if the majority is lost already.
-    let is_allowed_voter = log.voters().contains(&peer) && is_allowed(peer);
-    is_allowed_voter && !log.has_majorities(|voter| voter != peer && is_allowed(voter))
-}
-
 /// Learns the decisions in a roster that a member of this or another group has sent. Returns true if that roster lacks
 /// any that this peer knows.
 pub(crate) fn compare_decisions(sender: PeerId, theirs: &Roster, members: &mut Members) -> bool {

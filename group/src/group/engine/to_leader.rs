@@ -14,7 +14,7 @@ use overlay::PeerId;
 use super::Engine;
 use crate::group::admission::{self, RefusedUser};
 use crate::group::requests::{self, Asked};
-use crate::message::{Claim, Message, Request, Response};
+use crate::message::{Claim, Message, Request, Response, Unserved};
 
 impl Engine {
     /// Sends the leader the claims that are due, and the requests that it has not received yet.
@@ -59,12 +59,18 @@ impl Engine {
         if !self.members.election().is_leader() {
             return;
         }
+        let asked = Asked { from, id };
+        if let Request::Remove(name) = request
+            && !self.may_remove(asked, name)
+        {
+            // This answer makes the sender ask again a moment later.
+            return self.respond(from, id, Response::Done(Err(Unserved::NoQuorum)));
+        }
         // A program's request starts only with a fencing token, by which others can refuse a late write from an earlier
         // leader. There is none without a quorum. A leader that is handing over withholds it, because the handover
         // waits for running requests and should get no new ones. The sender asks the successor instead.
         let is_handing_over = self.layers.handover.is_pending() || self.membership.is_leaving();
         let fence = if is_handing_over { None } else { self.layers.fence(&self.members, &self.cx) };
-        let asked = Asked { from, id };
         let response = requests::serve(asked, request, fence, &mut self.replies, &mut self.members, &mut self.cx);
         // There is no response yet if the leader's program has to answer first, or if the request is left to the next
         // leader.

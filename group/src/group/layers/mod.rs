@@ -8,6 +8,7 @@
 //! | layer | what it does |
 //! | --- | --- |
 //! | [`versions`] | learns the version and the roles of each peer |
+//! | [`observers`] | remembers which peers never become voters, even while they are away |
 //! | [`survey`] | exchanges addresses, network symptoms and tags |
 //! | [`recovery`] | brings back chat messages and votes from the members' disks |
 //! | [`doubts`] | spreads the news that a voter's disk may have lost writes |
@@ -33,6 +34,7 @@ mod forming;
 mod handover;
 mod integrity;
 mod lag;
+mod observers;
 mod pre_vote;
 mod recovery;
 mod reports;
@@ -54,6 +56,7 @@ use self::forming::Forming;
 pub(super) use self::handover::Cause;
 use self::handover::{Handover, Release};
 use self::lag::Lag;
+pub(super) use self::observers::Observers;
 use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
 use self::recovery::Recovery;
@@ -65,7 +68,7 @@ use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
 use crate::delay::Delay;
-use crate::envelope::Envelope;
+use crate::envelope::{Envelope, OBSERVER};
 use crate::extension::Extension;
 use crate::fitness::Fitness;
 use crate::lease::{self, Action, Leasing, Record, Renewal, Wish};
@@ -76,6 +79,7 @@ use crate::service::{Stoppability, Tags};
 #[derive(Clone, Debug)]
 pub(super) struct Layers {
     pub(super) versions: Versions,
+    pub(super) observers: Observers,
     pub(super) recovery: Recovery,
     pub(super) leasing: Leasing,
     pub(super) survey: Survey,
@@ -123,6 +127,7 @@ impl Layers {
         survey.handle_tags(settings.me.id, tags);
         Self {
             versions: Versions::default(),
+            observers: Observers::default(),
             recovery: Recovery::default(),
             leasing: Leasing::new(settings.me.id, settings.heartbeat, timeout),
             survey,
@@ -191,6 +196,7 @@ impl Layers {
     ) {
         match envelope {
             Envelope::Hello(hello) => {
+                self.observers.handle_hello(from, hello.features & OBSERVER != 0);
                 let needs_answer = self.versions.handle_hello(from, &hello);
                 if needs_answer {
                     self.greet(from, members, cx);

@@ -55,6 +55,8 @@ const DISK_GRACE: Duration = Duration::from_secs(60);
 pub struct Recovered {
     /// The last [`Group::names`](crate::Group::names).
     pub names: Vec<(PeerId, Name)>,
+    /// The last [stored](crate::service::Duty::StoreObservers) list of observers.
+    pub observers: Vec<PeerId>,
     /// The addresses of earlier members, the latest last. The driver dials each for that member only.
     pub absent: Vec<(PeerId, Address)>,
     /// The numbers of each session's displaced lines, which the application saw in an earlier run.

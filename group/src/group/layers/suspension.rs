@@ -10,8 +10,8 @@
 //! For the same reason, a member that has just started gives the other voters a moment to answer before it leads. It
 //! need not wait for a voter whose host says that nothing listens on the port, because no member runs there.
 //!
-//! A removal may also be a mistake, made at a host that was cut off. That must not stop a healthy group. So a suspended
-//! member still votes, and a refusal lapses unless it is repeated.
+//! A removal may also be a mistake, or be known only to a host that was cut off right afterwards. That must not stop a
+//! healthy group. So a suspended member still votes, and a refusal lapses unless it is repeated.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -23,8 +23,8 @@ pub(super) struct Barring {
     pub(super) known: Register,
     /// The register of the group that this peer heard of while it was joining.
     pub(super) heard: Option<Register>,
-    /// The peers that the mesh was last told to refuse.
-    reported: Vec<PeerId>,
+    /// The peers that the mesh was last told to refuse, each with the number of its ban.
+    reported: Vec<(PeerId, u64)>,
 }
 
 impl Barring {
@@ -49,8 +49,9 @@ impl Barring {
         // A leader that has missed a readmission will soon be reminded of it. Nobody should be cut off meanwhile, so a
         // ban counts only if the known register has it too. Usually the two are equal, which saves the search.
         let is_up_to_date = in_force.has_decisions_of(&self.known);
-        let stays_out = |peer: &PeerId| *peer != self.me && (is_up_to_date || self.known.is_barred(*peer));
-        let barred = || in_force.barred().map(|barred| barred.id).filter(stays_out);
+        let latest_ban =
+            |(peer, ban)| if is_up_to_date { Some((peer, ban)) } else { Some((peer, self.known.ban_of(peer)?)) };
+        let barred = || in_force.bans().filter(|(peer, _)| *peer != self.me).filter_map(latest_ban);
         // This runs whenever the queue of outputs is empty, so the list is compared before it is allocated.
         if !barred().eq(self.reported.iter().copied()) {
             let barred: Vec<_> = barred().collect();

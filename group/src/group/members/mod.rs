@@ -147,6 +147,12 @@ impl Members {
         self.roster.as_ref().is_some_and(|roster| roster.register().is_barred(self.me.id))
     }
 
+    /// Returns true if this peer knows of a decision that has let it back in after the ban with this number. Of two
+    /// decisions with one number, the ban counts.
+    pub(super) fn is_readmitted_after(&self, ban: u64) -> bool {
+        self.known_register().readmission_of(self.me.id).is_some_and(|readmission| ban < readmission)
+    }
+
     /// Returns true if a member has refused this one as removed, and has not been reachable since.
     pub(super) fn is_refused_by(&self, member: PeerId) -> bool {
         self.refusals.is_known(member)

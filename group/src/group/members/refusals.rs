@@ -5,6 +5,8 @@
 //! this one was let back in. Nor can it wait until nobody answers: if Ana's and Ben's laptops were removed together,
 //! they still answer each other.
 //!
+//! A refusal names its ban, and the caller does not give up over one that it knows to be undone. But it may not know.
+//!
 //! So a member believes in its removal once at least as many members have refused it for a while as still answer it.
 //! That takes long enough to run a job twice. So in a group with a fixed number of *voters*, the members that count
 //! towards a quorum, it suspends its work sooner, for as long as one voter's refusal is recent. See

@@ -420,7 +420,8 @@ impl Joining {
 
     /// Returns true if a seed refuses this very peer, as removed or as missing from its list of allowed ids.
     fn is_turned_away(&self) -> bool {
-        let refuses = |error: &DialError| matches!(error, DialError::Refused(Refusal::Barred | Refusal::NotAllowed));
+        let refuses =
+            |error: &DialError| matches!(error, DialError::Barred { .. } | DialError::Refused(Refusal::NotAllowed));
         self.attempts.values().flatten().any(refuses)
     }
 

@@ -144,7 +144,12 @@ impl Requests {
         let expired = self.pending.iter().filter(|(_, pending)| pending.deadline <= now).map(|(id, _)| *id);
         for id in expired.collect::<Vec<_>>() {
             let Some(pending) = self.pending.remove(&id) else { continue };
-            let failure = if pending.is_refused_by_all() { Failure::Refused } else { Failure::Unanswered };
+            let has_fixed_voters = cx.timeline.history().log().fixed_voters().is_some();
+            let failure = match pending.request {
+                Request::Remove(_) if has_fixed_voters => Failure::Unconfirmed,
+                _ if pending.is_refused_by_all() => Failure::Refused,
+                _ => Failure::Unanswered,
+            };
             cx.outbox.push(outcome::of_failure(id, pending.request, failure));
         }
     }

@@ -21,6 +21,8 @@ pub(super) enum Failure {
     Refused,
     /// There is no usable answer, so a leader may or may not have carried out the request.
     Unanswered,
+    /// The request was to remove a member of a group with fixed voters, and no leader with a quorum has answered.
+    Unconfirmed,
 }
 
 /// Returns the output for a request that the leader has answered.
@@ -45,6 +47,7 @@ pub(super) fn of_failure(id: u64, request: Request, failure: Failure) -> Output 
     let no_leader = LeaderError::NoLeader;
     match request {
         Request::Rename { .. } => Output::Renamed(id, Err(UserRefusal::NoLeader)),
+        Request::Remove(_) if failure == Failure::Unconfirmed => Output::Removed(id, Err(RemoveError::NoQuorum)),
         Request::Remove(_) => Output::Removed(id, Err(no_leader.into())),
         Request::Allow(_) => Output::Allowed(id, Err(no_leader.into())),
         Request::Members => Output::Members(id, Err(no_leader)),

@@ -92,9 +92,7 @@ fn remove(sender: PeerId, name: &Name, members: &mut Members, cx: &mut Context) 
     // towards a quorum, and is then *established*. It may need the promise of the very member which is to go, such as
     // its predecessor, and a removal would cut the link to it.
     let is_collecting_promises = cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none();
-    // A leader that is cut off cannot tell the other voters from dead ones, and must not remove a majority of them.
-    // They would all exit when the link returns. `NoQuorum` makes the sender ask again in either case.
-    if is_collecting_promises || admission::would_bar_majority(members, name, cx) {
+    if is_collecting_promises {
         return Some(Response::Done(Err(Unserved::NoQuorum)));
     }
     admission::remove(members, sender, name, cx).map(Response::Removed)

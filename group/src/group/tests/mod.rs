@@ -41,8 +41,8 @@ struct Net {
     /// The pairs that cannot connect.
     cut: BTreeSet<(PeerId, PeerId)>,
     links: BTreeSet<(PeerId, PeerId)>,
-    /// The peers that each member bars. It refuses them when they dial.
-    barred: BTreeMap<PeerId, Vec<PeerId>>,
+    /// The peers that each member bars, with the numbers of their bans. It refuses them when they dial.
+    barred: BTreeMap<PeerId, Vec<(PeerId, u64)>>,
     /// The peers whose hellos claim another version, or are lost.
     hellos: BTreeMap<PeerId, Option<&'static str>>,
     in_flight: VecDeque<(PeerId, PeerId, Bytes)>,
@@ -202,14 +202,16 @@ impl Net {
 
     /// Lets a member refuse a peer that it bars. Returns true if one of the two did.
     fn refuse(&mut self, a: PeerId, b: PeerId) -> bool {
-        let bars = |at, peer| self.barred.get(&at).is_some_and(|barred| barred.contains(&peer));
-        let refused: Vec<_> = [(a, b), (b, a)].into_iter().filter(|(at, peer)| bars(*at, *peer)).collect();
-        for (at, peer) in &refused {
+        let mut has_refused = false;
+        for (at, peer) in [(a, b), (b, a)] {
+            let mut bans = self.barred.get(&at).into_iter().flatten();
+            let Some(&(_, ban)) = bans.find(|(barred, _)| *barred == peer) else { continue };
             let now = self.now;
-            self.minds.get_mut(peer).unwrap().group.handle_barred(Some(*at), now);
-            self.run_outputs(*peer);
+            self.minds.get_mut(&peer).unwrap().group.handle_barred(Some(at), Some(ban), now);
+            self.run_outputs(peer);
+            has_refused = true;
         }
-        !refused.is_empty()
+        has_refused
     }
 
     fn deliver(&mut self) {
@@ -256,7 +258,7 @@ impl Net {
         }
         let Some(barred) = barred else { return };
         self.barred.insert(id, barred.clone());
-        for peer in barred {
+        for (peer, _) in barred {
             if self.links.remove(&pair(id, peer)) {
                 self.unreachable(id, peer, Unreachable::Barred);
                 self.unreachable(peer, id, Unreachable::Ended);

@@ -313,13 +313,34 @@ fn a_member_that_nobody_answers_believes_that_it_is_removed_and_no_other_does() 
     let ids = net.founder_and(&["bob"]);
     let now = net.now;
     let refuse = |net: &mut Net| {
-        net.minds.get_mut(&ids[1]).unwrap().group.handle_barred(None, now);
+        net.minds.get_mut(&ids[1]).unwrap().group.handle_barred(None, None, now);
         net.run_outputs(ids[1]);
         net.is_expelled(ids[1])
     };
     assert!(!refuse(&mut net));
     net.split(&ids[..1], &ids[1..]);
     assert!(refuse(&mut net));
+}
+
+#[test]
+fn a_readmitted_member_believes_only_a_ban_that_is_not_older_than_its_readmission() {
+    // Bob is removed by decision 1, and let back in by decision 2. A member of 0.1.6 names no ban.
+    for (ban, is_believed) in [(Some(1), false), (Some(2), true), (Some(3), true), (None, true)] {
+        let mut net = Net::new();
+        let ids = net.founder_and(&["bob"]);
+        let bob = net.minds[&ids[1]].group.me().clone();
+        assert_eq!(net.remove(ids[0], "bob"), Ok(bob.id));
+        net.minds.remove(&bob.id);
+        assert_eq!(net.allow(ids[0], bob.id), Ok(()));
+        net.start_again(bob.clone(), &ids[..1]);
+        net.run(3_000);
+
+        net.split(&ids[..1], &ids[1..]);
+        let now = net.now;
+        net.minds.get_mut(&bob.id).unwrap().group.handle_barred(Some(ids[0]), ban, now);
+        net.run_outputs(bob.id);
+        assert_eq!(net.is_expelled(bob.id), is_believed, "{ban:?}");
+    }
 }
 
 #[test]

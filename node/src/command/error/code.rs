@@ -39,7 +39,8 @@ impl CommandError {
             | Self::Remove(RemoveError::Leader(error))
             | Self::Allow(AllowError::Leader(error)) => leader_code(error),
             Self::Remove(RemoveError::Refused(RemoveRefusal::Unknown)) | Self::Away(_) => "unknown_member",
-            Self::Remove(RemoveError::Refused(_)) => "not_removable",
+            Self::Remove(RemoveError::Refused(_) | RemoveError::NeededVoter(_)) => "not_removable",
+            Self::Remove(RemoveError::NoQuorum) => "no_quorum",
             Self::NotLost(NotLost::Unknown) | Self::OnlyAwaited(_) | Self::Several(_) => "unknown_member",
             Self::NotLost(_) => "not_removable",
             Self::StillAwaited(_) => "no_quorum",
@@ -66,7 +67,7 @@ impl CommandError {
             Self::Propose(error) => propose_code(error),
             Self::NoProposal(_) | Self::NoOpenProposal | Self::SeveralOpenProposals(_) => "unknown_proposal",
             Self::History(error) => history_code(error),
-            Self::NeededVoter(_) | Self::BarsMajority(_) | Self::NameInUse(_) => "not_removable",
+            Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
             Self::BesideForeigners(refusal, _) | Self::BesideFailedDisks(refusal, _) => refusal.code(),
             Self::LeftBehind(_) => "left_behind",

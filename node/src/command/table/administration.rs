@@ -21,7 +21,10 @@ pub(super) static COMMANDS: &[Definition] = &[
             Subcommand::new(Section::Group, 9, "Remove a member or a guest for good")
                 .about("Remove a member for good, or a guest with their files, by name or id")
                 .takes(&[NAME, IS_LOST])
-                .after_help("EXAMPLES:\n    folkmoot remove bob"),
+                .after_help(
+                    "In a group with --voters, removing a voter or a spare needs a quorum.\n\n\
+                     EXAMPLES:\n    folkmoot remove bob",
+                ),
         ),
     define("allow")
         .read_by(allow)

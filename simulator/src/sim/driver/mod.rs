@@ -279,7 +279,7 @@ impl Driver<'_> {
                 self.invariants().spread.note_lost(run, peer);
                 self.invariants().privates.note_lost(run, peer, now);
             }
-            overlay::Event::Barred { by } => self.call(|group, now| group.handle_barred(by, now)),
+            overlay::Event::Barred { by, ban } => self.call(|group, now| group.handle_barred(by, ban, now)),
             overlay::Event::SeedFailed { address, error } => {
                 self.call(|group, now| group.handle_seed_failed(address, error, now));
             }

@@ -1,6 +1,5 @@
 //! Carries out a member's outputs on the simulated network, disk and application, and shows them to the observer.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -133,7 +132,7 @@ impl Driver<'_> {
             Output::User(user, Err(_)) if self.others.serves_devices => {
                 _ = self.process.application.seated.remove(&user)
             }
-            Output::Bar(ref peers) => self.bar(peers.iter().copied().collect::<BTreeSet<_>>()),
+            Output::Bar(ref peers) => self.bar(peers.iter().copied().collect()),
             _ => {}
         }
         if !self.has_exited {

@@ -1,6 +1,6 @@
 //! A process's sockets: handshakes, sending and receiving. Its [`Peering`](overlay::Peering) makes all decisions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -123,6 +123,10 @@ impl Driver<'_> {
             Payload::Hello(expected) => {
                 let answer =
                     self.process.peering.handle_hello(self.network.remote(end), expected, end.link as u64, now);
+                let answer = answer.map_err(|refusal| match refusal {
+                    Refusal::Barred => DialError::Barred { ban: self.process.peering.ban_of(from) },
+                    _ => DialError::Refused(refusal),
+                });
                 self.network.send(self.scheduler, end, Class::Urgent, Payload::Answer(answer));
             }
             Payload::Answer(answer) => self.handle_answer(end, answer),
@@ -197,16 +201,16 @@ impl Driver<'_> {
     }
 
     /// Decides, as the dialler, whether a connection becomes the link.
-    fn handle_answer(&mut self, end: LinkEnd, answer: Result<(), Refusal>) {
+    fn handle_answer(&mut self, end: LinkEnd, answer: Result<(), DialError>) {
         let (acceptor, peering) = (self.network.remote(end).clone(), &mut self.process.peering);
         let is_stranger = peering.is_stranger(&acceptor, self.network.expected(end));
-        let answer = answer.and(if is_stranger { Err(Refusal::Unexpected) } else { Ok(()) });
+        let answer = answer.and(if is_stranger { Err(DialError::Refused(Refusal::Unexpected)) } else { Ok(()) });
         let is_link = answer.is_ok() && peering.handle_consent(&acceptor, self.scheduler.now());
         if is_link {
             self.network.send(self.scheduler, end, Class::Urgent, Payload::Up);
             self.link_up(end);
         }
-        let refused = |refusal| (DialError::Refused(refusal), Some(acceptor.id));
+        let refused = |error| (error, Some(acceptor.id));
         self.finish_dial(end, answer.map(|()| acceptor.id).map_err(refused));
         if !is_link {
             self.close(end, Unreachable::Replaced);
@@ -280,12 +284,12 @@ impl Driver<'_> {
     }
 
     /// Bans peers from the mesh, and closes the links to them.
-    pub(super) fn bar(&mut self, peers: BTreeSet<PeerId>) {
+    pub(super) fn bar(&mut self, peers: BTreeMap<PeerId, u64>) {
         let (now, Process { peering, overlay, .. }) = (self.scheduler.now(), &mut *self.process);
         // The other members hear of it a moment later, and can reach the banned peers until then.
         self.network.note_topology_change(now);
         peering.set_barred(peers.clone(), now);
-        overlay.set_barred(peers, now);
+        overlay.set_barred(peers.into_keys().collect(), now);
         self.close_refused_links();
     }
 

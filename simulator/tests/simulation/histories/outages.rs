@@ -6,20 +6,59 @@ use group::Memory;
 use member::takeovers::GiveUpError;
 use simulator::sim::{HostId, Rule, Verdict, Who, World};
 
-use super::{FOREVER, add_site, found, isolate, must, must_merge, serve, store, take_over, value_of, write};
+use super::{
+    FOREVER, add_like, add_site, found, isolate, must, must_merge, open_laptop, serve, store, take_over, value_of,
+    write,
+};
 use crate::services::{SECOND, STEP};
 
 #[test]
-fn a_host_that_is_cut_off_cannot_bar_both_of_the_others() {
-    let (mut world, voters) = cut_off_last(1);
-    world.remove_host(voters[2], voters[0]);
-    world.remove_host(voters[2], voters[1]);
-    world.run(SECOND * 6);
-    assert!(world.knows_removal(voters[2], voters[0]) && !world.knows_removal(voters[2], voters[1]));
+fn a_host_that_is_cut_off_removes_no_voter_however_recent_the_cut_is() {
+    for since_the_cut in [Duration::ZERO, SECOND / 2, SECOND * 5] {
+        for at in 0..3 {
+            let (mut world, voters) = found(1, Memory::default(), true);
+            isolate(&mut world, &voters[at..=at], FOREVER);
+            world.run(since_the_cut);
+            let target = voters[(at + 1) % 3];
+            world.remove_host(voters[at], target);
+            world.run(SECOND * 6);
+            assert!(!world.knows_removal(voters[at], target), "voter {at} after {since_the_cut:?}");
 
-    world.heal();
-    must(&mut world, "the removed voter exits", |world| world.group(voters[0]).is_none());
-    must_merge(&mut world, &voters[1..]);
+            world.heal();
+            must_merge(&mut world, &voters);
+        }
+    }
+}
+
+#[test]
+fn a_host_that_is_cut_off_removes_an_observer_but_no_spare() {
+    let (mut world, voters) = found(1, Memory::default(), true);
+    let laptop = open_laptop(&mut world, voters[0]);
+    let spare = add_like(&mut world, voters[0]);
+    serve(&mut world, &[spare]);
+    must(&mut world, "the spare joins", |world| world.is_ready(spare));
+    world.run(SECOND);
+    isolate(&mut world, &voters[2..], FOREVER);
+    world.run(SECOND * 5);
+
+    world.remove_host(voters[2], laptop);
+    world.run(STEP);
+    assert!(world.knows_removal(voters[2], laptop));
+    world.remove_host(voters[2], spare);
+    world.run(SECOND * 6);
+    assert!(!world.knows_removal(voters[2], spare));
+}
+
+#[test]
+fn of_two_removals_at_once_only_one_happens_if_the_quorum_needs_the_other_voter() {
+    let (mut world, voters) = found(1, Memory::default(), true);
+    let (leader, followers) = leader_and_followers(&world, &voters);
+    followers.iter().for_each(|host| world.remove_host(leader, *host));
+    world.run(SECOND * 6);
+    let mut remaining = voters.clone();
+    remaining.retain(|host| !world.knows_removal(leader, *host));
+    assert_eq!(remaining.len(), 2);
+    must_merge(&mut world, &remaining);
 }
 
 #[test]
@@ -36,9 +75,8 @@ fn a_removal_that_was_refused_is_not_carried_out_when_its_target_returns() {
 #[test]
 fn voters_go_on_although_a_host_that_they_have_removed_has_removed_one_of_them() {
     for seed in 0..4 {
-        let (mut world, voters) = cut_off_last(seed);
-        world.remove_host(voters[2], voters[seed as usize % 2]);
-        world.remove_host(voters[0], voters[2]);
+        let (mut world, cut_off, majority) = remove_just_before_a_cut(seed, seed as usize % 2);
+        world.remove_host(majority[0], cut_off);
         world.run(SECOND);
         let worker = world.worker().expect("the majority works");
 
@@ -47,20 +85,14 @@ fn voters_go_on_although_a_host_that_they_have_removed_has_removed_one_of_them()
             world.run(SECOND);
             assert_eq!(world.worker(), Some(worker), "seed {seed}");
         }
-        must_merge(&mut world, &voters[..2]);
+        must_merge(&mut world, &majority);
     }
 }
 
 #[test]
 fn a_refused_leader_hands_over_and_its_refusal_lapses_when_the_sender_dies() {
-    let (mut world, voters) = found(1, Memory::default(), true);
-    let leader = world.leader().unwrap();
-    let others: Vec<_> = voters.iter().copied().filter(|host| *host != leader).collect();
-    let [partner, cut_off] = others[..] else { unreachable!() };
-    isolate(&mut world, &[cut_off], FOREVER);
-    must(&mut world, "it is cut off", |world| has_no_quorum(world, cut_off));
-    world.remove_host(cut_off, leader);
-    world.run(SECOND);
+    let (mut world, cut_off, [leader, partner]) = remove_just_before_a_cut(1, 0);
+    assert_eq!(world.worker(), Some(leader));
 
     // Only the link to the leader returns, so nobody else hears of the removal.
     world.heal();
@@ -131,14 +163,28 @@ fn a_takeover_that_is_asked_for_on_every_host_happens_once() {
     }
 }
 
-/// Returns three voters, of which the first two work, and the last has noticed that it is alone.
-fn cut_off_last(seed: u64) -> (World, Vec<HostId>) {
+/// Has the leader remove one of its two followers, and cuts it off once they have shown it its quorum. So only the
+/// former leader knows of the removal. Returns it and the other two, which have gone on without it.
+fn remove_just_before_a_cut(seed: u64, follower: usize) -> (World, HostId, [HostId; 2]) {
     let (mut world, voters) = found(seed, Memory::default(), true);
-    isolate(&mut world, &voters[2..], FOREVER);
+    let (leader, followers) = leader_and_followers(&world, &voters);
+    world.remove_host(leader, followers[follower]);
+    world.run(SECOND / 8);
+    isolate(&mut world, &[leader], FOREVER);
     world.run(SECOND * 5);
-    must(&mut world, "the majority works", |world| world.worker().is_some_and(|host| host != voters[2]));
-    assert!(has_no_quorum(&world, voters[2]));
-    (world, voters)
+    must(&mut world, "the majority works", |world| world.worker().is_some_and(|host| host != leader));
+    assert!(has_no_quorum(&world, leader) && world.knows_removal(leader, followers[follower]));
+    (world, leader, followers)
+}
+
+/// Returns the leader of three voters, and the other two with the next leader first.
+fn leader_and_followers(world: &World, voters: &[HostId]) -> (HostId, [HostId; 2]) {
+    let leader = world.leader().expect("the group has a leader");
+    let mut ranked: Vec<_> = world.group(leader).expect("it runs").roster().map(|member| member.rank).collect();
+    ranked.sort_unstable();
+    let hosts = ranked.iter().rev().filter_map(|rank| world.host_of(rank.peer));
+    let followers: Vec<_> = hosts.filter(|host| *host != leader && voters.contains(host)).collect();
+    (leader, followers.try_into().expect("there are three voters"))
 }
 
 fn cut(world: &mut World, one: HostId, other: HostId) {
