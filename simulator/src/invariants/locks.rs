@@ -9,6 +9,7 @@ use history::RunningHash;
 use keyspace::{Fence, Keyspace, Operation, Query, SessionId};
 use member::locks::{LockError, Request, Response};
 use member::state::Image;
+use overlay::PeerId;
 
 use super::{History, Verdict};
 
@@ -20,6 +21,8 @@ pub struct Locks {
     requests: BTreeMap<u64, (Request, Instant, BTreeMap<History, u64>)>,
     /// When each put was answered with an error, by its value.
     failed: BTreeMap<bytes::Bytes, Instant>,
+    /// By sender and receiver: the history in which the sender was when it last answered a renewal.
+    pub answering_histories: BTreeMap<(PeerId, PeerId), History>,
     /// True while nothing happens but quick changes of leader.
     pub is_steady: bool,
     /// The number of locks that have been granted.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use keyspace::Refusal;
 use member::Output;
 use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
@@ -15,6 +16,9 @@ use crate::sim::processes::{LockedJob, STOPPING};
 
 /// Marks the number of a request that a mutation repeats behind its caller's back.
 const REPEATED: u64 = 1 << 63;
+
+/// The first bytes of an answer to a renewal, which are its variant. The renewal itself has the same envelope tag.
+const RENEWED: [u8; 4] = [0, 0, 0, 1];
 
 impl Driver<'_> {
     pub(crate) fn lock(&mut self, name: &str, mut options: LockOptions, takes: Duration) {
@@ -49,7 +53,7 @@ impl Driver<'_> {
 
     pub(super) fn handle_lock(&mut self, request: u64, event: &LockEvent) {
         // The leader can answer a resumption before a member that has lost its log has a history again.
-        let history = self.history().or_else(|| self.renewing_history());
+        let history = self.history().or_else(|| self.process.application.last_renewal_answer?.1);
         let handle = self.process.member().lock_handle(request).map(|(handle, terms)| (handle, terms.ttl));
         let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.get_mut(&request)) else {
             return;
@@ -123,15 +127,35 @@ impl Driver<'_> {
         number < REPEATED
     }
 
-    /// Returns the history that answers renewals. It is the leader's, which may be a takeover ahead of this member's.
-    fn renewing_history(&self) -> History {
-        let leader = self.group().leader().and_then(|leader| self.others.iter().find(|it| it.info.id == leader.id));
-        leader.unwrap_or(self.process).group().history().log().regime()
+    /// Returns the history that has just answered a renewal. It is that of the answer's sender, which may be a takeover
+    /// ahead of this member's, and need not be the leader that this member follows by now.
+    fn renewing_history(&mut self) -> History {
+        match self.process.application.last_renewal_answer {
+            Some((arrived_at, history)) if arrived_at == self.scheduler.now() => history,
+            // A leader answers its own renewals without the network.
+            _ => self.history(),
+        }
+    }
+
+    /// Notes the history of any answer to a renewal among the frames that are about to be delivered.
+    pub(super) fn note_renewal_answers(&mut self, from: PeerId, frames: &[Bytes]) {
+        let header = group::extension::header(member::TAG_RENEWAL);
+        let is_answer = |frame: &Bytes| frame.strip_prefix(&header[..]).is_some_and(|it| it.starts_with(&RENEWED));
+        if frames.iter().any(is_answer) {
+            let me = self.process.info.id;
+            let history = self.invariants().locks.answering_histories.get(&(from, me)).copied().flatten();
+            self.process.application.last_renewal_answer = Some((self.scheduler.now(), history));
+        }
     }
 
     pub(super) fn send_renewal(&mut self, mut to: PeerId, content: &[u8]) {
         if self.mutations.has(&Mutation::StickyRenewals) && !self.group().believes_to_lead() {
             to = *self.process.application.first_renewer.get_or_insert(to);
+        }
+        // The sender may have died or changed its history by the time that its answer arrives.
+        if content.starts_with(&RENEWED) {
+            let (me, history) = (self.process.info.id, self.history());
+            self.invariants().locks.answering_histories.insert((me, to), history);
         }
         self.send_envelope(&[to], member::TAG_RENEWAL, content);
     }

@@ -185,6 +185,7 @@ impl Driver<'_> {
 
     fn deliver(&mut self, from: PeerId, kind: &'static str, frames: Vec<Bytes>) {
         self.record(Entry::Got(self.host(), from, kind, frames.len()));
+        self.note_renewal_answers(from, &frames);
         self.step(|group, now| group.handle_frames(from, frames, now));
     }
 

@@ -9,6 +9,7 @@ use group::service::RunKey;
 use history::Ballot;
 use overlay::{Address, PeerId};
 
+use crate::invariants::History;
 use crate::sim::state::State;
 
 /// The longest time that a job takes to stop.
@@ -61,6 +62,8 @@ pub(crate) struct Application {
     pub(crate) locked: BTreeMap<u64, LockedJob>,
     /// The leader to which it first sent a renewal.
     pub(crate) first_renewer: Option<PeerId>,
+    /// When another member's answer to a renewal last arrived, and the history that it came from.
+    pub(crate) last_renewal_answer: Option<(Instant, History)>,
     /// False while its program is dead, or pauses after a failure.
     pub(crate) wants_guard: bool,
     pub(crate) state: State,

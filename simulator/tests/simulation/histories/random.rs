@@ -48,6 +48,8 @@ fn rare_schedules_keep_passing() {
     play(1_798_759_000_586);
     // A removed host takes its disk away during a merge, and a blank server fetches the history that was given up.
     play_all(&[1_799_028_156_636, 1_799_028_155_294], play_with_removals);
+    // A takeover's leader answers a renewal, and the old history elects a leader just before the answer arrives.
+    play_with_removals(1_799_434_241_687);
 }
 
 fn play(seed: u64) -> [u64; 7] {
