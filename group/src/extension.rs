@@ -25,6 +25,10 @@ pub(crate) const TAG_LABEL: u16 = 1;
 /// The tag of the envelope in the history that reports a missed run. It annotates no message either.
 pub const TAG_MISS: u16 = 2;
 
+/// The tag of the envelope in the history with a run's duration and output. It annotates no message, but counts as
+/// [chat](is_chat) as it does for 0.1.6. Repeating it in another history does no harm, because it decides nothing.
+pub(crate) const TAG_OUTCOME: u16 = 3;
+
 /// An input for the layers. It is there no later than any output that follows from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Extension {

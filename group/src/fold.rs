@@ -18,7 +18,7 @@ use crate::lease::Record;
 use crate::proposals::{self, Proposals};
 use crate::service::level::Level;
 use crate::service::machine::{self, Machine};
-use crate::service::once::{self, Label, Labels, OnceKeys};
+use crate::service::once::{self, Label, Labels, OnceKeys, Outcome, Outcomes, RunState};
 use crate::service::resize::{self, Resizes};
 use crate::text;
 
@@ -56,6 +56,8 @@ struct State {
     level_3_origin: Option<u64>,
     #[serde(skip)]
     labels: Labels,
+    #[serde(skip)]
+    outcomes: Outcomes,
 }
 
 /// The part of a log entry that concerns the state.
@@ -64,6 +66,7 @@ enum Step {
     Leaders(leaders::Note),
     Runs(MessageId, once::Step),
     Label(MessageId, Label),
+    Outcome(Outcome),
     Level(Level),
     Resize(MessageId, resize::Request),
     Resized(MessageId),
@@ -80,6 +83,7 @@ impl State {
                 None
             }
             Step::Runs(id, step) => {
+                self.date_family(&step);
                 // A takeover may have lost the note that raised the level, and kept such a step.
                 self.raise_level(step.level(), index);
                 self.keys.apply(index, id, step);
@@ -100,12 +104,46 @@ impl State {
                 None
             }
             Step::Label(id, label) => {
+                // The claimant's own label shows that a run is new. Its key may have had another, and been forgotten.
+                let key = label.name.key();
+                if id.session == label.claim.session && self.keys.get(key).is_some_and(|run| run.claim == label.claim) {
+                    self.outcomes.forget(key);
+                }
                 self.labels.apply(id.session, label, |key| self.keys.get(key));
+                None
+            }
+            Step::Outcome(outcome) => {
+                let run = self.keys.get(outcome.key())?;
+                self.outcomes.apply(&outcome, run, self.labels.name(outcome.key()));
+                self.outcomes.prune(self.keys.iter().map(|(key, _)| key));
                 None
             }
             Step::Level(level) => {
                 self.raise_level(level, index);
                 None
+            }
+        }
+    }
+
+    /// Notes a step as the last success or failure of its family, if it ends a run.
+    fn date_family(&mut self, step: &once::Step) {
+        if let once::Step::End { key, claim, state: Some(state) } = *step
+            && let Some(run) = self.keys.get(key).filter(|run| run.claim == claim)
+            && let Some(name) = self.labels.name(key)
+        {
+            self.outcomes.handle_end(name, run.since, state);
+        }
+    }
+
+    /// Dates the families by the runs on record, for a snapshot that has the texts of keys but no outcomes.
+    fn recover_families(&mut self) {
+        let mut runs = Vec::from_iter(self.keys.iter());
+        runs.sort_by_key(|(_, run)| run.since);
+        for (key, run) in runs {
+            if run.state != RunState::Running
+                && let Some(name) = self.labels.name(key)
+            {
+                self.outcomes.handle_end(name, run.since, run.state);
             }
         }
     }
@@ -161,6 +199,10 @@ impl Fold {
 
     pub(crate) fn labels(&self) -> &Labels {
         &self.state.labels
+    }
+
+    pub(crate) fn outcomes(&self) -> &Outcomes {
+        &self.state.outcomes
     }
 
     /// Applies the next decided entries, from the place `index` on. Returns the proposals that changed.
@@ -258,6 +300,7 @@ pub(crate) fn is_step(body: &[u8]) -> bool {
     Body::is_of_proposals(body)
         || once::Step::is_step(body)
         || Label::is_label(body)
+        || Outcome::is_outcome(body)
         || resize::Request::is_request(body)
 }
 
@@ -281,6 +324,7 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
         Entry::Line(say) if Label::is_label(&say.body) => {
             Label::read(&say.body).map(|label| Step::Label(say.id, label))
         }
+        Entry::Line(say) if Outcome::is_outcome(&say.body) => Outcome::read(&say.body).map(Step::Outcome),
         Entry::Line(say) => once::Step::read(&say.body).map(|step| Step::Runs(say.id, step)),
         Entry::Note { tag: proposals::NOTE, body } => {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))

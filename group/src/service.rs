@@ -50,6 +50,7 @@ pub use self::obstacle::Obstacle;
 pub use self::once::{
     ClaimTime, Horizon, MAX_CLAIM_WAIT, OldRun, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState,
 };
+pub use self::once::{FamilyName, FamilyRecord, MAX_OUTPUT_BYTES};
 pub use self::origin::Origin;
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;

@@ -89,5 +89,5 @@ pub use crate::member::Member;
 pub use crate::output::Output;
 pub use crate::retention::Limit;
 pub use crate::setup::Setup;
-pub use crate::verdict::{ClaimError, MissedRun, RunList, Verdict};
+pub use crate::verdict::{ClaimError, MissedRun, RunDetails, RunList, Verdict};
 pub use crate::whereabouts::Whereabouts;

@@ -1,5 +1,7 @@
 //! The outcome of a claim.
 
+use std::time::Duration;
+
 use group::service::{OldRun, RecordedRun, Run, RunKey, RunName};
 use group::{BacklogFull, Ended, Name, Timestamp};
 use history::MessageId;
@@ -43,6 +45,15 @@ pub enum ClaimError {
     /// This member must not work for this reason, and nobody else has claimed the key in time.
     #[error("nothing was run: this member is barred because {0}, and no other has claimed the key so far")]
     Barred(String),
+}
+
+/// What a caller says about its run besides the exit code.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RunDetails {
+    /// How long it took. Without that, the time since its claim counts.
+    pub duration: Option<Duration>,
+    /// What it wrote to stderr. The group keeps the last 2 KiB, and only if the run has failed.
+    pub output: String,
 }
 
 /// The once-keys that a member has on record.

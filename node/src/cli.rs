@@ -39,8 +39,8 @@ fn run() -> Result<u8, Failure> {
     if let Some(ended) = platform::job::supervise() {
         return ended.map(|()| 0).map_err(|source| Failure::System { what: "supervise a job", source });
     }
-    if let Some(arguments) = platform::job::become_reporter() {
-        return Ok(u8::from(!shell::once::report_late(&arguments)));
+    if let Some((socket, report)) = platform::job::become_reporter() {
+        return Ok(u8::from(!shell::once::report_late(&socket, &report)));
     }
     // A person's command keeps the person's umask, limits and signals, so it starts before this process changes its own.
     match options::parse(std::env::args_os(), std::env::vars_os())? {

@@ -169,6 +169,8 @@ class Job:
             shown = sorted((key, row["runner"], row["state"], row.get("code")) for key, row in runs.items())
             if missed or shown != [(key, host, "finished", 0) for key, host in ran]:
                 yield f"{voter} shows the runs {shown} and the missed runs {missed}"
+            if "--quiet" in self.line and any("is not run here" in line for line in self.logged(voter, "output")):
+                yield f"a caller at {voter.name} has not been quiet: {self.logged(voter, 'output')}"
             if any(codes[voter.name]):
                 yield f"a caller at {voter.name} has failed despite --wait: {self.logged(voter, 'output')}"
 

@@ -120,9 +120,12 @@ fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
         Process::spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
     };
     let callers = [0, 1, 2, 0, 1, 2].map(|at| once(at, "backup", "echo ran >>journal; exit 3"));
-    assert_eq!(callers.iter().map(Process::exit_code).sum::<i32>(), 3);
+    // The others exit with 0 if they find the command running, and with 1 if it has failed by then.
+    let mut codes = callers.each_ref().map(Process::exit_code);
+    codes.sort_unstable();
+    assert!(matches!(codes, [.., 0 | 1, 3]), "{codes:?}");
     assert_eq!(fs::read_to_string(trio.path("journal")).unwrap(), "ran\n");
-    fails(&once(2, "backup", "exit 1"), 0, "it ended with 3");
+    fails(&once(2, "backup", "exit 9"), 1, "it ended with 3");
 
     let doomed = once(1, "report", r#"echo "pids $$"; exec sleep 600"#);
     let ids = pids(&doomed);

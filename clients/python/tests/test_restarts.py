@@ -41,6 +41,16 @@ class AttachedCase(unittest.IsolatedAsyncioTestCase):
 
 
 class RestartTest(AttachedCase):
+    async def test_a_failed_run_is_found_by_its_key_with_its_output(self) -> None:
+        node = await self.lone_member()
+        for key in ("report-1", "report-2", "mail-1"):
+            await node.ask("once", key=key)
+            await node.ask("finish", code=1, output=f"{key} has no database")
+        self.assertEqual([run["key"] for run in await node.runs("report")], ["report-1", "report-2"])
+        [run] = await node.runs("report-2")
+        self.assertEqual(run["output"], "report-2 has no database")
+        self.assertIsInstance(run["duration_ms"], int)
+
     async def test_a_body_outlasts_the_termination_of_each_member(self):
         await self.check_rolling_restart(signal.SIGTERM)
 

@@ -4,7 +4,7 @@ use futures::channel::oneshot;
 use group::service::{OldRun, Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
 use history::MessageId;
-use member::{ClaimError, Member, RunList, Verdict, confirm_timeout};
+use member::{ClaimError, Member, RunDetails, RunList, Verdict, confirm_timeout};
 use transport::runtime;
 
 use super::Node;
@@ -108,18 +108,11 @@ impl Node {
     /// Records the exit code of a run whose [`Turn`] is gone, because its member has restarted meanwhile. `claim` is the
     /// turn's [id](Turn::id). Returns true if the group has confirmed that in time, and the key still belongs to that claim.
     pub async fn finish_run(&self, key: RunKey, claim: MessageId, code: u8) -> bool {
-        if self.call(|cx| cx.member.group().charter().is_none()).await != Ok(false) {
-            return false;
-        }
-        let state = RunState::Finished(code);
-        let is_confirmed =
-            self.confirm_end(move |member, request| member.end_earlier_run((key, claim), state, request));
-        is_confirmed.await
-            && self.call(move |cx| cx.member.group().run(key).map(|run| run.claim)).await == Ok(Some(claim))
+        self.jobs().finish_run(key, claim, code, RunDetails::default()).await
     }
 
     /// Gives the member the end of a run with the number of a request. Returns true if that is confirmed in time.
-    async fn confirm_end(&self, end: impl FnOnce(&mut Member, u64) + Send + 'static) -> bool {
+    pub(super) async fn confirm_end(&self, end: impl FnOnce(&mut Member, u64) + Send + 'static) -> bool {
         let (reply, confirmed) = oneshot::channel::<()>();
         let begin = move |cx: Context<'_>| {
             end(cx.member, cx.outputs.replies.add(Caller::RunEnded(reply)));
@@ -170,18 +163,21 @@ impl Turn {
     /// Records that the work has ended with an exit code. Returns true if the group has confirmed that within 5 s, or
     /// three timeouts if that is longer.
     pub async fn finish(self, code: u8) -> bool {
-        self.end(Some(RunState::Finished(code))).await
+        self.finish_with(code, RunDetails::default()).await
+    }
+
+    /// Also records the details of the run.
+    #[doc(hidden)]
+    pub async fn finish_with(mut self, code: u8, details: RunDetails) -> bool {
+        let Some(claim) = self.claim.take() else { return false };
+        self.node.confirm_end(move |member, request| member.finish_run(claim, code, details, request)).await
     }
 
     /// Frees the key, because the work could not begin. Returns true if the group has confirmed that in the same time.
     /// The run counts as [missed](RunList::missed) until somebody claims the key again.
-    pub async fn withdraw(self) -> bool {
-        self.end(None).await
-    }
-
-    async fn end(mut self, state: Option<RunState>) -> bool {
+    pub async fn withdraw(mut self) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        self.node.confirm_end(move |member, request| member.end_run(claim, state, Some(request))).await
+        self.node.confirm_end(move |member, request| member.end_run(claim, None, Some(request))).await
     }
 }
 

@@ -4,13 +4,14 @@
 //! steps instead. It wins the key with [`Jobs::claim_waiting`], and the run begins only when the command has started. If the
 //! member is restarted meanwhile, [`Jobs::resume_run`] picks the run up again.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::channel::oneshot;
 use group::Ended;
-use group::service::{RunName, Stoppability};
+use group::service::{FamilyName, FamilyRecord, OldRun, RunKey, RunName, Stoppability};
 use history::MessageId;
-use member::{ClaimError, confirm_timeout};
+use member::{ClaimError, RunDetails, confirm_timeout};
 use transport::runtime;
 
 use super::{Claim, Node, Turn};
@@ -41,6 +42,33 @@ impl Jobs<'_> {
     /// Does the same, and waits this long for a verdict, up to an hour.
     pub async fn claim_waiting(self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
         self.node.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
+    }
+
+    /// Like [`Node::finish_run`], and also records the details of the run.
+    pub async fn finish_run(self, key: RunKey, claim: MessageId, code: u8, details: RunDetails) -> bool {
+        let node = self.node;
+        if node.call(|cx| cx.member.group().charter().is_none()).await != Ok(false) {
+            return false;
+        }
+        let is_confirmed =
+            node.confirm_end(move |member, request| member.finish_earlier_run((key, claim), code, details, request));
+        is_confirmed.await
+            && node.call(move |cx| cx.member.group().run(key).map(|run| run.claim)).await == Ok(Some(claim))
+    }
+
+    /// Returns what is left of a run that is too old for [`Node::runs`] to list.
+    pub async fn old_run(self, key: RunKey) -> Result<Option<(OldRun, RunDetails)>, Ended> {
+        let look_up = move |cx: Context<'_>| {
+            let group = cx.member.group();
+            let output = group.run_output(key).unwrap_or_default().into();
+            Some((group.old_run(key)?, RunDetails { duration: group.run_duration(key), output }))
+        };
+        self.node.call(look_up).await
+    }
+
+    /// Returns when each recurring job last succeeded and failed, as far as this member knows.
+    pub async fn families(self) -> Result<BTreeMap<FamilyName, FamilyRecord>, Ended> {
+        self.node.call(|cx| cx.member.group().run_families().clone()).await
     }
 
     /// Records that a run could not start, and withdraws a `claim` whose [`Turn`] is gone. Returns true if the group

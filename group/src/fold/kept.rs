@@ -17,10 +17,10 @@ use crate::service::once::{Keys, Labels, OnceKeys};
 
 /// Returns the bytes of a state and of the record of the lease. Only a group with fixed voters keeps that record.
 pub(super) fn encode(state: &State, lease: Record, has_fixed_voters: bool) -> Result<Vec<u8>, DecodeError> {
-    let State { resizes, machine, level_3_origin, labels, .. } = state;
+    let State { resizes, machine, level_3_origin, labels, outcomes, .. } = state;
     match &state.keys {
         OnceKeys::Level4(keys) => {
-            with_labels(&(LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin), labels)
+            with_labels(&(LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin, outcomes), labels)
         }
         OnceKeys::Level2(keys) if level_3_origin.is_some() => {
             with_labels(&(LEVEL_3_MARK, state, lease, keys, resizes, machine, level_3_origin, keys.kinships()), labels)
@@ -46,14 +46,16 @@ fn with_labels(essential: &impl Serialize, labels: &Labels) -> Result<Vec<u8>, D
 /// Returns the state that a snapshot has kept, with the record of the lease if it has that.
 pub(super) fn decode(kept: &[u8]) -> Result<(State, Option<Record>), DecodeError> {
     if let Some(rest) = kept.strip_prefix(&LEVEL_4_MARK) {
-        let (state, lease, keys, resizes, machine, level_3_origin, labels) = overlay::decode(rest)?;
+        let (state, lease, keys, resizes, machine, level_3_origin, outcomes, labels) = overlay::decode(rest)?;
         let keys = OnceKeys::Level4(keys);
-        return Ok((State { keys, resizes, machine, level_3_origin, labels, ..state }, Some(lease)));
+        return Ok((State { keys, resizes, machine, level_3_origin, labels, outcomes, ..state }, Some(lease)));
     }
     if let Some(rest) = kept.strip_prefix(&LEVEL_3_MARK) {
         let (state, lease, keys, resizes, machine, level_3_origin, kinships, labels) = overlay::decode(rest)?;
         let keys = OnceKeys::Level2(Keys::with_kinships(keys, kinships));
-        return Ok((State { keys, resizes, machine, level_3_origin, labels, ..state }, Some(lease)));
+        let mut state = State { keys, resizes, machine, level_3_origin, labels, ..state };
+        state.recover_families();
+        return Ok((state, Some(lease)));
     }
     match kept.strip_prefix(&SNAPSHOT_MARK) {
         Some(rest) => decode_level_2(rest),
@@ -89,6 +91,8 @@ fn decode_level_1(kept: &[u8]) -> Result<(State, Option<Record>), DecodeError> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use bytes::Bytes;
     use history::{Entry, MessageId};
     use overlay::PeerId;
@@ -96,8 +100,8 @@ mod tests {
     use super::*;
     use crate::fold::{Fold, Step, step_of};
     use crate::service::machine::Machine;
-    use crate::service::once::{self, Label};
-    use crate::service::{ClaimTime, Level, RunName, resize};
+    use crate::service::once::{self, Label, Outcome};
+    use crate::service::{ClaimTime, Level, RunName, RunState, resize};
     use crate::timestamp::Timestamp;
 
     const NAME: &str = "db1-backup-29";
@@ -204,6 +208,28 @@ mod tests {
         assert_eq!((restored.level(), restored.level_3_origin()), (Level::FOUR, Some(7)));
         assert_eq!(hex(&restored.kept()), kept);
         assert!(kept.contains(NAME_HEX), "{kept}");
+    }
+
+    #[test]
+    fn the_last_failure_survives_a_snapshot_and_from_level_4_on_so_do_its_duration_and_output() {
+        let name: RunName = NAME.parse().unwrap();
+        let (key, claim) = (name.key(), message_id(1, 2));
+        let duration = Duration::from_secs(7);
+        for (level, details) in [(Level::THREE, None), (Level::FOUR, Some((duration, "why")))] {
+            let mut fold = Fold::default();
+            fold.state.apply(7, Step::Level(level));
+            fold.state.apply(8, Step::Runs(claim, family_claim()));
+            fold.state.apply(9, Step::Label(message_id(1, 3), label()));
+            fold.state.apply(10, Step::Outcome(Outcome::new((key, claim), duration, "why")));
+            let end = once::Step::End { key, claim, state: Some(RunState::Finished(3)) };
+            fold.state.apply(11, Step::Runs(message_id(1, 5), end));
+
+            let mut restored = Fold::default();
+            restored.restore(11, &fold.kept());
+            let outcomes = restored.outcomes();
+            assert_eq!(outcomes.families()[&name.family_name()].last_failure, Some(Timestamp::from_millis(3)));
+            assert_eq!(outcomes.duration(key).zip(outcomes.output(key)), details);
+        }
     }
 
     #[test]

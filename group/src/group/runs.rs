@@ -20,13 +20,18 @@
 //! *fixed voters*, a set number of members that count towards a quorum, can hold these entries. The results come from
 //! the *fold*, the state that the confirmed entries add up to.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use history::{Author, MessageId};
 
 use super::{Group, Now};
 use crate::error::BacklogFull;
 use crate::extension::{self, TAG_MISS};
-use crate::service::once::{Label, Step};
-use crate::service::{ClaimTime, Horizon, Level, OldRun, RecordedRun, Run, RunKey, RunName, RunState};
+use crate::service::once::{Label, Outcome, Step};
+use crate::service::{
+    ClaimTime, FamilyName, FamilyRecord, Horizon, Level, OldRun, RecordedRun, Run, RunKey, RunName, RunState,
+};
 
 impl Group {
     /// Claims a key. Once the claim is [confirmed](Self::has_confirmed), [`run`](Self::run) tells whose it is.
@@ -80,6 +85,39 @@ impl Group {
         now: Now,
     ) -> Result<MessageId, BacklogFull> {
         self.put(Step::End { key, claim, state }.to_body(), now)
+    }
+
+    /// Records how long a run took, and the end of its `output`. This must come before [`end_run`](Self::end_run).
+    /// Without a `duration`, the time since the claim counts.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed messages is full.
+    pub fn describe_run(
+        &mut self,
+        (key, claim): (RunKey, MessageId),
+        duration: Option<Duration>,
+        output: &str,
+        now: Now,
+    ) -> Result<MessageId, BacklogFull> {
+        let since_claim = self.run(key).map(|run| now.wall.saturating_since(run.since));
+        let duration = duration.or(since_claim).unwrap_or_default();
+        self.put(Outcome::new((key, claim), duration, output).to_body(), now)
+    }
+
+    /// Returns how long the run of a key took, if the group still knows that.
+    pub fn run_duration(&self, key: RunKey) -> Option<Duration> {
+        self.engine.voting.fold().outcomes().duration(key)
+    }
+
+    /// Returns the recorded output of a key's failed run, if the group still has it.
+    pub fn run_output(&self, key: RunKey) -> Option<&str> {
+        self.engine.voting.fold().outcomes().output(key)
+    }
+
+    /// Returns when each recurring job last succeeded and failed.
+    pub fn run_families(&self) -> &BTreeMap<FamilyName, FamilyRecord> {
+        self.engine.voting.fold().outcomes().families()
     }
 
     /// Claims a key, and puts its text on record. From level 2 on it needs a `time`.
@@ -156,7 +194,9 @@ impl Group {
         if !has_ended && !sessions.any(|session| session == reporter) {
             run.state = RunState::Lost;
         }
-        Some(RecordedRun { key, name: fold.labels().name(key).cloned(), run, has_ended })
+        let duration = self.run_duration(key);
+        let output = self.run_output(key).map(String::from);
+        Some(RecordedRun { key, name: fold.labels().name(key).cloned(), run, has_ended, duration, output })
     }
 
     /// Returns the runs on record that are not [old](Self::old_run), the oldest first. `is_wanted` picks them by their

@@ -15,13 +15,14 @@
 //! - At level 4, a key stays for as long as there is room (`level4`).
 //!
 //! `record` picks among these. The record holds only the hash of a key. `name` has its text, and `labels` keeps that
-//! for display.
+//! for display. `outcomes` keeps durations and outputs, and when each recurring job last succeeded.
 
 mod labels;
 mod level1;
 mod level2;
 mod level4;
 mod name;
+mod outcomes;
 mod record;
 mod reserve;
 
@@ -38,7 +39,9 @@ pub(crate) use self::labels::{Label, Labels};
 pub(crate) use self::level1::Runs;
 pub(crate) use self::level2::Keys;
 use self::name::Family;
-pub use self::name::RunName;
+pub use self::name::{FamilyName, RunName};
+pub use self::outcomes::{FamilyRecord, MAX_OUTPUT_BYTES};
+pub(crate) use self::outcomes::{Outcome, Outcomes};
 pub use self::record::Horizon;
 pub(crate) use self::record::OnceKeys;
 use super::level::Level;
@@ -106,6 +109,11 @@ pub struct RecordedRun {
     pub run: Run,
     /// True if the log has its end. A run that is lost without one may still be running while its member is away.
     pub has_ended: bool,
+    /// How long it took, if it has finished and the group still knows that.
+    pub duration: Option<Duration>,
+    /// The end of its stderr, if it has failed, its caller has recorded that, and the group still has it. It is not
+    /// escaped.
+    pub output: Option<String>,
 }
 
 impl RecordedRun {

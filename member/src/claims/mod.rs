@@ -39,7 +39,7 @@ use self::withdrawals::Withdrawals;
 use crate::catch_up::CatchUp;
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Outbox, Output};
-use crate::verdict::{ClaimError, RunList, Verdict};
+use crate::verdict::{ClaimError, RunDetails, RunList, Verdict};
 use crate::work::Work;
 
 /// The wait for a quorum, after which a stale list of runs is better than none.
@@ -169,6 +169,20 @@ impl Claims {
         {
             self.updates.push_begin(claim);
         }
+    }
+
+    /// Queues the entry that describes a run whose end comes next.
+    pub(crate) fn describe(&mut self, claim: Claim, code: u8, mut details: RunDetails) {
+        // Every member can read an output, and only that of a failure is worth it.
+        if code == 0 {
+            details.output.clear();
+        }
+        self.updates.push_details(claim, details);
+    }
+
+    /// Returns the claim with which a request has won, unless its run has ended.
+    pub(crate) fn won_by(&self, request: u64) -> Option<Claim> {
+        self.won.get(&request).copied()
     }
 
     /// Records that the caller of `claim_request` is done. Without a `state`, its command never began. If there is an

@@ -15,6 +15,7 @@ use group::{Group, Now};
 use history::MessageId;
 
 use crate::output::{Outbox, Output};
+use crate::verdict::RunDetails;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Updates {
@@ -24,7 +25,7 @@ pub(super) struct Updates {
     unconfirmed_ends: VecDeque<UnconfirmedEnd>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Update {
     /// The run's key, and the id of the entry that claimed it.
     claim: (RunKey, MessageId),
@@ -33,9 +34,11 @@ struct Update {
     request: Option<u64>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 enum Change {
     Begun,
+    /// The run is about to end.
+    Described(RunDetails),
     /// Without a state, the run never began, and its claim is withdrawn.
     Ended(Option<RunState>),
 }
@@ -53,16 +56,21 @@ impl Updates {
         self.unsent.push_back(Update { claim, change: Change::Begun, request: None });
     }
 
+    pub(super) fn push_details(&mut self, claim: (RunKey, MessageId), details: RunDetails) {
+        self.unsent.push_back(Update { claim, change: Change::Described(details), request: None });
+    }
+
     pub(super) fn push_end(&mut self, claim: (RunKey, MessageId), state: Option<RunState>, request: Option<u64>) {
         self.unsent.push_back(Update { claim, change: Change::Ended(state), request });
     }
 
     /// Appends as many updates as the backlog has room for.
     pub(super) fn append(&mut self, group: &mut Group, now: Now) {
-        while let Some(&Update { claim, change, request }) = self.unsent.front() {
+        while let Some(&Update { claim, ref change, request }) = self.unsent.front() {
             let appended = match change {
                 Change::Begun => group.begin_run(claim, now),
-                Change::Ended(state) => group.end_run(claim, state, now),
+                Change::Described(details) => group.describe_run(claim, details.duration, &details.output, now),
+                Change::Ended(state) => group.end_run(claim, *state, now),
             };
             // The backlog is full. This update stays at the front, so that no end overtakes its beginning.
             let Ok(entry) = appended else { return };

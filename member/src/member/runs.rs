@@ -8,7 +8,7 @@ use history::MessageId;
 
 use super::Member;
 use crate::output::Output;
-use crate::verdict::{ClaimError, MissedRun};
+use crate::verdict::{ClaimError, MissedRun, RunDetails};
 
 impl Member {
     /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
@@ -46,6 +46,19 @@ impl Member {
     /// Records that the caller of a claim knows that it has won. Later claims of the key wait for this.
     pub fn begin_run(&mut self, claim: u64) {
         self.claims.begin(claim, &self.group);
+    }
+
+    /// Like [`end_run`](Self::end_run), for a run with an exit code, and also records its details.
+    pub fn finish_run(&mut self, claim: u64, code: u8, details: RunDetails, request: u64) {
+        if let Some(won) = self.claims.won_by(claim) {
+            self.finish_earlier_run(won, code, details, request);
+        }
+    }
+
+    /// Like [`end_earlier_run`](Self::end_earlier_run), for a run with an exit code, and also records its details.
+    pub fn finish_earlier_run(&mut self, claim: (RunKey, MessageId), code: u8, details: RunDetails, request: u64) {
+        self.claims.describe(claim, code, details);
+        self.end_earlier_run(claim, RunState::Finished(code), request);
     }
 
     /// Like [`end_run`](Self::end_run), for the [winning](crate::Verdict::Won) claim of an earlier run of this member.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use folkmoot::internal::RunDetails;
 use folkmoot::{LockOptions, MessageId, RunKey, RunName};
 use group::service::MAX_CLAIM_WAIT;
 use keyspace::SessionId;
@@ -24,10 +25,10 @@ pub(crate) enum Held {
     /// The run that another connection has won, by its key and claim.
     ResumeRun(RunName, MessageId),
     /// The exit code of a run.
-    Finish(u8),
+    Finish(u8, RunDetails),
     Withdraw(Withdrawal),
     /// The exit code of a run that another connection has won, with its key and claim.
-    FinishEarlier(RunKey, MessageId, u8),
+    FinishEarlier(RunKey, MessageId, u8, RunDetails),
 }
 
 /// What a client that asks for a named lock promises to do.
@@ -116,9 +117,13 @@ pub(super) fn finish(given: &mut dyn Arguments) -> Result<Held, String> {
     }
     let code = given.number("code")?.and_then(|code| code.try_into().ok());
     let code = code.ok_or("the field \"code\" is a number from 0 to 255")?;
+    let duration = given.number("duration_ms")?.map(Duration::from_millis);
+    let details = RunDetails { duration, output: given.option("output")?.unwrap_or_default() };
     Ok(match given.option("claim")? {
-        Some(claim) => Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code),
-        None => Held::Finish(code),
+        Some(claim) => {
+            Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code, details)
+        }
+        None => Held::Finish(code, details),
     })
 }
 

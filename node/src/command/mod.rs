@@ -142,7 +142,8 @@ pub(crate) enum Command {
     Voters(usize),
     Locks,
     Unlock(String),
-    Runs,
+    /// The runs of a key or a family, or else all.
+    Runs(Option<String>),
     Held(Held),
     Streamed(Streamed),
     History(Query),
@@ -297,7 +298,7 @@ impl Command {
             Self::Voters(count) => requests::set_voters(node, count).await?,
             Self::Locks => reports::locks(node.locks().await?),
             Self::Unlock(name) => requests::unlock(node, name).await?,
-            Self::Runs => reports::runs(node).await?,
+            Self::Runs(filter) => reports::runs(node, filter).await?,
             Self::Upgrade(None) => Reply::Upgraded { level: node.upgrade().await? },
             Self::Upgrade(Some(goal)) => Reply::Upgraded { level: node.upgrade_to(goal).await? },
             Self::Held(_) | Self::Streamed(_) => {

@@ -127,6 +127,12 @@ pub(crate) enum Reply {
         /// False if the list may be out of date.
         current: bool,
         missed: Vec<MissedRun>,
+        /// The key or family that was asked for.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        key: Option<String>,
+        /// False below level 4, where a restart can lose durations and outputs.
+        #[serde(skip)]
+        keeps_outcomes: bool,
     },
     Upgraded {
         level: Level,
@@ -284,7 +290,10 @@ pub(crate) fn shown(
         Ok(Reply::Upgraded { level }) => format!("the group is at level {level}"),
         Ok(Reply::Locks { locks, .. }) => locks::list(locks, now),
         Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
-        Ok(Reply::Runs { runs, current, missed }) => runs::list(runs, missed, *current),
+        Ok(Reply::Runs { runs, current, missed, key, keeps_outcomes }) => {
+            let list = runs::list(runs, missed, key.as_deref(), *current);
+            if *keeps_outcomes { list } else { list + runs::why_incomplete(runs) }
+        }
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => {
             return Some(history::with_warning(history::last(history::rows(page), page.more), page));

@@ -1,6 +1,7 @@
 //! The commands that report on the member and its group.
 
-use folkmoot::{Details, Finding, FindingKind, Node, Status};
+use folkmoot::internal::RunDetails;
+use folkmoot::{Details, Finding, FindingKind, Level, Node, RunKey, RunName, Status};
 
 use super::error::CommandError;
 use super::fields::Tagged;
@@ -63,10 +64,40 @@ pub(super) async fn check_address(node: &Node) -> Result<(), CommandError> {
     lost.map_or(Ok(()), |finding| Err(CommandError::AddressLost(address, finding.remedy)))
 }
 
-pub(super) async fn runs(node: &Node) -> Outcome {
-    let list = node.runs().await?;
-    let runs = list.runs.iter().map(|it| KeyedRun { key: it.title(), run: (&it.run).into() }).collect();
-    Ok(Reply::Runs { runs, current: list.is_current, missed: list.missed.into_iter().map(Into::into).collect() })
+/// Lists the runs of the key or family that the `filter` names, or all without one.
+pub(super) async fn runs(node: &Node, filter: Option<String>) -> Outcome {
+    let mut list = node.runs().await?;
+    if let Some(filter) = &filter {
+        list.runs.retain(|run| is_selected(run.key, run.name.as_ref(), filter));
+        list.missed.retain(|miss| is_selected(miss.key, miss.name.as_ref(), filter));
+    }
+    let asked_for = filter.as_deref().and_then(|filter| filter.parse::<RunName>().ok());
+    let mut runs = Vec::new();
+    if let Some(name) = &asked_for
+        && let Some((run, RunDetails { duration, output })) = node.jobs().old_run(name.key()).await?
+    {
+        // The key may have shrunk since the list was made.
+        list.runs.retain(|listed| listed.key != name.key());
+        let output = if output.is_empty() { None } else { Some(output) };
+        runs.push(KeyedRun::new(name.as_str().into(), run.into(), duration, output));
+    }
+    for recorded in list.runs {
+        let run = (&recorded.run).into();
+        runs.push(match &asked_for {
+            // The group may know only the hash of the key that the caller has just typed.
+            Some(name) if name.key() == recorded.key => {
+                KeyedRun::new(name.as_str().into(), run, recorded.duration, recorded.output)
+            }
+            _ => KeyedRun::new(recorded.title(), run, recorded.duration, None),
+        });
+    }
+    let missed = list.missed.into_iter().map(Into::into).collect();
+    let keeps_outcomes = node.status().await?.details.level >= Some(Level::FOUR);
+    Ok(Reply::Runs { runs, current: list.is_current, missed, key: filter, keeps_outcomes })
+}
+
+fn is_selected(key: RunKey, name: Option<&RunName>, filter: &str) -> bool {
+    filter.parse() == Ok(key) || name.is_some_and(|name| name.family_name().is_called(filter))
 }
 
 pub(super) fn locks(locks: Vec<folkmoot::HeldLock>) -> Reply {

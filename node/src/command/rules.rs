@@ -43,7 +43,7 @@ impl Command {
             Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
-            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs => (MembersOnly, true),
+            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs(_) => (MembersOnly, true),
             Self::Leader
             | Self::Leaders
             | Self::Proposals

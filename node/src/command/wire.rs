@@ -5,6 +5,7 @@
 
 use chat::alerting::{self, AlertAction};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use folkmoot::KeptState;
 use serde::{Deserialize, Serialize};
@@ -315,6 +316,16 @@ pub(crate) struct KeyedRun {
     pub(crate) key: String,
     #[serde(flatten)]
     pub(crate) run: Run,
+    pub(crate) duration_ms: Option<u64>,
+    /// The recorded output, if this very key was asked for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) output: Option<String>,
+}
+
+impl KeyedRun {
+    pub(crate) fn new(key: String, run: Run, duration: Option<Duration>, output: Option<String>) -> Self {
+        Self { key, run, duration_ms: duration.map(|duration| duration.as_millis() as u64), output }
+    }
 }
 
 /// An item of `missed` in that reply.

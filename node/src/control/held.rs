@@ -173,9 +173,11 @@ impl Holdings {
             }
             Held::Once(request) => run.claim(request, node).await.map(|claimed| answer(Kind::Reply, wishes, claimed)),
             Held::ResumeRun(name, claim) => run.resume(name, claim, node).await.map(|()| done()),
-            Held::Finish(code) => run.finish(code).await.map(confirmed),
+            Held::Finish(code, details) => run.finish(code, details).await.map(confirmed),
             Held::Withdraw(withdrawal) => run.withdraw(withdrawal, node).await.map(confirmed),
-            Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
+            Held::FinishEarlier(key, claim, code, details) => {
+                Ok(confirmed(node.jobs().finish_run(key, claim, code, details).await))
+            }
         };
         failed_disks::explain(answered, node).await
     }
@@ -209,7 +211,7 @@ impl Holdings {
                 let purpose = Purpose { kind: "work from before the restart of", name: node.name().to_string() };
                 holders.take_below(MAX_WITH_RETURNING, purpose)
             }
-            Held::Alive | Held::Release(_) | Held::Finish(_) | Held::FinishEarlier(..) | Held::Withdraw(_) => {
+            Held::Alive | Held::Release(_) | Held::Finish(..) | Held::FinishEarlier(..) | Held::Withdraw(_) => {
                 return true;
             }
         };

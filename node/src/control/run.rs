@@ -12,6 +12,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use folkmoot::internal::RunDetails;
 use folkmoot::{Claim, MessageId, Node, RunName, Turn};
 
 use crate::command::wire::Claimed;
@@ -74,9 +75,9 @@ impl RunSlot {
     }
 
     /// Ends the run with an exit code. Returns true if the group has confirmed that.
-    pub(super) async fn finish(&self, code: u8) -> Result<bool, CommandError> {
+    pub(super) async fn finish(&self, code: u8, details: RunDetails) -> Result<bool, CommandError> {
         let run = self.0.take().ok_or_else(no_run)?;
-        Ok(run.turn.finish(code).await)
+        Ok(run.turn.finish_with(code, details).await)
     }
 
     /// Records that a run could not begin, and frees its key. Returns true if the group has confirmed that a claim is

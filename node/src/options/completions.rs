@@ -36,7 +36,10 @@ impl Completions {
             .about("Run a command on one machine")
             .arg_from_usage("--once [KEY] 'Run it once for this key'")
             .arg_from_usage("--wait [DURATION] 'With --once, how long to wait for a quorum'")
-            .arg_from_usage("--signal [WHOM] 'With --once, the processes that get signals: all or first'");
+            .arg_from_usage("--max-time [DURATION] 'With --once, how long the command may run'")
+            .arg_from_usage("--quiet 'With --once, say nothing if somebody else has the key'")
+            .arg_from_usage("--record-output 'With --once, keep the end of stderr if the command fails'")
+            .arg_from_usage("--signal [WHOM] 'With --once, who gets signals: staged, all or first'");
         let join = named("join", Arguments::clap()).about("Join by pasting an invitation");
         let others = [
             named("open", OpenArguments::clap()).about("Create, join or resume a saved group"),

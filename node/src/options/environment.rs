@@ -23,7 +23,7 @@ const WITH_VALUE: [&str; 1] = ["discover"];
 const TYPED_ONLY: [&str; 3] = ["help", "version", "config"];
 
 /// The variables that are meant for other commands, for the unit of jobs, or for programs that a member starts.
-const OTHERS: [&str; 4] = ["MEMBER", "SIGNAL", "FENCE", "JOB"];
+const OTHERS: [&str; 7] = ["MEMBER", "SIGNAL", "MAX_TIME", "QUIET", "RECORD_OUTPUT", "FENCE", "JOB"];
 
 /// The kinds of options.
 enum Kind {

@@ -8,7 +8,7 @@ use structopt::StructOpt;
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::run::{CommandLine, Job, Restart};
 use super::target::TargetOptions;
-use super::values::{seconds, stopping_time, time_limit};
+use super::values::{running_time, seconds, stopping_time, time_limit};
 use crate::platform::orders::Leftovers;
 use crate::settings::place::Target;
 
@@ -75,7 +75,7 @@ pub(super) struct LockArguments {
     wait: Option<Duration>,
 
     /// Stop CMD once it has run for this long, such as 2h, and exit with 124 [default: no limit]
-    #[structopt(long, value_name = "DURATION", parse(try_from_str = time_limit))]
+    #[structopt(long, value_name = "DURATION", parse(try_from_str = running_time))]
     max_time: Option<Duration>,
 
     /// Let processes that CMD leaves behind, such as a daemon, run on without the lock
@@ -99,9 +99,6 @@ impl LockArguments {
         options.ttl = ttl.unwrap_or(options.ttl);
         options.stop_after = stop_after.unwrap_or(options.stop_after);
         options.terms(&name, "").map_err(|refusal| refusal.to_string())?;
-        if max_time == Some(Duration::ZERO) {
-            return Err("--max-time must be more than 0: leave it out for no limit".into());
-        }
         let leftovers = if leave_running { Leftovers::Leave } else { Leftovers::Await };
         let job = Job { command, restart: Restart::Never, stop_after: options.stop_after, leftovers };
         let wait = wait.or(no_wait.then_some(Duration::ZERO));

@@ -338,6 +338,9 @@ fn parse_run(
     if has_wait {
         return Err(refuse("--wait needs --once, because a job waits for the lead anyway"));
     }
+    if let Some(option) = ["--max-time", "--quiet", "--record-output"].into_iter().find(|option| has(option)) {
+        return Err(refuse(&format!("{option} needs --once")));
+    }
     if has("--signal") {
         return Err(refuse("--signal needs --once, because the end of a lease must stop all of a job's processes"));
     }

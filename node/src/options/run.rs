@@ -12,8 +12,8 @@ use structopt::clap::AppSettings;
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::target::TargetOptions;
-use super::values::time_limit;
-use crate::platform::orders::{Leftovers, SignalScope};
+use super::values::{running_time, stopping_time, time_limit};
+use crate::platform::orders::{Foreground, Leftovers, SignalScope};
 use crate::settings::place::Target;
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
@@ -24,7 +24,7 @@ Runs a command on one machine of a group with --voters, without a shell.
 
 USAGE:
     folkmoot run --on-leader [--restart WHEN] [options of a member] -- CMD...
-    folkmoot run --once KEY [--wait TIME] [--signal WHOM] -- CMD...
+    folkmoot run --once KEY [--wait TIME] [--max-time TIME] [OPTIONS] -- CMD...
 
 OPTIONS:
     --on-leader       Start a member, and run CMD while it holds the lease. CMD
@@ -43,8 +43,15 @@ OPTIONS:
     --config <FILE>   The member's settings, as `folkmoot init` writes them
     --wait <TIME>     With --once, wait this long for the member and a quorum,
                       such as 10m, up to 1h [default: about 5s]
-    --signal <WHOM>   With --once, pass signals on to all of CMD's processes,
-                      or only to the first: all or first [default: all]
+    --max-time <TIME> With --once, stop CMD once it has run for this long, such
+                      as 2h, and exit with 124 [default: no limit]
+    --quiet           With --once, say nothing if somebody else has the key,
+                      unless that run has failed
+    --record-output   With --once, keep the last 2 KiB of stderr if CMD fails.
+                      Every member can read them with `folkmoot runs KEY`
+    --signal <WHOM>   With --once, who gets signals: staged (CMD's first
+                      process, and the rest once that has ended), all or first
+                      [default: staged]
 
 EXAMPLES:
     folkmoot run --on-leader --restart always --config ops.env -- ./job.sh
@@ -55,7 +62,9 @@ EXAMPLES:
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
     0    stopped while waiting for the lead, or another member had the key
+    1    another member had the key, and its run has failed
     1-7  as for a member, or for `folkmoot status` with --once
+    124  CMD was stopped after --max-time
     126  CMD cannot be run
     127  CMD was not found";
 
@@ -90,9 +99,10 @@ pub(crate) struct Once {
     pub(crate) key: String,
     pub(crate) target: Target,
     pub(crate) command: CommandLine,
-    pub(crate) signal: SignalScope,
+    pub(crate) terms: Foreground,
     /// How long to wait for the member and a quorum. It is zero without `--wait`.
     pub(crate) wait: Duration,
+    pub(crate) is_quiet: bool,
 }
 
 #[derive(StructOpt)]
@@ -119,6 +129,18 @@ pub(super) struct OnceArguments {
     #[structopt(long, value_name = "DURATION", parse(try_from_str = time_limit))]
     wait: Option<Duration>,
 
+    #[structopt(long, value_name = "DURATION", parse(try_from_str = running_time))]
+    max_time: Option<Duration>,
+
+    #[structopt(long, value_name = "S", parse(try_from_str = stopping_time))]
+    stop_after: Option<Duration>,
+
+    #[structopt(long)]
+    quiet: bool,
+
+    #[structopt(long)]
+    record_output: bool,
+
     #[structopt(flatten)]
     target: TargetOptions,
 }
@@ -129,7 +151,13 @@ impl OnceArguments {
             key: self.once.unwrap_or_default(),
             target: self.target.into(),
             command,
-            signal: self.signal.unwrap_or_default(),
+            terms: Foreground {
+                signal: self.signal.unwrap_or_default(),
+                max_time: self.max_time,
+                stop_after: self.stop_after.unwrap_or(STOP_AFTER),
+                records_output: self.record_output,
+            },
+            is_quiet: self.quiet,
             wait: self.wait.unwrap_or_default().min(MAX_CLAIM_WAIT),
         }
     }
@@ -154,9 +182,10 @@ impl FromStr for Restart {
 
 fn signal_scope(text: &str) -> Result<SignalScope, String> {
     match text {
+        "staged" => Ok(SignalScope::Staged),
         "all" => Ok(SignalScope::All),
         "first" => Ok(SignalScope::First),
-        _ => Err(format!("`{text}` does not say which processes get signals: write all or first")),
+        _ => Err(format!("`{text}` does not say which processes get signals: write staged, all or first")),
     }
 }
 

@@ -175,6 +175,15 @@ pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
     seconds_up_to(365.0 * MAX_SECONDS, text)
 }
 
+/// Parses `--max-time`.
+pub(super) fn running_time(text: &str) -> Result<Duration, String> {
+    let time = time_limit(text)?;
+    if time.is_zero() {
+        return Err("--max-time must be more than 0: leave it out for no limit".into());
+    }
+    Ok(time)
+}
+
 pub(super) fn stopping_time(text: &str) -> Result<Duration, String> {
     seconds_up_to(MAX_STOPPING.as_secs_f64(), text)
 }

@@ -43,10 +43,41 @@ pub(crate) enum Leftovers {
 /// The processes of a command to which `run --once` passes signals.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum SignalScope {
+    /// The first, and the others once that has ended.
     #[default]
+    Staged,
     All,
     /// Only the first, which then stops the others in its own way.
     First,
+}
+
+/// How `run --once` treats its command, which has no supervisor.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(windows, allow(dead_code, reason = "Windows runs no commands"))]
+pub(crate) struct Foreground {
+    pub(crate) signal: SignalScope,
+    pub(crate) max_time: Option<Duration>,
+    /// The time from SIGTERM to SIGKILL, once the `max_time` is over.
+    pub(crate) stop_after: Duration,
+    pub(crate) records_output: bool,
+}
+
+/// What has become of the command of `run --once`.
+pub(crate) struct ForegroundOutcome {
+    pub(crate) end: ForegroundEnd,
+    /// The end of its stderr, if that was recorded.
+    pub(crate) output: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(windows, allow(dead_code, reason = "Windows runs no commands"))]
+pub(crate) enum ForegroundEnd {
+    /// Its first process has ended with this code.
+    Exited(u8),
+    /// Its time was over, and none of its processes is left.
+    Stopped,
+    /// Its time was over, but the system does not permit killing it.
+    Unstoppable,
 }
 
 /// Each start is answered by `Failed`, or by `Ended` after perhaps the others.

@@ -157,6 +157,9 @@ pub(crate) enum Failure {
         /// What held it up, or where to find that out.
         why: &'static str,
     },
+    /// A once-key whose run has failed for another caller. The field says where, and with which code.
+    #[error("{0}; to try again, use a new key")]
+    RunFailed(String),
     /// A command that ran for too long.
     #[error("the command was stopped, because it has run for --max-time")]
     MaxTime,
@@ -239,6 +242,7 @@ impl Failure {
             | Self::Output(_)
             | Self::Short(_)
             | Self::System { .. }
+            | Self::RunFailed(_)
             | Self::Supervisor
             | Self::Unstoppable
             | Self::Fault => 1,

@@ -78,6 +78,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 answer.check()?;
                 return follow(member, json);
             }
+            if name == "runs" && fields.get("key").is_some() {
+                check_filtered(&answer)?;
+            }
             // This comes before any field is read, so that a script gets even a reply that this version cannot read.
             if json {
                 print(&answer.line)?;
@@ -98,6 +101,15 @@ fn whole_answer(member: &mut Member, command: &Value, handling: Handling) -> Res
         answer.line = pages::complete(member, &answer.line, lines_wanted(command), command["room"].as_str())?;
     }
     Ok(answer)
+}
+
+/// Fails if a member of 0.1.6 has ignored the filter of `runs`. A script would take other keys' runs for its own.
+fn check_filtered(answer: &Answer) -> Result<(), AskError> {
+    if answer.reply::<Value>().is_ok_and(|reply| reply["key"].is_null()) {
+        let message = "the member is too old to select runs: restart it with this version, or leave out the key".into();
+        return Err(AskError::Refused { code: "needs_upgrade".into(), message });
+    }
+    Ok(())
 }
 
 /// Returns how many messages a `history` or a `search` asks for.

@@ -8,8 +8,9 @@ use std::time::Instant;
 use folkmoot::internal::capacity;
 use folkmoot::{
     AuditReport, Bottleneck, Capacity, Defects, Event, FindingKind, Link, LockStatus, Member, MessageId, Name, Node,
-    PeerId, Status, Syncs, Traffic, Via, WorkState, WorkStatus,
+    PeerId, Status, Syncs, Timestamp, Traffic, Via, WorkState, WorkStatus,
 };
+use group::service::{FamilyName, FamilyRecord};
 use prometheus_client::encoding::prometheus_text::{CONTENT_TYPE, encode};
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -80,6 +81,7 @@ pub(super) struct Scrape<'a> {
     pub(super) locks: Option<LockStatus>,
     pub(super) runs: folkmoot::RunCounts,
     pub(super) missed_runs: usize,
+    pub(super) families: &'a BTreeMap<FamilyName, FamilyRecord>,
     pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
@@ -226,6 +228,7 @@ impl Scrape<'_> {
         number(registry, "lapsed_accounts", "Accounts that cannot sign in until confirmed or renewed", lapsed);
         self.fill_links(registry);
         self.fill_work(registry);
+        self.fill_families(registry);
         self.fill_bottlenecks(registry);
         self.fill_defects(registry);
         self.fill_locks(registry);
@@ -338,6 +341,22 @@ impl Scrape<'_> {
         );
     }
 
+    fn fill_families(&self, registry: &mut Registry) {
+        // A job that has never succeeded needs its series too, or no rule could alert on it.
+        let seconds = |time: Option<Timestamp>| time.unwrap_or_default().as_millis() as f64 / 1000.0;
+        let mut successes = Vec::new();
+        let mut failures = Vec::new();
+        for (name, record) in self.families {
+            let labels = vec![("family", if self.names { name.as_str().to_owned() } else { name.alias() })];
+            successes.push((labels.clone(), seconds(record.last_success)));
+            failures.push((labels, seconds(record.last_failure)));
+        }
+        let help = "The start of the last successful run of each family of once-keys, or 0";
+        several(registry, "run_last_success_timestamp_seconds", help, successes);
+        let help = "The start of the last failed or lost run of each family of once-keys, or 0";
+        several(registry, "run_last_failure_timestamp_seconds", help, failures);
+    }
+
     fn label(&self, name: &Name, id: PeerId) -> String {
         if self.names { name.to_string() } else { id.to_string() }
     }
@@ -376,7 +395,7 @@ fn several(registry: &mut Registry, name: &str, help: &str, values: impl IntoIte
 mod tests {
     use std::time::Duration;
 
-    use folkmoot::{Index, Leader, Message, Timestamp};
+    use folkmoot::{Index, Leader, Message};
 
     use super::*;
 

@@ -230,6 +230,7 @@ impl Server {
         let Ok((members, work, unready, usage)) = asked else { return answer::refusal(GONE) };
         let troubles = futures::try_join!(node.bottlenecks(), node.defects(), node.audit_report());
         let Ok((bottlenecks, defects, audit)) = troubles else { return answer::refusal(GONE) };
+        let Ok(families) = node.jobs().families().await else { return answer::refusal(GONE) };
         let streams = self.streams.sum();
         let names = names();
         let scrape = Scrape {
@@ -244,6 +245,7 @@ impl Server {
             locks: status.details.locks.clone(),
             runs: status.details.runs,
             missed_runs: status.details.missed_runs,
+            families: &families,
             is_ready: unready.is_none(),
             streams,
             names,

@@ -274,7 +274,7 @@ fn check_hooks_and_topic(recorded: &Recorded) {
 /// A key that has run does not run again, and a new one does.
 fn check_once_key(recorded: &Recorded) {
     let again = recorded.run_once("nightly");
-    assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
+    assert!(again.code == 1 && again.stdout.is_empty(), "{again:?}");
     assert!(again.stderr.concat().contains("ended with 3"), "{again:?}");
     assert_eq!(recorded.run_once("weekly").stdout, ["ran"]);
 }
@@ -283,11 +283,15 @@ fn check_once_key(recorded: &Recorded) {
 fn check_runs(recorded: &Recorded) {
     let runs = &recorded.expected["runs"];
     assert_has(&recorded.alice().ask(json!({"do": "runs"}))["runs"], runs);
-    let keys = runs.as_array().unwrap().iter().map(|run| run["key"].as_str().unwrap());
-    // A key that 0.1.2 claimed is listed only by its hash.
-    for key in keys.filter(|key| !key.starts_with('#')) {
+    for run in runs.as_array().unwrap() {
+        let key = run["key"].as_str().unwrap();
+        // A key that 0.1.2 claimed is listed only by its hash.
+        if key.starts_with('#') {
+            continue;
+        }
+        let has_failed = run["code"].as_u64().is_some_and(|code| code != 0);
         let again = recorded.run_once(key);
-        assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
+        assert!(again.code == i32::from(has_failed) && again.stdout.is_empty(), "{again:?}");
     }
     assert_eq!(recorded.run_once("withdrawn").stdout, ["ran"]);
 }

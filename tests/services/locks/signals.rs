@@ -7,6 +7,7 @@ use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::solo;
+use crate::jobs::{is_gone, pids};
 use crate::trio::{Trio, fails};
 
 /// Prints a line for each SIGTERM, and ends a second after the last one.
@@ -27,7 +28,14 @@ fn one_sigterm_reaches_every_process_once() {
     fs::write(trio.path("counter"), COUNTER).unwrap();
     let a = "lock a --stop-after 9";
     let b = "lock b --stop-after 9";
-    let nestings = [&["run --once 1"][..], &["run --once 2"], &[a, b], &[a, "run --once 3"], &["run --once 4", a]];
+    let nestings = [
+        &["run --once 1"][..],
+        &["run --once 2"],
+        &["run --once 3 --signal all"],
+        &[a, b],
+        &[a, "run --once 4"],
+        &["run --once 5", a],
+    ];
     for (nth, nesting) in nestings.into_iter().enumerate() {
         let mut command = trio.home.command("setsid");
         for wrapper in nesting {
@@ -48,21 +56,40 @@ fn one_sigterm_reaches_every_process_once() {
 }
 
 #[test]
-fn with_signal_first_a_script_finishes_its_current_step() {
+fn a_script_with_a_trap_finishes_its_current_step() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
     let script = "exec 3<&0; (read code <&3; exit $code) & trap 'echo asked; wait $!; exit $?' TERM; echo ready; wait";
-    let mut command = trio.shell(0, &["run", "--once", "k", "--signal", "first"]);
-    let run = Process::spawn("run", command.args(["--", "sh", "-c", script]));
-    run.line("its start", |line| line == "ready");
-    assert!(run.signal(Signal::TERM));
-    run.line("the signal", |line| line == "asked");
-    run.write(b"9\n");
-    assert_eq!(run.exit_code(), 9);
+    for words in [&["run", "--once", "a"][..], &["run", "--once", "b", "--signal", "first"]] {
+        let run = Process::spawn("run", trio.shell(0, words).args(["--", "sh", "-c", script]));
+        run.line("its start", |line| line == "ready");
+        assert!(run.signal(Signal::TERM));
+        run.line("the signal", |line| line == "asked");
+        run.write(b"9\n");
+        assert_eq!(run.exit_code(), 9);
+    }
 }
 
 #[test]
-fn signal_takes_only_its_two_values_and_needs_once() {
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn the_current_step_is_stopped_if_its_script_has_no_trap_or_with_signal_all() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let step = r#"sh -c 'echo "pids $$"; exec sleep 600'"#;
+    for (words, script, code) in [
+        (&["run", "--once", "a"][..], format!("{step}; exit 9"), 143),
+        (&["run", "--once", "b", "--signal", "all"], format!("trap : TERM; {step}; exit 9"), 9),
+    ] {
+        let run = Process::spawn("run", trio.shell(0, words).args(["--", "sh", "-c", &script]));
+        let ids = pids(&run);
+        assert!(run.signal(Signal::TERM));
+        assert_eq!(run.exit_code(), code);
+        eventually("the step has ended", || ids.iter().all(is_gone));
+    }
+}
+
+#[test]
+fn signal_takes_only_its_three_values_and_needs_once() {
     let trio = Trio::new();
     for (options, why) in [("--once k --signal TERM", "all or first"), ("--on-leader --signal first", "needs --once")] {
         fails(&Process::spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);

@@ -6,6 +6,7 @@ mod endings;
 mod guards;
 mod missed;
 mod once;
+mod outcomes;
 mod record;
 mod reports;
 mod slow;

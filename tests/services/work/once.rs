@@ -49,7 +49,7 @@ fn the_end_of_a_run_is_recorded_although_its_member_has_restarted() {
     runner.line("its end", |line| line == "ends");
     let _bob = trio.start(1, &[]);
     assert_eq!((runner.exit_code(), runner.stderr()), (4, vec![]));
-    fails(&once(&trio, 2, "backup", "exit 1"), 0, "it ended with 4");
+    fails(&once(&trio, 2, "backup", "exit 9"), 1, "it ended with 4");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn a_barred_host_leaves_the_key_to_the_others_and_fails_if_nobody_takes_it() {
     let _members = trio.found(&["--host-check", "test $FOLKMOOT_NAME != bob"]);
     fails(&once(&trio, 1, "backup", "exit 5"), 1, "its host check fails");
     let barred = once(&trio, 1, "backup", "exit 5");
-    assert_eq!(once(&trio, 2, "backup", "exit 6").exit_code(), 6);
+    assert_eq!(once(&trio, 2, "backup", "true").exit_code(), 0);
     fails(&barred, 0, "carol began it");
 }
 

@@ -3,7 +3,7 @@
 use std::thread;
 
 use mesh_tests::{Outcome, Process};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::trio::Trio;
 
@@ -38,5 +38,8 @@ fn minutely_keys_neither_starve_a_nightly_job_nor_make_the_group_forget_a_key() 
         assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
         let why = again.stderr.concat();
         assert!(why.contains(&format!("{runner} began it at")) && why.contains("ended with 0"), "{why}");
+        let listed: Value = serde_json::from_str(&trio.ask(0, &["runs", key, "--json"]).stdout[0]).unwrap();
+        let run = &listed["runs"][0];
+        assert!(run["key"] == key && run["code"] == 0 && run["duration_ms"].is_u64(), "{listed}");
     }
 }

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TypeAlias
 
 from ._commands import Commands
-from ._errors import Ended, FolkmootError
+from ._errors import CommandError, Ended, FolkmootError
 from ._follower import Follower
 from ._guard import acquire_lease
 from ._lease import Leases
@@ -197,9 +197,18 @@ class Node:
         """
         return await self.ask("unlock", name=name)
 
-    async def runs(self) -> list[Event]:
-        """Returns the runs of once-keys, the oldest first, each with `key`, `runner`, `since`, `state` and `code`."""
-        return list((await self.ask("runs"))["runs"])
+    async def runs(self, key: str | None = None) -> list[Event]:
+        """Returns the runs of once-keys, the oldest first, or only those of one key or family.
+
+        Each has `key`, `runner`, `since`, `duration_ms`, `state` and `code`. The run of `key` itself also has `output`,
+        if it has failed and that was recorded. A member of 0.1.6 cannot select runs, which raises a `CommandError`.
+        """
+        if key is None:
+            return list((await self.ask("runs"))["runs"])
+        reply = await self.ask("runs", key=key)
+        if "key" not in reply:
+            raise CommandError("the member is too old to select runs: upgrade it, or give no key", "needs_upgrade")
+        return list(reply["runs"])
 
     def _has_outlived_member(self) -> bool:
         return self._may_restart and self._first_connection.has_ended()

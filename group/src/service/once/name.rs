@@ -21,6 +21,10 @@ pub struct RunName(String);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct Family(pub(super) [u8; 8]);
 
+/// A name without its digits, such as `backup---`, which stands for one recurring job.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct FamilyName(String);
+
 impl RunName {
     /// Returns its key.
     pub fn key(&self) -> RunKey {
@@ -37,8 +41,36 @@ impl RunName {
         self.0.replace(|sign: char| sign.is_ascii_digit(), "")
     }
 
+    /// Returns the name of its family.
+    pub fn family_name(&self) -> FamilyName {
+        FamilyName(self.stem())
+    }
+
     pub(crate) fn family(&self) -> Family {
-        Family(*sha256(&[self.stem().as_bytes()]).first_chunk().expect("a hash has 32 bytes"))
+        self.family_name().family()
+    }
+}
+
+impl FamilyName {
+    /// Returns the text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns what stands for the name where strangers can read it, such as `ed6e23cf59c5d0e2---`. It keeps the
+    /// punctuation at the end, by which a rule of Prometheus recognises keys that end with a date.
+    pub fn alias(&self) -> String {
+        let words = self.0.trim_end_matches(|sign: char| sign.is_ascii_punctuation());
+        format!("{:016x}{}", u64::from_be_bytes(self.family().0), &self.0[words.len()..])
+    }
+
+    /// Returns true if a person who types this text means this family. The punctuation around it may be left out.
+    pub fn is_called(&self, text: &str) -> bool {
+        text == self.0 || text == self.0.trim_matches(|sign: char| sign.is_ascii_punctuation()) || text == self.alias()
+    }
+
+    fn family(&self) -> Family {
+        Family(*sha256(&[self.0.as_bytes()]).first_chunk().expect("a hash has 32 bytes"))
     }
 }
 

@@ -71,9 +71,11 @@ pub(super) static COMMANDS: &[Definition] = &[
             .takes(&[NAME])
             .after_help("EXAMPLES:\n    folkmoot unlock mail"),
     ),
-    define("runs").read_by(|_| Ok(Command::Runs)).in_shell(
+    define("runs").read_by(|given| Ok(Command::Runs(given.option("key")?))).in_shell(
         Subcommand::new(Section::JobsAndLocks, 2, "List the once-keys and their outcomes")
-            .about("List the once-keys, with their hosts, states and exit codes"),
+            .about("List the once-keys, with their hosts, durations, states and exit codes")
+            .takes(&[RUN_FILTER])
+            .after_help(RUNS_EXAMPLES),
     ),
 ];
 
@@ -82,6 +84,15 @@ const GOAL: Parameter = Parameter::option("level", "LEVEL", "The level to reach 
     .written(Syntax::Long("to"))
     .of(ValueKind::Level)
     .sent_as("to");
+
+const RUN_FILTER: Parameter =
+    Parameter::operand("key", "KEY", "A key, or a family, which is a key without its digits").optional();
+
+const RUNS_EXAMPLES: &str = "\
+EXAMPLES:
+    folkmoot runs                    list all runs
+    folkmoot runs backup             list the runs of one job
+    folkmoot runs backup-2026-12-30  show one run, with its recorded output";
 
 const LEADER_EXAMPLES: &str = "\
 EXAMPLES:

@@ -2,10 +2,11 @@
 
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::socket::UnixStream;
-use crate::platform::orders::{SignalScope, TerminalEvent};
+use crate::platform::orders::{Foreground, ForegroundOutcome, TerminalEvent};
 
 pub(crate) enum Terminal {}
 
@@ -48,11 +49,11 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
     None
 }
 
-pub(crate) fn start_reporter(_: &[OsString]) -> io::Result<()> {
+pub(crate) fn start_reporter(_: &Path, _: &str) -> io::Result<()> {
     Err(refusal())
 }
 
-pub(crate) fn become_reporter() -> Option<Vec<OsString>> {
+pub(crate) fn become_reporter() -> Option<(PathBuf, String)> {
     None
 }
 
@@ -66,6 +67,6 @@ pub(crate) fn run_check(_: &str, _: &[(&str, String)], _: Instant) -> io::Result
     Err(refusal())
 }
 
-pub(crate) fn run_to_end(_: &OsStr, _: &[OsString], _: SignalScope, _: impl FnOnce()) -> io::Result<u8> {
+pub(crate) fn run_to_end(_: &OsStr, _: &[OsString], _: Foreground, _: impl FnOnce()) -> io::Result<ForegroundOutcome> {
     Err(refusal())
 }

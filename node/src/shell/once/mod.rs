@@ -9,12 +9,14 @@ use std::{io, thread};
 
 use folkmoot::text::escape;
 use serde_json::{Value, json};
+use transport::clock::uptime;
 
 pub(crate) use self::report::report_late;
 use super::member::Member;
 use crate::command::wire::{Claimed, Run, RunState};
 use crate::options::Once;
 use crate::platform::job;
+use crate::platform::orders::{ForegroundEnd, ForegroundOutcome};
 use crate::process::exit::Failure;
 use crate::stdio::stderr;
 
@@ -25,8 +27,9 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 ///
-/// No member answers, nobody was named, or the command cannot be started.
-pub(crate) fn run(Once { key, target, command, signal, wait }: Once) -> Result<u8, Failure> {
+/// No member answers, nobody was named, the key's run has failed elsewhere, or the command cannot be started or runs
+/// for too long.
+pub(crate) fn run(Once { key, target, command, terms, wait, is_quiet }: Once) -> Result<u8, Failure> {
     // A crontab or a variable from Windows leaves a carriage return. Released keys are taken as they are, so only warn.
     if key.trim() != key {
         stderr::write(&format!(
@@ -44,31 +47,62 @@ pub(crate) fn run(Once { key, target, command, signal, wait }: Once) -> Result<u
     }
     let (mut member, Claimed { claim, rival, won }) = claim::claim(&key, &target, wait)?;
     if !won {
-        let why = rival.map_or_else(|| "somebody else has claimed it".into(), describe);
-        stderr::write(&escape(&format!("`{key}` is not run here: {why}")));
-        return Ok(0);
+        return skip(&key, rival, is_quiet);
     }
+    let began = uptime();
     let resume = json!({ "do": "resume", "key": key, "claim": claim });
     let mut has_begun = false;
     let ended = thread::scope(|scope| {
         let (running, progress) = mpsc::channel();
         // Without this thread, the group only hears of the run at its end.
         let _ = thread::Builder::new().spawn_scoped(scope, || stay_attached(&mut member, &resume, progress));
-        job::run_to_end(&command.program, &command.arguments, signal, || {
+        job::run_to_end(&command.program, &command.arguments, terms, || {
             has_begun = true;
             let _ = running.send(());
         })
     });
-    let finish = match &ended {
-        Ok(code) => json!({ "do": "finish", "code": code }),
+    let ForegroundOutcome { end, output } = match ended {
+        Ok(outcome) => outcome,
         // Its end is unknown, so the run is lost.
-        Err(_) if has_begun => return ended.map_err(failed),
-        Err(error) => json!({ "do": "finish", "withdraw": true, "failed": cannot_start(error) }),
+        Err(error) if has_begun => return Err(failed(error)),
+        Err(error) => {
+            let withdrawal = json!({ "do": "finish", "withdraw": true, "failed": cannot_start(&error) });
+            report::end(member, withdrawal, &key, claim, wait);
+            return Err(failed(error));
+        }
     };
-    if !report::end(member, finish, &key, claim, wait) && has_begun {
+    let result = match end {
+        ForegroundEnd::Exited(code) => Ok(code),
+        ForegroundEnd::Stopped => Err(Failure::MaxTime),
+        // It may still be running, so this run is lost too.
+        ForegroundEnd::Unstoppable => return Err(Failure::Unstoppable),
+    };
+    let code = result.as_ref().map_or_else(Failure::code, |code| *code);
+    // The report may reach the member hours later, so only this process knows the duration.
+    let duration = uptime().saturating_sub(began);
+    let mut finish = json!({ "do": "finish", "code": code, "duration_ms": duration.as_millis() as u64 });
+    if let Some(output) = output {
+        finish["output"] = output.into();
+    }
+    if !report::end(member, finish, &key, claim, wait) {
         stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
     }
-    ended.map_err(failed)
+    result
+}
+
+/// Ends a call whose key somebody else has.
+fn skip(key: &str, rival: Option<Run>, is_quiet: bool) -> Result<u8, Failure> {
+    let has_failed = rival.as_ref().is_some_and(|run| run.code.is_some_and(|code| code != 0));
+    let why = rival.map_or_else(|| "somebody else has claimed it".into(), describe);
+    let news = format!("`{key}` is not run here: {why}");
+    // In `run --once migrate-42 -- migrate && start-app`, the app must not start after a failed migration.
+    if has_failed {
+        return Err(Failure::RunFailed(news));
+    }
+    if !is_quiet {
+        stderr::write(&escape(&news));
+    }
+    Ok(0)
 }
 
 /// Tells the member that the run has begun, and after each restart that it goes on. `progress` has a message at the start

@@ -3,7 +3,6 @@
 //! Only the caller knows the exit code, and it may have no place to store that for the member. Nor should it hold up its
 //! script for hours. So after a while it leaves the report to a process in the background.
 
-use std::ffi::OsString;
 use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -49,10 +48,8 @@ pub(super) fn miss_later(socket: &Path, key: &str, reason: &str) {
 }
 
 /// Does the work of the process in the background. Returns true if a member has taken the report.
-pub(crate) fn report_late(arguments: &[OsString]) -> bool {
-    let [socket, report] = arguments else { return false };
-    serde_json::from_slice(report.as_encoded_bytes())
-        .is_ok_and(|(patience, finish)| deliver_within(patience, Path::new(socket), &finish).is_some())
+pub(crate) fn report_late(socket: &Path, report: &str) -> bool {
+    serde_json::from_str(report).is_ok_and(|(patience, finish)| deliver_within(patience, socket, &finish).is_some())
 }
 
 fn withdrawal(key: &str, reason: &str) -> Value {
@@ -62,7 +59,7 @@ fn withdrawal(key: &str, reason: &str) -> Value {
 fn deliver_later(patience: Duration, socket: &Path, finish: &Value) {
     let report = json!([patience, finish]).to_string();
     // The caller says on stderr what has happened, whether or not this works.
-    let _ = std::path::absolute(socket).and_then(|socket| job::start_reporter(&[socket.into(), report.into()]));
+    let _ = std::path::absolute(socket).and_then(|socket| job::start_reporter(&socket, &report));
 }
 
 fn deliver_within(patience: Duration, socket: &Path, finish: &Value) -> Option<bool> {

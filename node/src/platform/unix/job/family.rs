@@ -19,8 +19,12 @@ const MILLIS_PER_TICK: u64 = 10;
 
 /// The processes of a command that descends from this process, which has no other children that matter.
 pub(super) struct Family {
-    /// The command's first process, which leads its process group. Without it, only descendants are found.
+    /// The command's first process, which leads its process group unless it runs in the foreground. Without it, only
+    /// descendants are found.
     head: Option<Pid>,
+    is_in_foreground: bool,
+    /// The descendants that are no part of the command, and neither are their own.
+    bystanders: Vec<Pid>,
     /// The ids at which earlier searches found descendants. They may have been reused since.
     seen: HashSet<Pid>,
     /// True if the last signals have met a process that this one is not permitted to signal.
@@ -47,11 +51,18 @@ impl Family {
     pub(super) fn of(head: Option<u32>) -> Self {
         Self {
             head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)),
+            is_in_foreground: false,
+            bystanders: Vec::new(),
             seen: HashSet::new(),
             is_out_of_reach: false,
             status: None,
             terminal_event: None,
         }
+    }
+
+    /// Returns the processes of a command that was started in this process's own group, beside some `bystanders`.
+    pub(super) fn in_foreground(head: u32, bystanders: Vec<Pid>) -> Self {
+        Self { is_in_foreground: true, bystanders, ..Self::of(Some(head)) }
     }
 
     /// Sends signals to each process once. The search for those that have left the group ends at the uptime `until`.
@@ -63,6 +74,16 @@ impl Family {
         signals.iter().for_each(|signal| _ = self.head.map(|head| process::kill_process_group(head, *signal)));
         self.is_out_of_reach = self.head.map(process::test_kill_process_group) == Some(Err(Errno::PERM));
         let mut ids = all_ids();
+        // Without `/proc`, the head of a command that has no group of its own is all that can be found.
+        if let Some(head) = self.head
+            && self.is_in_foreground
+            && self.status.is_none()
+            && ids.is_empty()
+        {
+            signals.iter().for_each(|signal| _ = process::kill_process(head, *signal));
+            self.is_out_of_reach = process::test_kill_process(head) == Err(Errno::PERM);
+        }
+        ids.retain(|id| !self.bystanders.contains(id));
         let after_head = |id: &Pid| Pid::as_raw(Some(*id)).wrapping_sub(Pid::as_raw(self.head)).cast_unsigned();
         ids.sort_by_key(|id| (!self.seen.contains(id), after_head(id)));
         let all = ids.into_iter().take_while(|_| uptime() < until).filter_map(read);
@@ -100,7 +121,8 @@ impl Family {
                     self.terminal_event = is_interrupted.then_some(TerminalEvent::Interrupted);
                 }
                 Ok(Some(_)) | Err(Errno::INTR) => {}
-                Ok(None) => return false,
+                // Some children are left, but they may all be bystanders.
+                Ok(None) => return self.status.is_some() && !self.bystanders.is_empty() && self.processes().is_empty(),
                 // The group may still hold the terminal's canary, which is no part of the command.
                 Err(_) if Self::adopts_orphans() => return true,
                 Err(_) => return self.head.is_none_or(|head| process::test_kill_process_group(head).is_err()),
@@ -129,6 +151,11 @@ impl Family {
     pub(super) fn code(&self) -> Option<u8> {
         let status = self.status?;
         status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal))?.try_into().ok()
+    }
+
+    fn processes(&self) -> Vec<Process> {
+        let all = all_ids().into_iter().filter(|id| !self.bystanders.contains(id)).filter_map(read);
+        descendants_among(process::getpid(), all).collect()
     }
 }
 

@@ -7,6 +7,8 @@ mod foreground;
 mod helpers;
 mod input;
 mod program;
+mod recorder;
+mod relay;
 mod reporter;
 mod sentinel;
 mod supervisor;

@@ -1,9 +1,10 @@
 //! The background process that `run --once` leaves behind when its member is away.
 
-use std::ffi::{CStr, OsStr, OsString};
+use std::ffi::{CStr, OsStr};
 use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, fs, io, thread};
@@ -11,18 +12,22 @@ use std::{env, fs, io, thread};
 /// The name by which the program knows that it is that process.
 const REPORTER: &CStr = c"run-reporter";
 
+/// The variable that holds its report. That may have a command's output, which other users could read in the arguments.
+const REPORT: &str = "RUN_REPORT";
+
 /// The longest wait for systemd to move it out of the caller's unit. After that it may end with the unit.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time between two looks at whether it has moved.
 const MOVE_POLL: Duration = Duration::from_millis(10);
 
-/// Starts this program again as a reporter.
-pub(crate) fn start_reporter(arguments: &[OsString]) -> io::Result<()> {
+/// Starts this program again as a reporter, which is to deliver a report to the member at a socket.
+pub(crate) fn start_reporter(socket: &Path, report: &str) -> io::Result<()> {
     // The member may be away because an upgrade has replaced the program's file.
     let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
     let mut command = Command::new(program);
-    command.arg0(OsStr::from_bytes(REPORTER.to_bytes())).args(arguments).current_dir("/").process_group(0);
+    command.arg0(OsStr::from_bytes(REPORTER.to_bytes())).arg(socket).env(REPORT, report);
+    command.current_dir("/").process_group(0);
     let reporter = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     if env::var_os("INVOCATION_ID").is_some() {
         move_to_own_scope(reporter.id())?;
@@ -53,8 +58,8 @@ fn move_to_own_scope(id: u32) -> io::Result<()> {
     call.wait().map(drop)
 }
 
-/// Returns the arguments, if this process was started as a reporter. It must not have opened any file yet.
-pub(crate) fn become_reporter() -> Option<Vec<OsString>> {
+/// Returns the socket and the report, if this process was started as a reporter. It must not have opened any file yet.
+pub(crate) fn become_reporter() -> Option<(PathBuf, String)> {
     let mut arguments = env::args_os();
     arguments.next().filter(|name| name.as_bytes() == REPORTER.to_bytes())?;
     #[cfg(target_os = "linux")]
@@ -65,5 +70,5 @@ pub(crate) fn become_reporter() -> Option<Vec<OsString>> {
     for descriptor in open.into_iter().filter(|descriptor| *descriptor > 2) {
         let _ = nix::unistd::close(descriptor);
     }
-    Some(arguments.collect())
+    Some((arguments.next().unwrap_or_default().into(), env::var(REPORT).unwrap_or_default()))
 }

@@ -22,7 +22,7 @@ use super::{input, program};
 use crate::platform::orders::{Cause, Leftovers, Line, Order, Report};
 
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
-const MAX_NAP: Duration = Duration::from_millis(250);
+pub(super) const MAX_NAP: Duration = Duration::from_millis(250);
 
 /// The longest time between two looks at a job that is being stopped. SIGCHLD cuts it short, but only for children.
 const STOPPING_NAP: Duration = Duration::from_millis(10);
