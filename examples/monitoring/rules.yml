@@ -189,6 +189,19 @@ groups:
           summary: A run of {{ $labels.group }} was missed in the last hour
           description: No host could start it. Look at folkmoot runs for the reason, and run it with the same key.
 
+      # A family is a key without its digits, so this selects keys that end with a date, such as backup-2026-12-30.
+      # Exclude such a job if it runs less often or no longer, as in {family=~".*[-_.]--", family!="weekly---"}.
+      - alert: FolkmootNightlyJobIsOverdue
+        expr: >-
+          time() - max by (group, family) (folkmoot_run_last_success_timestamp_seconds{family=~".*[-_.]--"})
+          > 2 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The job {{ $labels.family }} of {{ $labels.group }} has not succeeded for two days
+          description: Look at folkmoot runs {{ $labels.family }}, and check that cron still starts it.
+
       # Send this one by another way than the chat, whose pager is what has failed.
       - alert: FolkmootPagerIsFailing
         expr: folkmoot_pager_failing == 1

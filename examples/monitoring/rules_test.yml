@@ -301,6 +301,33 @@ tests:
       - eval_time: 80m
         alertname: FolkmootRunIsLost
 
+  # All jobs last succeeded 47 h 50 min before the start. Bob is cut off, and has not heard of the next mail job.
+  - name: a nightly job is overdue after two days, but not a monthly job or a migration
+    interval: 1m
+    input_series:
+      - series: folkmoot_run_last_success_timestamp_seconds{group="crew", instance="alice", family="backup---"}
+        values: "-172200x24 1500x10"
+      - series: folkmoot_run_last_success_timestamp_seconds{group="crew", instance="alice", family="mail---"}
+        values: "-172200x4 300x30"
+      - series: folkmoot_run_last_success_timestamp_seconds{group="crew", instance="bob", family="mail---"}
+        values: "-172200x35"
+      - series: folkmoot_run_last_success_timestamp_seconds{group="crew", instance="alice", family="report--"}
+        values: "-172200x35"
+      - series: folkmoot_run_last_success_timestamp_seconds{group="crew", instance="alice", family="migrate-"}
+        values: "-172200x35"
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: FolkmootNightlyJobIsOverdue
+      - eval_time: 16m
+        alertname: FolkmootNightlyJobIsOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew, family: backup--- }
+            exp_annotations:
+              summary: The job backup--- of crew has not succeeded for two days
+              description: Look at folkmoot runs backup---, and check that cron still starts it.
+      - eval_time: 26m
+        alertname: FolkmootNightlyJobIsOverdue
+
   - name: a pager that keeps failing is reported, but not one whose retry works
     interval: 1m
     input_series:
