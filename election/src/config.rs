@@ -15,6 +15,10 @@ pub(crate) const MAX_PROBED: usize = 7;
 /// seconds are longer than the meeting takes, and shorter than the time after which people call a group stable.
 pub(crate) const WEIGHT_WINDOW: Duration = Duration::from_secs(2);
 
+/// What a majority of the fixed voters adds to a leader's weight. It is more than any group has members, because only
+/// the leader with that majority can be running the group's work.
+pub(crate) const MAJORITY_WEIGHT: u32 = 1 << 16;
+
 /// The longest time from the end of a hold to a fall that doubles it.
 ///
 /// A flapping link fails several times a minute. A machine that reboots twice a day must not pay for it.

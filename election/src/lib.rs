@@ -27,7 +27,7 @@
 //! peers ask each other first. They act only if most of them miss the leader too. For the same reason, a process that
 //! was **stopped** trusts nothing that it knew. When it wakes up, it stops leading and asks.
 //!
-//! After a partition heals, **two leaders meet**. The one that brought more members stays, under an epoch above both.
+//! After a partition heals, **two leaders meet**. The one with the heavier side stays, under an epoch above both.
 //!
 //! A member of **higher rank** than the leader does not take the lead at once. It catches up with the history and waits
 //! for a while, longer after each recent fall. Then it asks, and the leader yields to it. A leader that **leaves**, or

@@ -168,6 +168,18 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.max_delay = delay.max(self.timeout);
     }
 
+    /// Sets the members whose majority a leader needs for its work. When two leaders meet, one that brings such a
+    /// majority stays, however many members the other has. By default there are none.
+    pub fn set_voters(&mut self, voters: &[P]) {
+        self.view.set_voters(voters);
+    }
+
+    /// Notes that a reachable peer cannot lead. Until it is next unreachable, it adds nothing to this peer's side when
+    /// two leaders meet.
+    pub fn set_observer(&mut self, peer: P) {
+        self.view.set_observer(peer);
+    }
+
     /// Notes whether the disk keeps up. A leader whose disk hangs yields, and an unfit peer passes its turn on.
     pub fn handle_fit(&mut self, fit: bool, now: Instant) {
         self.step(now, |this| {

@@ -68,8 +68,8 @@ pub enum Message<P> {
         epoch: Epoch<P>,
         /// The sender's rank.
         rank: Rank<P>,
-        /// The number of members that the sender has reached without a break for two seconds. When two leaders meet,
-        /// the one with more members stays.
+        /// The number of members that could lead and that the sender has reached without a break for two seconds. A
+        /// majority of the [voters](crate::Bully::set_voters) adds 65,536. When two leaders meet, the heavier stays.
         weight: u32,
         /// The number of heartbeats that the sender has sent in this epoch, so that logs show lost ones.
         sequence: u64,

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::Instant;
 
-use crate::config::WEIGHT_WINDOW;
+use crate::config::{MAJORITY_WEIGHT, WEIGHT_WINDOW};
 use crate::{Rank, Willingness};
 
 /// The members with their ranks, and the reachable peers. A reachable member is a candidate.
@@ -25,6 +25,8 @@ pub(crate) struct View<P> {
     willingness: Willingness,
     members: BTreeMap<P, Member<P>>,
     contacts: BTreeMap<P, Contact>,
+    /// The fixed voters, if the group has any.
+    voters: Vec<P>,
 }
 
 /// A peer that may be elected.
@@ -41,6 +43,8 @@ struct Member<P> {
 struct Contact {
     since: Instant,
     route: Route,
+    /// True if it cannot lead.
+    is_observer: bool,
 }
 
 /// How messages get to a reachable peer.
@@ -63,6 +67,7 @@ impl<P: Copy + Ord + Debug> View<P> {
             willingness: Willingness::default(),
             members: BTreeMap::new(),
             contacts: BTreeMap::new(),
+            voters: Vec::new(),
         }
     }
 
@@ -152,7 +157,7 @@ impl<P: Copy + Ord + Debug> View<P> {
         if self.reaches(peer) {
             return false;
         }
-        self.contacts.insert(peer, Contact { since: now, route: Route::Direct });
+        self.contacts.insert(peer, Contact { since: now, route: Route::Direct, is_observer: false });
         true
     }
 
@@ -168,6 +173,19 @@ impl<P: Copy + Ord + Debug> View<P> {
     pub(crate) fn set_route(&mut self, peer: P, route: Route) {
         if let Some(contact) = self.contacts.get_mut(&peer) {
             contact.route = route;
+        }
+    }
+
+    /// Notes that a reachable peer is an observer.
+    pub(crate) fn set_observer(&mut self, peer: P) {
+        if let Some(contact) = self.contacts.get_mut(&peer) {
+            contact.is_observer = true;
+        }
+    }
+
+    pub(crate) fn set_voters(&mut self, voters: &[P]) {
+        if self.voters != voters {
+            self.voters = voters.to_vec();
         }
     }
 
@@ -213,12 +231,30 @@ impl<P: Copy + Ord + Debug> View<P> {
         ranks.iter().map(|rank| rank.peer).collect()
     }
 
-    /// Returns the number of members that have been reachable without a break for [`WEIGHT_WINDOW`].
+    /// Returns the weight of this peer's side: the number of other members that could lead and have been reachable
+    /// without a break for [`WEIGHT_WINDOW`], plus [`MAJORITY_WEIGHT`] if the side has most of the fixed voters.
+    ///
+    /// Each leader weighs only its own side, and takes the other's weight from its heartbeat. So both reach the same
+    /// verdict, even if they know different things about the members.
     pub(crate) fn weight(&self, now: Instant) -> u32 {
-        let settled =
-            |peer: P| self.since(peer).is_some_and(|since| now.saturating_duration_since(since) >= WEIGHT_WINDOW);
-        let count = self.candidates().filter(|rank| settled(rank.peer)).count();
-        u32::try_from(count).unwrap_or(u32::MAX)
+        let mut weight: u32 = 0;
+        let mut votes = usize::from(self.voters.contains(&self.me));
+        for (peer, contact) in &self.contacts {
+            let is_settled = now.saturating_duration_since(contact.since) >= WEIGHT_WINDOW;
+            if !is_settled || !self.members.contains_key(peer) {
+                continue;
+            }
+            if self.voters.contains(peer) {
+                votes += 1;
+            }
+            if !contact.is_observer {
+                weight += 1;
+            }
+        }
+        // Without this, a sole voter would weigh no more than the observers that return to it, and any voters less than
+        // a rack of spares. The meeting would then stop the work of a leader to which nothing has happened.
+        let has_majority = 2 * votes > self.voters.len();
+        if has_majority { weight + MAJORITY_WEIGHT } else { weight }
     }
 }
 
@@ -247,6 +283,35 @@ mod tests {
         assert_eq!(view.weight(start), 0);
         assert_eq!(view.weight(start + WEIGHT_WINDOW), 1);
         assert_eq!(view.weight(later + WEIGHT_WINDOW), 2);
+    }
+
+    /// Returns the weight of peer 0, which has reached these members for long enough.
+    fn weight_of(side: &[u8], voters: &[u8], observers: &[u8]) -> u32 {
+        let start = testkit::start();
+        let mut view = View::new(0);
+        view.list(&Vec::from_iter((0..10).map(rank)));
+        view.set_voters(voters);
+        for peer in side {
+            view.reach(*peer, start);
+        }
+        for peer in observers {
+            view.set_observer(*peer);
+        }
+        view.weight(start + WEIGHT_WINDOW)
+    }
+
+    #[test]
+    fn an_observer_weighs_nothing() {
+        assert_eq!(weight_of(&[1, 2, 3], &[7, 8, 9], &[1, 2]), 1);
+    }
+
+    #[test]
+    fn a_majority_of_the_fixed_voters_outweighs_any_other_side() {
+        let crowd = weight_of(&[1, 2, 3, 4, 5, 6, 7], &[0, 8, 9], &[]);
+        assert_eq!(crowd, 7);
+        assert!(weight_of(&[1], &[0, 1, 2], &[]) > crowd);
+        assert!(weight_of(&[1, 2], &[1, 2, 3], &[]) > crowd, "the leader need not be a voter");
+        assert!(weight_of(&[], &[0], &[]) > crowd, "a sole voter is a majority");
     }
 
     #[test]

@@ -33,6 +33,15 @@ pub(crate) const HEADLESS: u64 = 32;
 /// Towards a peer with another charter, every member without a vote sets it.
 pub(crate) const OBSERVER: u64 = 64;
 
+/// The bit of a peer that [never founds a group](crate::service::Service::joins_only).
+pub(crate) const JOINS_ONLY: u64 = 1 << 20;
+
+/// The bit of a fixed voter that only stands in for a server, and would give its seat back.
+pub(crate) const OFFERS_SEAT: u64 = 1 << 21;
+
+/// The bit of a server that has no seat among the fixed voters, and is fit to take one.
+pub(crate) const CLAIMS_SEAT: u64 = 1 << 22;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

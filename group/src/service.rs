@@ -108,6 +108,18 @@ pub enum Stoppability {
     Unstoppable,
 }
 
+/// Whether a member is among its own addresses to join through: see [`Group::set_listing`](crate::Group::set_listing).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Listing {
+    /// It was given no addresses, like the founder of a group with one voter.
+    #[default]
+    NoList,
+    /// One of the addresses leads to it, so it is one of the group's servers.
+    Listed,
+    /// None of them is known to lead to it, as on the host of an application.
+    Unlisted,
+}
+
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Duty {

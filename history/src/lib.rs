@@ -102,7 +102,6 @@ pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
-pub use log::Split;
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
     Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Inquiry, LEAVE_TIMEOUT, Lesson, Lineage, Log,
@@ -110,6 +109,7 @@ pub use log::{
     MAX_VOTERS, Op, Peer, Piece, Prepare, Promise, Read, RunningHash, SEAT_TIMEOUT, Snapshot, SnapshotPiece, Standing,
     SyncPiece, Write, hand_over,
 };
+pub use log::{Split, Swap};
 pub use placeholder::{WriteFilter, is_withheld};
 pub use pool::{
     Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, SayError, To, Transmit, Want,

@@ -95,7 +95,7 @@ pub use crate::liveness::{LinkHealth, Liveness, Ping};
 pub use crate::overlay::{Change, LinkState, Message, Overlay, Relay, Route, Verdict, Version};
 pub use crate::patience::{MAX_PATIENCE, Patience};
 pub use crate::peer::{Address, Incarnation, MAX_PEER_NAME_BYTES, PeerId, PeerInfo};
-pub use crate::peering::{Action, Connection, DialId, Peering};
+pub use crate::peering::{Action, Connection, DialId, LONGEST_REDIAL_PAUSE, Peering};
 pub use crate::refusal::{
     DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION, Refusal,
 };

@@ -32,6 +32,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
 use self::access::Access;
+pub use self::backoff::LONGEST_MISSED as LONGEST_REDIAL_PAUSE;
 use self::book::{Book, Target};
 pub use self::dials::DialId;
 use self::dials::Dials;
@@ -211,6 +212,11 @@ impl Peering {
     /// Returns the peer to which a seed last led.
     pub fn found_at(&self, seed: &Address) -> Option<PeerId> {
         self.book.found_at(seed)
+    }
+
+    /// Returns true if a seed has led to this peer itself. A name may lead to others too.
+    pub fn is_own_seed(&self, seed: &Address) -> bool {
+        self.book.is_own_seed(seed)
     }
 
     /// Returns the reason why a peer gets no link, if there is one.

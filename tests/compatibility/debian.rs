@@ -7,8 +7,8 @@ use std::path::Path;
 use std::process::Command;
 
 use folkmoot::{Secret, SecretFile, Secrets};
-use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Outcome, PATIENCE, Process, SOLE_FOUNDING, ports, program, unique_group};
 
 use crate::release::Release;
 
@@ -135,7 +135,7 @@ fn the_program_runs_under_the_released_units_and_settings() {
         ["READY=1", "WATCHDOG=1"].iter().for_each(|state| until_notified(&systemd, state));
 
         let leads = format!("--silent --fail --noproxy * --cacert web.crt https://localhost:{web}/leader");
-        eventually("alpha leads", || {
+        eventually_within(SOLE_FOUNDING, "alpha leads", || {
             Outcome::of("curl", Command::new("curl").args(leads.split(' ')).current_dir(&root)).code == 0
         });
         if path == JOB_UNIT {

@@ -32,7 +32,8 @@ impl Hosts {
             group: unique_group(),
         };
         SecretFile::create(hosts.path("secret"), Secrets::new(Secret::random())).unwrap();
-        hosts.start(founders, founders);
+        // A sole founder that has a `--leader` would first listen for spares.
+        hosts.start(founders, if founders.len() == 1 { "" } else { founders });
         hosts.put('a', "saved");
         founders.chars().for_each(|host| assert_eq!(hosts.get(host), "saved"));
         hosts.succeed('a', "backup backup.db");
@@ -68,7 +69,7 @@ impl Hosts {
         self.members.remove(&host);
         let port = self.ports[&host];
         let line = format!("{words} --headless --name {host} --bind 127.0.0.1 --port {port} --control {host}.sock");
-        self.members.insert(host, Process::spawn(&host.to_string(), &mut self.home.node(line.split(' '))));
+        self.members.insert(host, Process::spawn(&host.to_string(), &mut self.home.node(line.split_whitespace())));
     }
 
     pub(crate) fn wipe(&mut self, hosts: &str) {

@@ -25,6 +25,7 @@ mod preload;
 mod removals;
 mod restores;
 mod retiring;
+mod seats;
 mod stale_copies;
 mod starting;
 mod state;

@@ -92,7 +92,7 @@ fn removing_the_last_holder_of_a_file_says_how_to_get_it_back() {
 #[test]
 fn a_group_that_was_founded_again_fails_doctor() {
     let mut hosts = Hosts::backed_up("a");
-    hosts.start("x", "x");
+    hosts.start("x", "");
     hosts.put('x', "second");
     hosts.start("a", "ax");
     let found = hosts.finding('x', "second_group");

@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 /// The longest time for which a test waits, unless it names another limit. The benchmarks measure the speed.
 pub const PATIENCE: Duration = Duration::from_secs(10);
 
+/// The same for the founding of a group by one voter with a `--leader`, which first listens for spares.
+pub const SOLE_FOUNDING: Duration = Duration::from_secs(30);
+
 /// Rung whenever a watched process says or does something.
 #[derive(Debug, Default)]
 pub struct Bell {

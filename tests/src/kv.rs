@@ -13,10 +13,14 @@ pub struct Kv(Process);
 
 impl Kv {
     /// Starts a member on a port of loopback, with `home/name` as its data directory. It is not waited for.
+    /// Without `founders`, it is the only voter, and founds its group at once.
     pub fn start(kv: &Path, home: &Path, name: &str, port: u16, founders: &[u16], keep_mib: u32) -> Self {
         let address = |port: &u16| format!("127.0.0.1:{port}");
         let mut command = program::clean(kv);
         command.current_dir(home).env("KV_KEEP_MIB", keep_mib.to_string());
+        if founders.is_empty() {
+            command.env("KV_VOTERS", "1");
+        }
         command.args([name, name, &address(&port), &address(&0)]).args(founders.iter().map(address));
         Self(Process::spawn(name, &mut command))
     }

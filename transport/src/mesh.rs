@@ -274,6 +274,11 @@ impl Mesh {
         self.shared.with_peering(|peering, _| peering.found_at(seed))
     }
 
+    /// Returns true if a seed has led to this peer itself. A name may lead to others too.
+    pub fn is_own_seed(&self, seed: &Address) -> bool {
+        self.shared.with_peering(|peering, _| peering.is_own_seed(seed))
+    }
+
     /// Sends a message to one peer, over its link or through others. The message arrives at most once. It is lost if a
     /// link on its way ends before it was written.
     ///

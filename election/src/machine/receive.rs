@@ -15,7 +15,7 @@ use crate::{Epoch, Message, Rank, Reason};
 /// What decides between two leaders that meet. The greater stays, so the weight counts before the rank.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Strength<P: Ord> {
-    /// The number of members that the leader brings.
+    /// What the members that the leader brings count for: see `View::weight`.
     weight: u32,
     rank: Rank<P>,
 }

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
+use group::service::Listing;
 use group::{Condition, Group, Now};
 use member::Member;
 use overlay::{Address, DialError, LinkHealth, PeerId, PeerInfo, Refusal};
@@ -95,6 +96,7 @@ impl Monitor {
             group.handle_stranded(storage.details().displaced.stranded);
         }
         group.handle_seeds(group.is_member() && self.has_seed(), now);
+        group.set_listing(self.listing(mesh));
 
         // The mesh learns whom it must keep dialling, and where.
         mesh.set_voters(group.history().log().voters().into_iter().collect());
@@ -189,6 +191,17 @@ impl Monitor {
     /// Returns true if some address to join through is not known to lead to this member itself.
     pub(super) fn has_seed(&self) -> bool {
         self.seeds.iter().any(|seed| !self.is_own(seed))
+    }
+
+    /// Returns whether this member has found itself among its addresses to join through.
+    fn listing(&self, mesh: &Mesh) -> Listing {
+        if self.seeds.is_empty() {
+            Listing::NoList
+        } else if self.seeds.iter().any(|seed| mesh.is_own_seed(seed)) {
+            Listing::Listed
+        } else {
+            Listing::Unlisted
+        }
     }
 
     /// Returns why the last dial of a seed failed before this peer had joined.

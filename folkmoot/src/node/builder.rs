@@ -70,6 +70,9 @@ impl Builder {
     /// included. Until then, or until an existing group answers, the start waits. After [`Node::set_voters`], the
     /// present number and all earlier ones are accepted.
     ///
+    /// A sole founder first listens for 8 s plus [`Config::timeout`], in case a spare of an earlier group dials it. It
+    /// does not if it is on loopback and has no `leaders`.
+    ///
     /// So founders in one process, as in a test, must start together: pass their futures to `futures::future::join_all`.
     /// If you await the first by itself, it waits for the others for ever.
     pub fn voters(mut self, voters: impl Into<Option<usize>>) -> Self {

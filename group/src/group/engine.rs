@@ -100,7 +100,7 @@ impl Engine {
     /// was told only to join, or while the gate is *closed*: it lacks a charter that it needs, or its number of voters
     /// is in doubt.
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
-        let gate = Gate::new(&settings, service.as_ref());
+        let gate = Gate::new(&settings, service.as_ref(), now.instant);
         let joins_only = gate.bootstrap.joins_only();
         let knows_nobody = settings.seeds.is_empty() && settings.fallbacks.is_empty();
         let wants_to_found = knows_nobody && !gate.is_closed() && !joins_only;
@@ -110,6 +110,7 @@ impl Engine {
         let Service { tags, has_keyspace, is_observer, remembered, .. } = service.unwrap_or_default();
         let mut layers = Layers::new(&settings, tags, now.instant);
         layers.versions.is_observer = is_observer;
+        layers.versions.joins_only = joins_only;
         layers.suspension.remember(remembered);
         let mut outbox = Outbox::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);

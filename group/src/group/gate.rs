@@ -29,7 +29,7 @@ mod obstacles;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use overlay::{Address, PeerId, PeerInfo};
+use overlay::{Address, LONGEST_REDIAL_PAUSE, PeerId, PeerInfo};
 use tracing::warn;
 
 use super::context::Context;
@@ -108,6 +108,8 @@ pub(super) struct Gate {
     choice_timeout: Duration,
     /// The end of that wait, once it has begun.
     choose_by: Option<Instant>,
+    /// The time until which this member listens for spares before it founds a group with one voter.
+    listens_until: Option<Instant>,
     duties: VecDeque<Duty>,
 }
 
@@ -129,7 +131,7 @@ pub(super) enum Reply {
 
 impl Gate {
     /// Creates the gate. A driver that passes no [`Service`] cannot store a charter, so its voters are never fixed.
-    pub(super) fn new(settings: &Settings, service: Option<&Service>) -> Self {
+    pub(super) fn new(settings: &Settings, service: Option<&Service>, now: Instant) -> Self {
         let is_blank = settings.disk.as_ref().is_none_or(|disk| disk.log.is_empty());
         // A member without a history insists on the number of voters that it was given (`Blank`), or else joins a group
         // of either kind (`Open`). A history without a charter has no fixed voters.
@@ -140,7 +142,11 @@ impl Gate {
         };
         let is_blank_with_voters = matches!(stance, Stance::Blank(_));
         let level = service.map(|service| service.level).unwrap_or_default();
+        let listens = listens_for_spares(&stance, &settings.seeds, &settings.me.address);
+        // The timeout allows for the dial that follows a spare's longest pause.
+        let listens_until = if listens { Some(now + LONGEST_REDIAL_PAUSE + settings.timeout) } else { None };
         let mut bootstrap = Bootstrap::new(settings.me.id, stance);
+        bootstrap.set_listening(listens);
         if is_blank && service.is_some_and(|service| service.joins_only) {
             bootstrap.join_only();
         }
@@ -163,6 +169,7 @@ impl Gate {
             member_addresses: service.map(|service| service.member_addresses.clone()).unwrap_or_default(),
             choice_timeout: settings.timeout,
             choose_by: None,
+            listens_until,
             duties: VecDeque::new(),
         }
     }
@@ -343,6 +350,8 @@ impl Gate {
 
     /// Has the driver store the charter or origin that this member founds or adopts, once there is one.
     fn advance_bootstrap(&mut self, now: Instant) {
+        // This needs no timer, because a member that may not join yet wakes every heartbeat.
+        self.bootstrap.set_listening(self.listens_until.is_some_and(|until| now < until));
         // The first offer may come from a host that a restore has left behind. So the addresses that the operator gave
         // get time to answer, but not for ever, since one of them may be down.
         if self.bootstrap.is_choosing() {
@@ -465,5 +474,32 @@ impl Gate {
             self.ask_at = Some(now + ASK_INTERVAL);
         }
         is_new
+    }
+}
+
+/// Returns true if a member listens for the spares of an earlier group before it founds one.
+///
+/// With one voter, no other founder can tell it that its disk was emptied while a spare went on with the group. Both
+/// would then run the job. A member that is on loopback and has no seed is most likely a trial, and starts at once.
+fn listens_for_spares(stance: &Stance, seeds: &[Address], own: &Address) -> bool {
+    let is_sole_founder = matches!(stance, Stance::Blank(voters) if voters.get() == 1);
+    is_sole_founder && (!seeds.is_empty() || !own.is_local())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_blank_sole_founder_with_a_seed_or_an_address_beyond_loopback_listens() {
+        let blank = |voters: usize| Stance::Blank(voters.try_into().unwrap());
+        let loopback: Address = "127.0.0.1:8000".parse().unwrap();
+        let outside: Address = "10.0.0.1:8000".parse().unwrap();
+        let seeds = [loopback.clone()];
+        assert!(listens_for_spares(&blank(1), &seeds, &loopback));
+        assert!(listens_for_spares(&blank(1), &[], &outside));
+        assert!(!listens_for_spares(&blank(1), &[], &loopback));
+        assert!(!listens_for_spares(&blank(3), &seeds, &outside));
+        assert!(!listens_for_spares(&Stance::Open, &seeds, &outside));
     }
 }

@@ -32,7 +32,7 @@ use overlay::{Address, PeerId};
 use super::engine::Engine;
 use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
-use crate::service::{Charter, Duty, Obstacle, Service, Tags};
+use crate::service::{Charter, Duty, Listing, Obstacle, Service, Tags};
 
 impl Group {
     /// Creates a member that can take part in a group with fixed voters. Its driver must also serve
@@ -45,6 +45,12 @@ impl Group {
     /// is listed once for each machine behind it.
     pub fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>, now: Now) {
         self.step(now, |engine| engine.gate.bootstrap.handle_listed(listed));
+    }
+
+    /// Notes whether this member has found itself among its addresses to join through. Among fixed voters, one that has
+    /// takes a seat back from one that has not. Call it about once a second.
+    pub fn set_listing(&mut self, listing: Listing) {
+        self.engine.layers.seats.listing = listing;
     }
 
     /// Returns the next duty. Poll it after the last output.

@@ -17,6 +17,9 @@
 //! keeps its disk, the list cannot seal a second charter. A majority of the list would not do: two emptied hosts would
 //! found a second group beside the third. The price is that a disk lost during the founding needs an operator's help.
 //!
+//! A sole founder has nobody to remember its pledge. So it first *listens* for the *spares* of an earlier group, the
+//! members without a vote, which keep dialling its address.
+//!
 //! A blank member that meets a peer with a sealed charter adopts that instead. It is said to be *offered* the charter.
 //! It adopts the [`Origin`] of a restored group without fixed voters in the same way.
 //!
@@ -70,6 +73,8 @@ pub(crate) struct Bootstrap {
     may_found: bool,
     /// True if the operator has said that the group exists already.
     joins_only: bool,
+    /// True while this member listens for spares, and so makes no pledge.
+    is_listening: bool,
     /// The addresses that this member has failed to dial while it was blank.
     failed: BTreeSet<Address>,
     search: Search,
@@ -153,6 +158,7 @@ impl Bootstrap {
             counts: BTreeMap::new(),
             may_found: true,
             joins_only: false,
+            is_listening: false,
             failed: BTreeSet::new(),
             search: Search::Idle,
         }
@@ -177,6 +183,11 @@ impl Bootstrap {
 
     pub(crate) fn joins_only(&self) -> bool {
         self.joins_only
+    }
+
+    /// Holds this member's pledge back while it listens for the spares of an earlier group, or ends that.
+    pub(crate) fn set_listening(&mut self, is_listening: bool) {
+        self.is_listening = is_listening;
     }
 
     /// Takes the addresses of the seeds, each with the peer to which it has led.
@@ -391,7 +402,7 @@ impl Bootstrap {
 
     /// Returns the pledge that this member should make now, if any.
     fn pledge(&self) -> Option<Charter> {
-        if !self.may_found || self.joins_only {
+        if !self.may_found || self.joins_only || self.is_listening {
             return None;
         }
         Some(Charter { founders: self.founders_to_pledge()?, is_sealed: false })

@@ -87,6 +87,10 @@ pub enum Obstacle {
         list(.0)
     )]
     Unpledged(Vec<Address>),
+    /// This member is about to found a group with one voter. If it has lost its disk, its earlier group may still be
+    /// running, so it first gives that group's members time to dial it.
+    #[error("listening for a few seconds before founding the group, in case it exists already and a spare calls")]
+    Listening,
 }
 
 /// An obstacle, with the judgement whether the member should keep waiting for it to go away.

@@ -18,7 +18,7 @@ use super::reconfiguration::voters::Voters;
 use super::replica::{Phase, Replica};
 use super::{
     Chain, Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer,
-    Piece, Read, Write,
+    Piece, Read, Swap, Write,
 };
 use crate::{Batch, Index, Session, Snapshot};
 
@@ -85,6 +85,17 @@ impl<P: Peer> Log<P> {
             && let Some(next) = fixed::resized(count, leading, &self.replica, &self.peers)
         {
             self.proposer().append(Entry::Config(next).into());
+        }
+    }
+
+    /// Asks for a [fixed voter](Self::fix_voters)'s seat to go to a spare, or withdraws that request. If this peer leads,
+    /// it proposes the change once the spare has caught up, and no voter is lost.
+    pub fn swap_seat(&mut self, swap: Option<Swap<P>>, now: Instant) {
+        if self.peers.swap != swap {
+            self.step(now, |log| {
+                log.peers.swap = swap;
+                log.effects.review(Review::Voters);
+            });
         }
     }
 

@@ -127,7 +127,7 @@ pub use outage::Split;
 pub use output::{Alarm, LogEvent, LogTransmit, Read};
 pub use peers::disks::DiskState;
 pub use peers::doubts::Inquiry;
-pub use peers::members::Loss;
+pub use peers::members::{Loss, Swap};
 pub use piece::Piece;
 pub use reconfiguration::succession::hand_over;
 pub(crate) use replica::chain::Chain;

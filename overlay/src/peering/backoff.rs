@@ -16,7 +16,7 @@ const LONGEST_GONE: Duration = Duration::from_secs(3600);
 const SHARE: Duration = Duration::from_secs(1);
 
 /// The longest pause for a missed member among many targets. It has less jitter, to keep both delay and rate low.
-const LONGEST_MISSED: Duration = Duration::from_secs(8);
+pub const LONGEST_MISSED: Duration = Duration::from_secs(8);
 
 /// The number of timeouts for a dial that allows for a long round trip.
 pub(super) const PATIENT_DIAL: u32 = 3;

@@ -88,6 +88,8 @@ pub(super) struct Book {
     next: u64,
     /// Each seed with the peer to which it led. The seed is dialled again when that peer is lost.
     seeds: BTreeMap<Address, Option<PeerId>>,
+    /// The seeds that have led to this peer itself, even if they also lead to others.
+    own_seeds: BTreeSet<Address>,
     /// Members that closed or reset their connection. If their address now refuses, they are probably gone.
     ended: BTreeSet<PeerId>,
     /// The members that were last lost or heard of and are not linked, the latest first.
@@ -116,6 +118,14 @@ impl Book {
     /// Returns the peer to which a seed last led.
     pub(super) fn found_at(&self, seed: &Address) -> Option<PeerId> {
         *self.seeds.get(seed)?
+    }
+
+    pub(super) fn note_own_seed(&mut self, seed: Address) {
+        self.own_seeds.insert(seed);
+    }
+
+    pub(super) fn is_own_seed(&self, seed: &Address) -> bool {
+        self.own_seeds.contains(seed)
     }
 
     /// Returns the seeds that led to a peer.

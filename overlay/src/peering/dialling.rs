@@ -59,6 +59,12 @@ impl Peering {
     ) {
         match reached {
             Err((DialError::Refused(Refusal::Outdated), _)) => self.handle_copy(),
+            // The outcome of the whole dial would not show this if the name also leads to other machines.
+            Err((DialError::Refused(Refusal::Oneself), _)) => {
+                if let Some(Target::Seed(seed)) = self.dials.target_of(dial) {
+                    self.book.note_own_seed(seed.clone());
+                }
+            }
             // The two sides of a partition may have removed each other. A removed peer's word must stop nobody.
             Err((DialError::Barred { .. }, Some(by))) if self.refusal(by) == Some(Refusal::Barred) => {
                 reached = Err((DialError::Connect("it was removed".into()), Some(by)));

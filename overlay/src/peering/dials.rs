@@ -139,6 +139,11 @@ impl Dials {
         self.last
     }
 
+    /// Returns the target of a dial that is under way.
+    pub(super) fn target_of(&self, dial: DialId) -> Option<&Target> {
+        self.connecting.get(&dial).map(|connecting| &connecting.target)
+    }
+
     /// Notes the outcome of one connection. The last one ends the dial, and returns its target, address and outcome.
     pub(super) fn note(
         &mut self,

@@ -111,6 +111,21 @@ fn the_higher_id_leaves_the_lower_one_the_first_dial_unless_it_is_eager() {
 }
 
 #[test]
+fn a_peer_finds_itself_behind_a_name_that_also_leads_to_others() {
+    let oneself = Err((DialError::Refused(Refusal::Oneself), Some(id(1))));
+    for (second, is_own) in [(oneself, true), (nobody(), false)] {
+        let mut dialler = Dialler::new(1);
+        dialler.peering.add_seed(address(9), dialler.now);
+        assert!(matches!(dialler.action(), Some(Action::Resolve(_))));
+        let machines = vec![([10, 0, 0, 1], 9).into(), ([10, 0, 0, 2], 9).into()];
+        dialler.peering.handle_resolved(&address(9), Ok(machines), dialler.now);
+        dialler.dial(Ok(id(2)));
+        dialler.dial(second);
+        assert_eq!(dialler.peering.is_own_seed(&address(9)), is_own);
+    }
+}
+
+#[test]
 fn a_member_that_dials_first_is_not_dialled() {
     let mut dialler = Dialler::new(2);
     dialler.peering.add_member(id(1), address(1), false, dialler.now);

@@ -25,6 +25,7 @@ mod returning;
 mod rooms;
 mod saying;
 mod schedules;
+mod seats;
 mod services;
 mod state;
 mod voters;

@@ -45,7 +45,7 @@ fn a_lock_passes_on_when_its_guard_is_dropped_and_ends_with_its_member() {
 #[test]
 fn a_data_directory_keeps_its_kind_of_state_machine() {
     let trio = Trio::new();
-    let kv = |name| Kv::start(program::example("kv"), trio.home.dir(), name, trio.ports[0], &trio.ports[..1], 1);
+    let kv = |name| Kv::start(program::example("kv"), trio.home.dir(), name, trio.ports[0], &[], 1);
     let (alice, _) = solo(&trio, &[]);
     assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
     fails(kv("alice").process(), 1, "runs with Builder::locks");

@@ -94,7 +94,9 @@ impl Rack {
         let mut command = self.command(host, program::example("kv"));
         command.env("KV_KEEP_MIB", "1").env("KV_VOTERS", self.founders.to_string());
         command.args([host, &format!("{host}/data"), &self.address(host), &self.client_address(host)]);
-        command.args(self.hosts.iter().map(|host| self.address(host)));
+        if self.hosts.len() > 1 {
+            command.args(self.hosts.iter().map(|host| self.address(host)));
+        }
         command
     }
 

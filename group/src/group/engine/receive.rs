@@ -19,7 +19,7 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::Envelope;
+use crate::envelope::{Envelope, JOINS_ONLY};
 use crate::extension::Extension;
 use crate::group::gate::Reply;
 use crate::group::layers::is_outdated;
@@ -175,6 +175,9 @@ impl Engine {
                 self.refuse_outdated(from, &hello.version);
             }
             Message::Envelope(envelope) => {
+                if matches!(&envelope, Envelope::Hello(hello) if hello.features & JOINS_ONLY != 0) {
+                    membership.handle_joins_only(from);
+                }
                 // Hellos are repeated, so this repairs a report of the levels or a testimony that a relay has lost.
                 if matches!(envelope, Envelope::Hello(_)) {
                     if self.gate.charter().is_some() {

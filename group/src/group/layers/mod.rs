@@ -18,6 +18,7 @@
 //! | [`barriers`] | makes reads linearizable |
 //! | [`handover`] | gives up the lead only after the work has stopped |
 //! | [`damping`], [`forming`] | avoid changes of leader during a crash loop, and while a large group starts |
+//! | [`seats`] | gives a server its place among the fixed voters back |
 //! | [`checkup`] | judges whether this member is fit to lead, with [`lag`], [`integrity`] and [`reports`] |
 //!
 //! [`Layers`] passes each input to the layers that it concerns, and carries out what the lease asks of the log. A group
@@ -38,6 +39,7 @@ mod observers;
 mod pre_vote;
 mod recovery;
 mod reports;
+mod seats;
 mod survey;
 mod suspension;
 mod versions;
@@ -60,6 +62,7 @@ pub(super) use self::observers::Observers;
 use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
 use self::recovery::Recovery;
+use self::seats::{SeatWish, Seats};
 use self::survey::Survey;
 use self::suspension::Suspension;
 use self::versions::Versions;
@@ -90,6 +93,7 @@ pub(super) struct Layers {
     pub(super) barriers: Barriers,
     pub(super) lag: Lag,
     pub(super) checkup: Checkup,
+    pub(super) seats: Seats,
     forming: Forming,
     doubts: Doubts,
     /// True once this member has been up to date while no fixed voter was missing. It cannot have been started to
@@ -138,6 +142,7 @@ impl Layers {
             barriers: Barriers::new(settings.seed, timeout),
             lag: Lag::new(timeout),
             checkup: Checkup::new(timeout, now),
+            seats: Seats::new(settings.me.id, now),
             forming: Forming::default(),
             doubts: Doubts::default(),
             has_seen_all_voters: false,
@@ -178,6 +183,7 @@ impl Layers {
         self.handover.handle_unreachable(peer);
         self.checkup.handle_unreachable(peer);
         self.doubts.handle_unreachable(peer);
+        self.seats.handle_wish(peer, None, cx.now.instant);
     }
 
     /// Notes that this process was paused until this moment. The group may have gone on, and the disk is not to blame.
@@ -198,6 +204,11 @@ impl Layers {
             Envelope::Hello(hello) => {
                 self.observers.handle_hello(from, hello.features & OBSERVER != 0);
                 let needs_answer = self.versions.handle_hello(from, &hello);
+                self.seats.handle_wish(from, SeatWish::of(hello.features), cx.now.instant);
+                // Without fixed voters, a laptop leads like any member.
+                if hello.features & OBSERVER != 0 && cx.timeline.history().log().fixed_voters().is_some() {
+                    members.election_mut().set_observer(from);
+                }
                 if needs_answer {
                     self.greet(from, members, cx);
                 }
@@ -353,6 +364,39 @@ impl Layers {
         }
         self.checkup.review(&self.lag, members, cx);
         self.recovery.review(&self.versions, members, cx);
+        self.review_fixed_voters(members, cx);
+    }
+
+    /// Tells the election who the fixed voters are, the peers what this member wishes for its seat, and the log which
+    /// seat should change hands.
+    fn review_fixed_voters(&mut self, members: &mut Members, cx: &mut Context) {
+        let now = cx.now.instant;
+        let log = cx.timeline.history().log();
+        if log.fixed_voters().is_none() || !self.seats.is_review_due(now) {
+            return;
+        }
+        let Some((_, config)) = log.config() else { return };
+        // A member that has elected itself while it was cut off may not have noticed yet that it has lost the voters.
+        // They count for it only once they have promised its ballot.
+        let is_established = log.established().is_some();
+        members.election_mut().set_voters(if is_established { &config.voters } else { &[] });
+
+        let vitals = &self.checkup.own;
+        let situation = seats::Situation {
+            voters: &config.voters,
+            is_current: self.lag.is_current(log, now),
+            is_healthy: log.disk_state().has_history && vitals.fitness > Fitness::Slow && !vitals.is_damaged,
+            is_working: self.leasing.is_guarded(),
+        };
+        let wish = self.seats.review(&situation, now);
+        let swap = if is_established { self.seats.swap(now) } else { None };
+        cx.timeline.history_mut().log_mut().swap_seat(swap, now);
+        if self.versions.seat_wish != wish {
+            self.versions.seat_wish = wish;
+            for peer in members.peers().reachable() {
+                self.versions.greet(peer, &mut cx.outbox);
+            }
+        }
     }
 
     /// Runs the pre-vote, takes or releases the lease, and serves reads. `record` is what the confirmed entries say

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use crate::envelope::{Envelope, FEATURES, HEADLESS, Hello, OBSERVER, UNANSWERED};
+use super::seats::SeatWish;
+use crate::envelope::{Envelope, FEATURES, HEADLESS, Hello, JOINS_ONLY, OBSERVER, UNANSWERED};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
@@ -37,6 +38,10 @@ pub(crate) struct Versions {
     /// True if this member says that it is an [`OBSERVER`]: it does not want to count towards the quorum of a group
     /// with a fixed number of voters.
     pub(crate) is_observer: bool,
+    /// True if this member says that it [`JOINS_ONLY`].
+    pub(crate) joins_only: bool,
+    /// What this member says about its seat among fixed voters.
+    pub(super) seat_wish: Option<SeatWish>,
 }
 
 impl Versions {
@@ -46,7 +51,10 @@ impl Versions {
         let unanswered = if self.has_hello(peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };
-        let hello = Hello { version: VERSION.into(), features: FEATURES | unanswered | headless | observer };
+        let joins_only = if self.joins_only { JOINS_ONLY } else { 0 };
+        let seat_wish = self.seat_wish.map_or(0, SeatWish::bit);
+        let features = FEATURES | unanswered | headless | observer | joins_only | seat_wish;
+        let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }
 

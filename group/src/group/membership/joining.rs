@@ -6,7 +6,8 @@
 //!   leader for admission every heartbeat, until it is refused or gets the *welcome*, which admits it and brings the
 //!   latest messages.
 //! - If a and b are newcomers too, as when all three start together, they wait [`GO_ALONE_AFTER`] for a group to show
-//!   itself. Then the [first of them](Precedence) founds it, and the others join.
+//!   itself. Then the [first of them](Precedence) founds it, and the others join. Those that may only join are passed
+//!   over.
 //! - If it reaches nobody, it gives up after the join timeout. It does not found a group, because a mistyped address
 //!   would then silently make a second one.
 //! - But if c is *returning*, with a *history*, the log of an earlier membership, on its disk, it goes on alone.
@@ -23,7 +24,7 @@
 //! in a browser or by its *gateway* port.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use overlay::{Address, DialError, Incarnation, PeerId, PeerInfo, Refusal};
@@ -93,6 +94,8 @@ pub(super) struct Joining {
     is_waiting: bool,
     /// True if this peer has a history, and so goes on alone rather than not at all.
     is_returning: bool,
+    /// True once a [wait](Self::wait) has ended, because this peer has founded a group or been offered one.
+    has_group: bool,
     /// True if this peer never founds a group, and waits for one without a deadline.
     joins_only: bool,
     /// True if this peer was given no seed, and so founds a group if it finds none.
@@ -103,6 +106,8 @@ pub(super) struct Joining {
     fallbacks: Vec<(PeerId, Address)>,
     /// The reached peers that are in no group either.
     newcomers: BTreeMap<PeerId, Precedence>,
+    /// The reached peers that never found a group.
+    non_founders: BTreeSet<PeerId>,
     /// The reached peers that are in a group, each with the time of its last answer.
     members: BTreeMap<PeerId, Instant>,
     /// The time since which this peer has reached some newcomers, and no member.
@@ -128,11 +133,13 @@ impl Joining {
             progress: 0,
             is_waiting: false,
             is_returning: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
+            has_group: false,
             joins_only,
             is_first: settings.seeds.is_empty() && !settings.fallbacks.is_empty() && !joins_only,
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             fallbacks: settings.fallbacks.clone(),
             newcomers: BTreeMap::new(),
+            non_founders: BTreeSet::new(),
             members: BTreeMap::new(),
             only_newcomers_since: None,
             roster: None,
@@ -174,6 +181,11 @@ impl Joining {
         }
     }
 
+    /// Notes that a peer has said that it never founds a group.
+    pub(super) fn handle_joins_only(&mut self, peer: PeerId) {
+        self.non_founders.insert(peer);
+    }
+
     /// Notes that a peer is reachable. If it is the leader, this newcomer asks it at once.
     pub(super) fn handle_reachable(&mut self, peer: PeerId, now: Instant) {
         if self.leader() == Some(peer) {
@@ -184,6 +196,7 @@ impl Joining {
     /// Notes that a peer has become unreachable.
     pub(super) fn handle_lost(&mut self, peer: PeerId, now: Instant) {
         self.newcomers.remove(&peer);
+        self.non_founders.remove(&peer);
         self.members.remove(&peer);
         if self.members.is_empty() && !self.newcomers.is_empty() {
             self.only_newcomers_since.get_or_insert(now);
@@ -263,6 +276,7 @@ impl Joining {
         self.restart_timeout(now);
         self.ask_at = now;
         self.is_returning = has_history;
+        self.has_group = true;
         self.is_waiting = false;
         // Dials may have failed only because the others were not up yet. If those errors counted, this peer would soon
         // go on alone.
@@ -373,8 +387,10 @@ impl Joining {
             return None;
         }
         let since = self.only_newcomers_since?;
-        // Only one of them should found, so all apply the same rule.
-        let ranks_highest = self.newcomers.values().all(|theirs| self.precedence > *theirs);
+        // Only one of them should found, so all apply the same rule. If that chose a peer that never founds, such as an
+        // observer, the others would wait for it until they give up.
+        let mut rivals = self.newcomers.iter().filter(|(peer, _)| !self.non_founders.contains(peer));
+        let ranks_highest = rivals.all(|(_, theirs)| self.precedence > *theirs);
         if ranks_highest { Some(since + GO_ALONE_AFTER) } else { None }
     }
 
@@ -408,9 +424,10 @@ impl Joining {
         let reaches_nobody = self.newcomers.is_empty() && self.members.is_empty();
         // A refusal ends even a returning member, but only once no seed is left that might still let it in.
         let is_unwelcome = self.has_every_seed_failed() && self.is_turned_away();
-        // Errors such as a wrong secret end a new peer at once. A returning member goes on alone instead.
+        // Errors such as a wrong secret end a new peer at once. A returning member goes on alone instead. And a peer that
+        // was offered its group by a spare that has dialled it needs no seed.
         let is_final = |error: &Option<DialError>| error.as_ref().is_some_and(DialError::is_final);
-        let has_no_usable_seed = !self.is_returning && self.attempts.values().all(is_final);
+        let has_no_usable_seed = !self.is_returning && !self.has_group && self.attempts.values().all(is_final);
         self.is_overdue(now) || (reaches_nobody && (is_unwelcome || has_no_usable_seed))
     }
 

@@ -258,6 +258,13 @@ impl Membership {
         true
     }
 
+    /// Notes that a reachable peer never founds a group.
+    pub(super) fn handle_joins_only(&mut self, peer: PeerId) {
+        if let Stage::Joining(joining) = &mut self.stage {
+            joining.handle_joins_only(peer);
+        }
+    }
+
     /// Takes the step that is due. A newcomer asks to join, founds a group or gives up. A member answers the requests
     /// that it has held back, and asks for admission again if necessary. Returns true if this peer founds a group.
     pub(super) fn pursue(&mut self, members: &mut Members, cx: &mut Context) -> bool {

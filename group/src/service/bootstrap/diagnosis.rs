@@ -59,6 +59,9 @@ impl Bootstrap {
         if self.joins_only && self.is_blank() {
             return None;
         }
+        if self.is_listening && self.founders_to_pledge().is_some() {
+            return Some(Diagnosis::worth_waiting(Obstacle::Listening));
+        }
         // Only a write to this member's disk is missing. A slow disk must not pass for an interrupted founding, for
         // which the advice is to empty the data directories.
         if self.sealed_pledge().is_some() {

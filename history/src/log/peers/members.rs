@@ -21,6 +21,15 @@ pub enum Loss {
     Left,
 }
 
+/// A request to give a voter's seat to a spare: see [`Log::swap_seat`](crate::Log::swap_seat).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Swap<P> {
+    /// The member that gives up its seat.
+    pub voter: P,
+    /// The member that takes it.
+    pub spare: P,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Members<P> {
     /// The members, the highest-ranked first.

@@ -19,7 +19,7 @@ use crate::log::output::{Alarm, LogEvent};
 use crate::log::peers::disks::DiskState;
 use crate::log::peers::divergence::Divergence;
 use crate::log::peers::doubts::Doubts;
-use crate::log::peers::members::{Loss, Members};
+use crate::log::peers::members::{Loss, Members, Swap};
 use crate::log::peers::pacing::Pacing;
 use crate::log::peers::statuses::Statuses;
 use crate::log::replica::Replica;
@@ -43,6 +43,8 @@ pub(crate) struct Peers<P> {
     pub(crate) founders: Option<Config<P>>,
     /// True if this peer has a disk with everything that a voter must hold.
     pub(crate) is_state_durable: bool,
+    /// The seat that should [change hands](crate::Log::swap_seat) while this peer leads.
+    pub(crate) swap: Option<Swap<P>>,
     /// True while this peer is [suspended](crate::Log::suspend).
     pub(crate) is_suspended: bool,
     /// The elected leader.
@@ -81,6 +83,7 @@ impl<P: Peer> Peers<P> {
             divergence: Divergence::new(),
             founders: None,
             is_state_durable: false,
+            swap: None,
             is_suspended: false,
             leader: None,
             view: None,

@@ -6,6 +6,8 @@
 //! vote. The leader first *nominates* the spare, which means that it starts to send it the log. It proposes the next
 //! *configuration* (set of voters) once the spare has caught up. Without a spare, c keeps its seat.
 //!
+//! The caller may also ask for a [`Swap`], which moves the seat of a voter that is not lost in the same way.
+//!
 //! A voter *can vote* if it is in reach, has a working disk, and agrees with this log. A member's *rank* is its place
 //! in the order in which the election prefers leaders. The number of seats changes only on request. See decisions 10
 //! and 27 in `docs/decisions`.
@@ -16,6 +18,7 @@ use crate::log::MAX_VOTERS;
 use crate::log::entry::{Config, Peer};
 use crate::log::paxos::leader::Leading;
 use crate::log::peers::Peers;
+use crate::log::peers::members::Swap;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 
@@ -26,7 +29,8 @@ pub(crate) enum Intent {
     Leave,
 }
 
-/// Nominates spares for the seats of lost voters. Returns the configuration that seats those that have caught up.
+/// Nominates spares for the seats of lost voters, or else the spare of a [`Swap`]. Returns the configuration that seats
+/// those that have caught up.
 ///
 /// Several seats can change hands in one step, which matters when all voters leave together and have only seconds for
 /// it. The caller makes sure that `config` is in force, and that no other configuration is undecided.
@@ -53,13 +57,20 @@ pub(crate) fn replacement<P: Peer>(
     let is_steady = |&peer: &P| {
         if peer == me { intent == Intent::Stay } else { members.add_at(peer, 0).is_some_and(|at| at <= now) }
     };
-    let lost: Vec<P> = config.voters.iter().copied().filter(is_lost).collect();
+    let mut leavers: Vec<P> = config.voters.iter().copied().filter(is_lost).collect();
     let mut candidates = Vec::new();
-    if !lost.is_empty() {
+    if !leavers.is_empty() {
         candidates.extend(spares(config, peers).filter(is_steady));
         // Spares that lag go last. Otherwise one on a thin link would keep the seat from one that is current.
         candidates.sort_by_key(|spare| leading.is_behind(*spare));
-        candidates.truncate(lost.len());
+        candidates.truncate(leavers.len());
+    } else if let Some(Swap { voter, spare }) = peers.swap
+        && config.has(voter)
+        && spares(config, peers).any(|other| other == spare)
+    {
+        // A swap adds no vote, so it waits while a spare could fill the seat of a lost voter.
+        leavers.push(voter);
+        candidates.push(spare);
     }
     leading.nominate(candidates.clone());
     // A voter that lags cannot acknowledge new entries, so a quorum that needs it would stall until it has caught up.
@@ -67,7 +78,7 @@ pub(crate) fn replacement<P: Peer>(
     if candidates.is_empty() {
         return None;
     }
-    let replaced = &lost[..candidates.len()];
+    let replaced = &leavers[..candidates.len()];
     let mut voters = candidates;
     voters.extend(config.voters.iter().filter(|voter| !replaced.contains(voter)));
     let next = Config::of(&members.in_rank(&voters))?;

@@ -19,6 +19,7 @@ mod transport;
 use std::fmt;
 use std::time::Duration;
 
+use group::service::Listing;
 use group::{Condition, Group, Now};
 use history::MessageId;
 use member::Member;
@@ -190,6 +191,10 @@ impl Driver<'_> {
         self.tend_tabs();
         let voters = self.group().history().log().voters().into_iter().collect();
         self.process.peering.set_voters(voters);
+        if let Some(list) = self.others.list(self.host()) {
+            let listing = if list.contains(&self.host()) { Listing::Listed } else { Listing::Unlisted };
+            self.call(|group, _| group.set_listing(listing));
+        }
         let conditions = self.group().conditions().iter();
         for (peer, addresses) in conditions.map(|(peer, it)| (*peer, it.addresses.clone())).collect::<Vec<_>>() {
             self.process.peering.set_alternates(peer, &addresses, self.scheduler.now());
