@@ -54,6 +54,9 @@ struct State {
     /// The index of the entry with which level 3 began.
     #[serde(skip)]
     level_3_origin: Option<u64>,
+    /// The same for level 4.
+    #[serde(skip)]
+    level_4_origin: Option<u64>,
     #[serde(skip)]
     labels: Labels,
     #[serde(skip)]
@@ -153,6 +156,9 @@ impl State {
         if Level::THREE <= level {
             self.level_3_origin.get_or_insert(index);
         }
+        if Level::FOUR <= level {
+            self.level_4_origin.get_or_insert(index);
+        }
         self.keys.raise(level, index);
     }
 }
@@ -179,6 +185,10 @@ impl Fold {
 
     pub(crate) fn level_3_origin(&self) -> Option<u64> {
         self.state.level_3_origin
+    }
+
+    pub(crate) fn level_4_origin(&self) -> Option<u64> {
+        self.state.level_4_origin
     }
 
     pub(crate) fn resizes(&self) -> Resizes {

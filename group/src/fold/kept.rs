@@ -17,11 +17,12 @@ use crate::service::once::{Keys, Labels, OnceKeys};
 
 /// Returns the bytes of a state and of the record of the lease. Only a group with fixed voters keeps that record.
 pub(super) fn encode(state: &State, lease: Record, has_fixed_voters: bool) -> Result<Vec<u8>, DecodeError> {
-    let State { resizes, machine, level_3_origin, labels, outcomes, .. } = state;
+    let State { resizes, machine, level_3_origin, level_4_origin, labels, outcomes, .. } = state;
     match &state.keys {
-        OnceKeys::Level4(keys) => {
-            with_labels(&(LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin, outcomes), labels)
-        }
+        OnceKeys::Level4(keys) => with_labels(
+            &(LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin, level_4_origin, outcomes),
+            labels,
+        ),
         OnceKeys::Level2(keys) if level_3_origin.is_some() => {
             with_labels(&(LEVEL_3_MARK, state, lease, keys, resizes, machine, level_3_origin, keys.kinships()), labels)
         }
@@ -46,9 +47,13 @@ fn with_labels(essential: &impl Serialize, labels: &Labels) -> Result<Vec<u8>, D
 /// Returns the state that a snapshot has kept, with the record of the lease if it has that.
 pub(super) fn decode(kept: &[u8]) -> Result<(State, Option<Record>), DecodeError> {
     if let Some(rest) = kept.strip_prefix(&LEVEL_4_MARK) {
-        let (state, lease, keys, resizes, machine, level_3_origin, outcomes, labels) = overlay::decode(rest)?;
+        let (state, lease, keys, resizes, machine, level_3_origin, level_4_origin, outcomes, labels) =
+            overlay::decode(rest)?;
         let keys = OnceKeys::Level4(keys);
-        return Ok((State { keys, resizes, machine, level_3_origin, labels, outcomes, ..state }, Some(lease)));
+        return Ok((
+            State { keys, resizes, machine, level_3_origin, level_4_origin, labels, outcomes, ..state },
+            Some(lease),
+        ));
     }
     if let Some(rest) = kept.strip_prefix(&LEVEL_3_MARK) {
         let (state, lease, keys, resizes, machine, level_3_origin, kinships, labels) = overlay::decode(rest)?;
@@ -206,6 +211,7 @@ mod tests {
         let mut restored = Fold::default();
         restored.restore(11, &fold.kept());
         assert_eq!((restored.level(), restored.level_3_origin()), (Level::FOUR, Some(7)));
+        assert_eq!(restored.level_4_origin(), Some(11));
         assert_eq!(hex(&restored.kept()), kept);
         assert!(kept.contains(NAME_HEX), "{kept}");
     }

@@ -34,6 +34,11 @@ impl Group {
         self.engine.voting.fold().level_3_origin()
     }
 
+    /// Returns the index of the entry with which level 4 began, if it has.
+    pub fn level_4_origin(&self) -> Option<u64> {
+        self.engine.voting.fold().level_4_origin()
+    }
+
     /// Begins to raise the group to `goal`, unless it has reached that. There is no way back. [`level`](Self::level)
     /// follows once a quorum has confirmed the change.
     ///
