@@ -45,7 +45,7 @@ pub enum Command {
         /// False if a lock that is held is to be refused.
         waits: bool,
     },
-    /// Ends such a session, whose work has stopped or never began.
+    /// Ends such a session, whose work has stopped or never began. One that has stepped aside is left to expire.
     Unlock(SessionId),
     /// Keeps the session of a lock's holder from being renewed, at level 3. Its timers run on unchanged.
     Revoke(SessionId),
@@ -53,6 +53,9 @@ pub enum Command {
     Date(SessionId, u64),
     /// Takes a waiter out of its queue, at level 3. It does nothing if that has become the holder meanwhile.
     Dequeue(SessionId),
+    /// Like `Dequeue`, at level 4, but the waiter's place is kept until its session expires. The lock passes over that
+    /// place, and the next `Lock` of the same member for the same lock takes it.
+    StepAside(SessionId),
 }
 
 /// A change that a client asks for.

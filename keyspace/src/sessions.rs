@@ -1,6 +1,8 @@
 //! The sessions of clients and of named locks.
 //!
 //! The sessions with a lock's name form its queue, in the order of their creation. The first has the fencing token.
+//! A waiter may *step aside* while its member is away. The lock then passes it over, and a later session of that member
+//! can take its place.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
@@ -21,7 +23,7 @@ pub struct Session {
     pub id: SessionId,
     /// Its terms.
     pub terms: Terms,
-    /// The index of the entry that created it.
+    /// The index of the entry that created it, or the session whose place in a lock's queue it has taken.
     pub create_index: u64,
     role: Role,
     /// True while its delay is running.
@@ -33,6 +35,8 @@ enum Role {
     Client { deletes: bool },
     Waiter,
     Holder(Fence),
+    /// A waiter that has stepped aside.
+    Aside,
 }
 
 /// A named lock that is not free.
@@ -76,6 +80,16 @@ impl Session {
         matches!(self.role, Role::Client { .. })
     }
 
+    /// Returns true if it waits for a named lock, and gets that when its turn comes.
+    pub fn is_waiting(&self) -> bool {
+        self.role == Role::Waiter
+    }
+
+    /// Returns true if it only keeps the place of a waiter that has stepped aside.
+    pub(crate) fn is_aside(&self) -> bool {
+        self.role == Role::Aside
+    }
+
     /// Returns true if its keys are deleted when it ends.
     pub fn deletes(&self) -> bool {
         self.role == Role::Client { deletes: true }
@@ -87,7 +101,7 @@ impl Session {
             _ if self.has_ended => (Timer::Lift(self.id), self.terms.delay),
             // Patroni halves its TTL because Consul doubles it. An earlier end would allow two primaries.
             Role::Client { .. } => (Timer::Expire(self.id), 2 * self.terms.ttl),
-            Role::Waiter | Role::Holder(_) => (Timer::Expire(self.id), self.terms.ttl),
+            Role::Waiter | Role::Holder(_) | Role::Aside => (Timer::Expire(self.id), self.terms.ttl),
         }
     }
 }
@@ -105,7 +119,12 @@ impl Sessions {
             Some(_) if waits => Role::Waiter,
             Some(holder) => return Err(Refusal::Held(holder.terms.member.clone())),
         };
-        self.insert(id, terms, role, token.round)
+        // A caller that does not wait cannot be the waiter for whom a place is kept.
+        let kept = if waits { self.place_kept_for(terms) } else { None };
+        match kept {
+            Some(kept) => self.replace(kept, id, terms, role, token.round),
+            None => self.insert(id, terms, role, token.round),
+        }
     }
 
     pub(crate) fn enter_level_3(&mut self) {
@@ -128,12 +147,20 @@ impl Sessions {
 
     /// Returns true if the session was waiting for a lock, and is gone now.
     pub(crate) fn dequeue(&mut self, id: SessionId, index: u64) -> bool {
-        let applies = self.is_level_3 && self.get(id).is_some_and(|session| session.role == Role::Waiter);
+        let applies = self.is_level_3 && self.get(id).is_some_and(|session| session.is_waiting());
         if applies {
             self.all.remove(&id);
             self.index = index;
         }
         applies
+    }
+
+    /// Returns true if the session was waiting for a lock, and only keeps its place now.
+    pub(crate) fn step_aside(&mut self, id: SessionId, index: u64) -> bool {
+        let Some(waiter) = self.all.get_mut(&id).filter(|session| session.is_waiting()) else { return false };
+        Arc::make_mut(waiter).role = Role::Aside;
+        self.index = index;
+        true
     }
 
     pub(crate) fn is_revoked(&self, id: SessionId) -> bool {
@@ -158,7 +185,7 @@ impl Sessions {
         self.revoked.remove(&id);
         self.dates.remove(&id);
         let Some(holder) = self.all.remove(&id).filter(|session| session.token().is_some()) else { return };
-        let queue = self.all.values_mut().filter(|it| it.role == Role::Waiter && it.terms.name == holder.terms.name);
+        let queue = self.all.values_mut().filter(|it| it.is_waiting() && it.terms.name == holder.terms.name);
         if let Some(next) = queue.min_by_key(|waiter| waiter.create_index) {
             Arc::make_mut(next).role = Role::Holder(token);
         }
@@ -186,8 +213,9 @@ impl Sessions {
     }
 
     pub(crate) fn locks(&self) -> Vec<Lock> {
-        let mut queued: Vec<_> = self.iter().filter(|session| !session.is_client()).collect();
-        queued.sort_by_key(|session| (&session.terms.name, session.create_index));
+        let mut queued: Vec<_> = self.iter().filter(|session| session.token().is_some() || session.is_waiting()).collect();
+        // The holder comes first even if it has passed over a place that a waiter has taken since.
+        queued.sort_by_key(|session| (&session.terms.name, session.is_waiting(), session.create_index));
         let lock = |queue: &[&Session]| {
             let (holder, waiters) = queue.split_first()?;
             let waiting = waiters.iter().map(|waiter| waiter.terms.member.clone()).collect();
@@ -242,6 +270,24 @@ impl Sessions {
             || self.is_level_3
                 && crowd(|session| !session.has_ended).has_room(MAX_SESSIONS)
                 && crowd(|_| true).has_room(MAX_SESSIONS_WITH_ENDED)
+    }
+
+    /// Returns the foremost session of this member and lock that has stepped aside.
+    fn place_kept_for(&self, terms: &Terms) -> Option<Arc<Session>> {
+        let is_kept = |it: &&Arc<Session>| it.is_aside() && it.terms.name == terms.name && it.terms.member == terms.member;
+        self.all.values().filter(is_kept).min_by_key(|session| session.create_index).cloned()
+    }
+
+    /// Puts a new session in the place of one that has stepped aside. That needs no further room.
+    fn replace(&mut self, kept: Arc<Session>, id: SessionId, terms: &Terms, role: Role, index: u64) -> Result<(), Refusal> {
+        if self.all.contains_key(&id) {
+            return Err(Refusal::InvalidSession);
+        }
+        let session = Session { id, terms: terms.clone(), create_index: kept.create_index, role, has_ended: false };
+        self.all.remove(&kept.id);
+        self.all.insert(id, session.into());
+        self.index = index;
+        Ok(())
     }
 
     fn insert(&mut self, id: SessionId, terms: &Terms, role: Role, index: u64) -> Result<(), Refusal> {

@@ -88,7 +88,7 @@ impl Keyspace {
             Command::Lock { id, terms, waits } => {
                 self.sessions.enqueue(*id, terms, *waits, self.token(index)).map(|()| Outcome::Done(true))
             }
-            Command::Unlock(id) if self.sessions.get(*id).is_some_and(|session| !session.is_client()) => {
+            Command::Unlock(id) if self.sessions.get(*id).is_some_and(|it| !it.is_client() && !it.is_aside()) => {
                 self.sessions.remove(*id, self.token(index));
                 Ok(Outcome::Done(true))
             }
@@ -98,6 +98,14 @@ impl Keyspace {
             _ => Ok(Outcome::Done(false)),
         };
         applied.unwrap_or_else(Outcome::Refused)
+    }
+
+    /// Like [`apply`](Self::apply), for an entry that follows the group's rise to level 4.
+    pub fn apply_at_level_4(&mut self, index: u64, author: history::Session, command: &Command) -> Outcome {
+        match command {
+            Command::StepAside(id) => Outcome::Done(self.sessions.step_aside(*id, index)),
+            _ => self.apply(index, author, command),
+        }
     }
 
     /// Answers a query.
@@ -138,10 +146,10 @@ impl Keyspace {
         index.max(1)
     }
 
-    /// Returns a session of either kind, unless it has ended or is revoked.
+    /// Returns a session of either kind, unless it has ended, is revoked or has stepped aside.
     pub fn session(&self, id: SessionId) -> Option<&Session> {
         let session = self.sessions.live(id)?;
-        if self.sessions.is_revoked(id) { None } else { Some(session.as_ref()) }
+        if self.sessions.is_revoked(id) || session.is_aside() { None } else { Some(session.as_ref()) }
     }
 
     /// Returns a session that takes room, even if it is revoked or its delay is running.
@@ -178,7 +186,7 @@ impl Keyspace {
     /// Returns how much it holds.
     pub fn usage(&self) -> Usage {
         let held = self.sessions.iter().filter(|session| session.token().is_some()).count();
-        let waiting = self.sessions.iter().filter(|session| !session.is_client()).count() - held;
+        let waiting = self.sessions.iter().filter(|session| session.is_waiting()).count();
         Usage { keys: self.keys.count(), bytes: self.keys.bytes(), sessions: self.sessions.iter().len(), held, waiting }
     }
 
@@ -257,7 +265,7 @@ pub fn fuzz(bytes: &[u8]) {
         if matches!(command, Command::Date(..) | Command::Revoke(_) | Command::Dequeue(_)) {
             keyspace.enter_level_3();
         }
-        keyspace.apply(1, history::Session::new(Uuid::nil()), &command);
+        keyspace.apply_at_level_4(1, history::Session::new(Uuid::nil()), &command);
     }
     let mut saved = Vec::new();
     keyspace.save(&mut saved).expect("a vector takes all bytes");

@@ -117,6 +117,64 @@ fn a_named_lock_goes_to_its_waiters_in_order_and_clients_cannot_touch_it() {
 }
 
 #[test]
+fn a_waiter_that_has_stepped_aside_is_passed_over_and_its_member_takes_the_place_again() {
+    let mut log = Log::default();
+    for (session, member) in [(1, "a"), (2, "b"), (3, "c"), (4, "d")] {
+        log.apply(lock_at(member, session));
+    }
+    assert_eq!(log.apply(Command::StepAside(id(2))), NO, "it needs level 4");
+    log.is_level_4 = true;
+    assert_eq!([1, 2].map(|session| log.apply(Command::StepAside(id(session)))), [NO, YES]);
+    assert_eq!((log.apply(Command::Unlock(id(2))), log.state.session(id(2))), (NO, None));
+    log.apply(Command::Unlock(id(1)));
+    assert_eq!((log.queue(), log.state.usage().waiting), ("c d".into(), 1));
+
+    let mut saved = Vec::new();
+    log.state.save(&mut saved).unwrap();
+    log.state = Keyspace::load(&mut &saved[..]).unwrap();
+    for (session, member) in [(5, "e"), (6, "b"), (7, "b")] {
+        log.apply(lock_at(member, session));
+    }
+    assert_eq!(log.queue(), "c b d e b");
+    log.apply(Command::Unlock(id(3)));
+    assert_eq!(log.state.read(&Query::Locks).locks[0].session, id(6));
+}
+
+#[test]
+fn a_kept_place_blocks_nobody_and_expires() {
+    let mut log = Log { is_level_4: true, ..Log::default() };
+    for command in [Command::Watch(fence(1)), lock_at("a", 1), lock_at("b", 2), Command::StepAside(id(2))] {
+        log.apply(command);
+    }
+    log.apply(Command::Unlock(id(1)));
+    assert_eq!(log.state.read(&Query::Locks).locks, []);
+    for command in [lock_at("c", 3), lock_at("d", 4), expire(1, 2), lock_at("b", 5)] {
+        assert_eq!(log.apply(command), YES);
+    }
+    assert_eq!(log.queue(), "c d b");
+}
+
+#[test]
+fn a_waiter_takes_its_place_again_in_a_full_queue() {
+    let mut log = Log { is_level_4: true, ..Log::default() };
+    assert!((1..=MAX_SESSIONS as u128).all(|session| log.apply(lock(session, true)) == YES));
+    log.apply(Command::StepAside(id(2)));
+    assert_eq!(log.apply(lock_at("other", 0)), Outcome::Refused(Refusal::SessionsFull));
+    assert_eq!(log.apply(lock(0, true)), YES);
+}
+
+#[test]
+fn entries_and_snapshots_at_level_4_keep_their_bytes() {
+    let mut log = Log { is_level_4: true, ..Log::default() };
+    log.state.enter_level_3();
+    let step_aside = Command::StepAside(id(3));
+    assert_eq!([lock(2, true), lock(3, true), step_aside.clone()].map(|command| log.apply(command)), [YES; 3]);
+    let mut saved = Vec::new();
+    log.state.save(&mut saved).unwrap();
+    assert_eq!(hex(step_aside.encode()) + &hex(saved), include_str!("golden_level_4.hex"));
+}
+
+#[test]
 fn a_full_keyspace_refuses_only_what_would_grow_it() {
     for (size, fitting) in [(0, MAX_KEYS), (MAX_VALUE_BYTES, MAX_BYTES / (MAX_VALUE_BYTES + 5))] {
         let (mut log, value) = (Log::default(), bytes::Bytes::from(vec![0; size]));
@@ -212,12 +270,24 @@ fn at_level_3_each_kind_and_name_of_session_leaves_room_for_the_others() {
 struct Log {
     state: Keyspace,
     index: u64,
+    is_level_4: bool,
 }
 
 impl Log {
     fn apply_as(&mut self, author: u128, command: Command) -> Outcome {
         self.index += 1;
-        self.state.apply(self.index, history::Session::new(Uuid::from_u128(author)), &command)
+        let author = history::Session::new(Uuid::from_u128(author));
+        if self.is_level_4 {
+            self.state.apply_at_level_4(self.index, author, &command)
+        } else {
+            self.state.apply(self.index, author, &command)
+        }
+    }
+
+    /// Returns the members of the first lock's holder and waiters, in their order.
+    fn queue(&self) -> String {
+        let lock = self.state.read(&Query::Locks).locks.remove(0);
+        [vec![lock.terms.member], lock.waiting].concat().join(" ")
     }
 
     fn apply(&mut self, command: Command) -> Outcome {
@@ -260,6 +330,10 @@ fn create(session: u128) -> Operation {
 
 fn lock(session: u128, waits: bool) -> Command {
     Command::Lock { id: id(session), terms: terms(), waits }
+}
+
+fn lock_at(member: &str, session: u128) -> Command {
+    Command::Lock { id: id(session), terms: Terms { member: member.into(), ..terms() }, waits: true }
 }
 
 fn expire(round: u64, session: u128) -> Command {

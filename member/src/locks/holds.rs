@@ -20,12 +20,12 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use group::service::Level;
 use group::{Ended, Group, Now};
 use keyspace::reserve::Crowd;
 use keyspace::{Command, MAX_SESSIONS, Outcome, Refusal, Session, SessionId, Terms};
 use tracing::info;
 
+use super::absent::{self, Orphans};
 use super::context::{Context, REQUEST_TIMEOUT};
 use super::handle;
 use super::options::IfHeld;
@@ -53,8 +53,8 @@ pub(crate) struct Holds {
     id_seed: u64,
     /// A counter that makes each of those ids different.
     id_counter: u64,
-    /// True once the waiters that an earlier run of this member left behind are being taken out of their queues.
-    has_dequeued_orphans: bool,
+    /// The waiters that an earlier run of this member left behind.
+    orphans: Orphans,
     is_leaving: bool,
 }
 
@@ -150,12 +150,17 @@ impl Holds {
         self.resuming.retain(|_, resumption| resumption.request != request);
     }
 
-    /// Takes the waiters out of their queues, because this member leaves. The holders' work may outlast the member, so
-    /// their sessions stay.
+    /// Withdraws the waiters, because this member leaves. The holders' work may outlast the member, so their sessions
+    /// stay.
     pub(crate) fn leave(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.is_leaving = true;
         self.holds.retain(|request, hold| {
             if !hold.is_granted() {
+                // The withdrawal keeps the waiter's place. If its turn has just come, or the withdrawal cannot be
+                // appended, the `Unlock` ends its session instead.
+                if let Some(withdrawal) = hold.session().and_then(|id| absent::withdrawal(id, group)) {
+                    let _ = group.append_command(&withdrawal.encode(), now);
+                }
                 self.to_unlock.extend(hold.session());
                 outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
             }
@@ -200,9 +205,9 @@ impl Holds {
 
     /// Moves every request on as far as it can go.
     pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context) {
-        if !self.has_dequeued_orphans {
-            self.has_dequeued_orphans = self.dequeue_orphans(cx);
-        }
+        let mut orphans = self.orphans;
+        orphans.poll(|id| self.is_in_use(id), cx);
+        self.orphans = orphans;
         self.resuming.retain(|id, resumption| {
             if cx.is_due_or_wake(resumption.asked_at + QUEUE_TIMEOUT) {
                 cx.outbox.push_back(Output::Lock(resumption.request, LockEvent::Failed(cx.obstacle())));
@@ -215,7 +220,7 @@ impl Holds {
             true
         });
         // Releases go first, so that a caller who locks again does not find its own former session in the way.
-        self.to_unlock.retain(|id| cx.submit(|| Command::Unlock(*id)).is_none());
+        self.to_unlock.retain(|id| !absent::submit_end(*id, Command::Unlock(*id), cx));
         self.poll_holds(renewals, cx);
         self.releases.retain(|_, release| {
             let is_overdue = cx.is_due_or_wake(release.deadline);
@@ -243,11 +248,13 @@ impl Holds {
                 return false;
             }
             let Some(ticket) = &mut hold.ticket else {
-                self.id_counter += 1;
-                hold.enqueue(self.id_seed, self.id_counter, cx);
+                if !self.orphans.are_in_the_way(cx.group) {
+                    self.id_counter += 1;
+                    hold.enqueue(self.id_seed, self.id_counter, cx);
+                }
                 return true;
             };
-            // A waiter whose session has ended, or dates from before a takeover, queues again with a new one.
+            // A waiter whose session has ended, was withdrawn or dates from before a takeover queues again.
             if ticket.is_void(cx) {
                 hold.discard_ticket(&mut self.to_unlock, cx);
                 return true;
@@ -295,23 +302,6 @@ impl Holds {
         cx.outbox.push_back(Output::Lock(request, event));
     }
 
-    /// Dequeues the waiters that an earlier run of this member left behind. They have no caller, so each would block
-    /// its lock for a TTL when its turn came. Returns true once all those commands are appended.
-    fn dequeue_orphans(&self, cx: &mut Context) -> bool {
-        // This is done only once, so the keyspace must have all confirmed entries, and the member must be in step with
-        // its group. `Dequeue` does not exist below *level* 3, the third version of the group's rules.
-        let is_current = cx.applied >= Some(cx.group.confirmed()) && cx.group.level() >= Level::THREE;
-        if !is_current || cx.group.readiness(cx.now.instant).is_err() {
-            return false;
-        }
-        let me = cx.group.name().clone();
-        // The sessions of clients belong to the Consul API, and are in no lock's queue.
-        let waiters = cx.keyspace.sessions().filter(|session| !session.is_client() && session.token().is_none());
-        let mut orphans = waiters.filter(|waiter| waiter.terms.member == me.as_str() && !self.is_in_use(waiter.id));
-        // Unlike `Unlock`, `Dequeue` spares a session that has become the holder, whose work might be running.
-        orphans.all(|orphan| cx.submit(|| Command::Dequeue(orphan.id)).is_some())
-    }
-
     /// Ends a session in a later poll, and lets a request wait for the confirmation.
     fn unlock(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
         if !self.to_unlock.contains(&id) {
@@ -344,6 +334,9 @@ impl Hold {
             && !cx.predates_takeover(watcher)
         {
             let id = handle::create(seed, counter, watcher);
+            // A member is renamed if two groups meet that both have its name. Under the old one, its waiter would count
+            // as gone whenever its turn came.
+            self.terms.member = cx.group.name().to_string();
             let waits = self.if_held == IfHeld::Wait;
             let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits });
             self.ticket = sent.map(|_| Ticket::new(id, Phase::Sent, cx.now.instant));

@@ -14,6 +14,7 @@
 //! | module | job |
 //! | --- | --- |
 //! | `holds`, `ticket`, `handle`, `options` | the named locks of this member's callers |
+//! | `absent` | keeping a lock from a waiter that is gone |
 //! | `renewals`, `timers` | renewing sessions, and the leader's side of that |
 //! | `reads`, `writes`, `revocations` | the other kinds of [`Request`] |
 //! | `context`, `transition` | what all those share during a poll; diagnostics |
@@ -30,6 +31,7 @@
 //! None of this depends on the holder's member, so a holder can resume its session after that has restarted. A
 //! revocation only makes the leader refuse further renewals, and moves no timer.
 
+mod absent;
 mod context;
 mod handle;
 mod holds;
@@ -305,7 +307,11 @@ impl Locks {
             // run that wrote it, and has nothing to do with the sessions of locks.
             *is_replaying = *is_replaying && id.session != group.history().pool().session();
             let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
-            let outcome = keyspace.apply(index, id.session, &command);
+            let outcome = if group.level_4_origin().is_some_and(|raised| raised < index) {
+                keyspace.apply_at_level_4(index, id.session, &command)
+            } else {
+                keyspace.apply(index, id.session, &command)
+            };
             let has_taken_effect = outcome == keyspace::Outcome::Done(true);
             if has_taken_effect && let Some(transition) = transition {
                 transition.log(&command, keyspace);

@@ -117,7 +117,8 @@ impl Ticket {
         matches!(self.phase, Phase::Resumed | Phase::Held | Phase::Lost)
     }
 
-    /// Returns true if a waiter needs another session, because its own has ended or dates from before a takeover.
+    /// Returns true if a waiter needs another session, because its own has ended, was withdrawn, or dates from before a
+    /// takeover.
     pub(super) fn is_void(&self, cx: &mut Context) -> bool {
         // Giving up a ticket releases its session, which is not safe while the work may be running.
         if self.is_granted() {

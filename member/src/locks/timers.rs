@@ -22,6 +22,7 @@ use history::MessageId;
 use keyspace::{Command, Fence, Outcome, Query, SessionId, Timer};
 use overlay::PeerId;
 
+use super::absent;
 use super::context::{Barrier, Context, REQUEST_TIMEOUT};
 use super::renewals::{Message, Renewal, Renewals};
 
@@ -209,7 +210,8 @@ impl Timers {
         }
         for (timer, deadline) in &mut self.deadlines {
             if !deadline.has_fired && cx.is_due_or_wake(deadline.at) {
-                deadline.has_fired = cx.submit(|| Command::Timeout(fence, *timer)).is_some();
+                let (Timer::Expire(id) | Timer::Lift(id)) = *timer;
+                deadline.has_fired = absent::submit_end(id, Command::Timeout(fence, *timer), cx);
             }
         }
         let pending = self.deadlines.values().filter(|deadline| !deadline.has_fired);

@@ -42,7 +42,8 @@ impl Transition {
                 Operation::Destroy(id) if keyspace.session(*id).is_some_and(Session::is_client) => id,
                 _ => return None,
             },
-            Command::Lock { id, .. } | Command::Unlock(id) | Command::Revoke(id) | Command::Dequeue(id) => id,
+            Command::Lock { id, .. } | Command::Unlock(id) | Command::Revoke(id) => id,
+            Command::Dequeue(id) | Command::StepAside(id) => id,
             Command::Timeout(_, Timer::Expire(id) | Timer::Lift(id)) => id,
             _ => return None,
         };
@@ -89,6 +90,7 @@ fn log_waiter(command: &Command, Session { terms, .. }: &Session) {
     let what = match command {
         Command::Lock { .. } => "a caller waits for a lock",
         Command::Timeout(..) => "a wait for a lock has expired",
+        Command::StepAside(_) => "a waiter for a lock is away, and keeps its place",
         _ => "a caller has stopped waiting for a lock",
     };
     info!(lock = terms.name, member = terms.member, "{what}");

@@ -10,6 +10,7 @@ mod library;
 mod resuming;
 mod signals;
 mod terminal;
+mod waiters;
 
 use std::process::Command;
 

@@ -5,6 +5,7 @@ mod maintenance;
 mod outages;
 mod promises;
 mod random;
+mod waiters;
 
 use std::time::Duration;
 
