@@ -175,6 +175,9 @@ pub enum Refusal {
     /// The member of this name holds the lock.
     #[error("it is held by {0}")]
     Held(String),
+    /// A key or a prefix has a doubled slash, and nothing is stored under it. Only level 4 refuses that.
+    #[error("this path has a doubled slash: use it with a single one")]
+    DoubledSlash,
 }
 
 impl Command {

@@ -166,6 +166,19 @@ impl Keys {
         from_prefix.map(|(_, item)| item).take_while(move |item| item.key.starts_with(prefix))
     }
 
+    /// Returns true if a key has a doubled slash and is not stored. One in a lock delay counts as stored, or its
+    /// clients would move on to the key with a single slash while the last holder is still stopping.
+    pub(crate) fn is_misspelt_key(&self, key: &str) -> bool {
+        has_doubled_slash(key) && !self.items.contains_key(key) && !self.delayed.contains_key(key)
+    }
+
+    /// Does the same for a prefix, which counts as stored if any key with it does.
+    pub(crate) fn is_misspelt_prefix(&self, prefix: &str) -> bool {
+        has_doubled_slash(prefix)
+            && self.under(prefix).next().is_none()
+            && !self.delayed.keys().any(|key| key.starts_with(prefix))
+    }
+
     pub(crate) fn last_deletion(&self) -> u64 {
         self.deletions[0].index
     }
@@ -206,4 +219,9 @@ impl Keys {
         let [latest, other] = self.deletions;
         self.deletions = [change, if latest.author == change.author { other } else { latest }];
     }
+}
+
+/// A key follows a slash in its URL, so one at its beginning is doubled too.
+fn has_doubled_slash(key: &str) -> bool {
+    key.starts_with('/') || key.contains("//")
 }

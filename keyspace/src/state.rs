@@ -104,6 +104,11 @@ impl Keyspace {
     pub fn apply_at_level_4(&mut self, index: u64, author: history::Session, command: &Command) -> Outcome {
         match command {
             Command::StepAside(id) => Outcome::Done(self.sessions.step_aside(*id, index)),
+            // This is decided in the log, or a write that was on its way could bring back a key that has just been
+            // deleted, while other clients are already being sent to the key with a single slash.
+            Command::Write { operation, .. } if self.is_misspelt_write(operation) => {
+                Outcome::Refused(Refusal::DoubledSlash)
+            }
             _ => self.apply(index, author, command),
         }
     }
@@ -119,6 +124,15 @@ impl Keyspace {
             Query::Locks => found.locks = self.sessions.locks(),
         }
         found
+    }
+
+    /// Returns true if a query has a doubled slash that no stored key accounts for. Level 4 refuses it.
+    pub fn is_misspelt(&self, query: &Query) -> bool {
+        match query {
+            Query::Key(key) => self.keys.is_misspelt_key(key),
+            Query::Tree(prefix) => self.keys.is_misspelt_prefix(prefix),
+            Query::Session(_) | Query::Sessions | Query::Locks => false,
+        }
     }
 
     /// Returns an index of at least 1 that grows whenever the result of a query changes. It may also grow otherwise.
@@ -200,6 +214,14 @@ impl Keyspace {
         put(&(self.watcher, &self.remainders), to)?;
         self.keys.save(to)?;
         self.sessions.save(to)
+    }
+
+    fn is_misspelt_write(&self, operation: &Operation) -> bool {
+        match operation {
+            Operation::Put { key, .. } | Operation::Delete(key, _) => self.keys.is_misspelt_key(key),
+            Operation::DeleteTree(prefix) => self.keys.is_misspelt_prefix(prefix),
+            Operation::Create(..) | Operation::Destroy(_) => false,
+        }
     }
 
     fn write(&mut self, operation: &Operation, by: Attempt) -> Result<Outcome, Refusal> {

@@ -2,11 +2,15 @@
 
 use mesh_tests::http::{Answer, exchange};
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, ports, write_private};
+use mesh_tests::{Cluster, ports, program, write_private};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
+use crate::each_level::until_level;
 use crate::recording::{Recording, assert_compatible};
+use crate::release::Release;
+use crate::trio::{NAMES, Trio};
 
 /// Requests in order, some with a body. `OURS` and `THEIRS` stand for two sessions, and `INDEX` for that of the latest
 /// read.
@@ -109,6 +113,39 @@ fn the_same_requests_get_access() {
             note_answer(recording, &headers, &exchange(port, request.as_bytes()));
         }
     });
+}
+
+#[test]
+fn a_key_with_a_doubled_slash_stays_one_lock_through_the_upgrade_to_level_4() {
+    let released = Release::latest().node();
+    let apis = NAMES.map(|_| Api(ports::free()));
+    let mut trio = Trio::found_with([released.as_path(); 3], |at| format!("--consul {}", apis[at].0));
+    eventually("locks have begun", || NAMES.iter().all(|name| trio.ask(name, "status")["locks"]["begun"] == true));
+    let [holder, rival] = [(); 2].map(|()| apis[0].session(r#"{"TTL":"1h"}"#));
+    let acquire = |at: usize, key: &str, session: &str| apis[at].json(&format!("PUT kv/{key}?acquire={session}"), "");
+    assert_eq!(acquire(0, "old//leader", &holder), true);
+
+    trio.restart(1, program::node(), Signal::TERM);
+    assert_eq!(acquire(1, "mixed//leader", &holder), true);
+    assert_eq!(acquire(0, "mixed//leader", &rival), false);
+
+    for at in [0, 2] {
+        trio.restart(at, program::node(), Signal::TERM);
+    }
+    eventually("the level is raised", || trio.run("alice", "upgrade --to 4").code == 0);
+    until_level(&trio, 4);
+    // A member that starts again must come to the same keys.
+    trio.restart(2, program::node(), Signal::KILL);
+    for (at, api) in apis.iter().enumerate() {
+        for key in ["old//leader", "mixed//leader"] {
+            assert_eq!(acquire(at, key, &rival), false);
+            assert_eq!(api.json(&format!("GET kv/{key}"), "")[0]["Session"], holder);
+        }
+        assert_eq!(api.json("GET kv/old//?keys", ""), json!(["old//leader"]));
+        assert_eq!(api.call("PUT kv/new//leader", "").location.as_deref(), Some("/v1/kv/new/leader"));
+    }
+    assert_eq!(apis[0].json("DELETE kv/old//leader", ""), true);
+    assert_eq!(apis[0].call("GET kv/old//leader", "").status, 301);
 }
 
 /// Like [`Api::call`], but keeps the headers of the answer.

@@ -98,6 +98,28 @@ fn a_lock_delay_outlasts_its_deleted_key_and_is_lifted_alone() {
 }
 
 #[test]
+fn at_level_4_a_doubled_slash_is_refused_unless_it_is_stored_or_in_a_lock_delay() {
+    const DOUBLED: Outcome = Outcome::Refused(Refusal::DoubledSlash);
+    let mut log = Log::default();
+    log.apply(Command::Watch(fence(1)));
+    assert_eq!([create(1), create(2), put("a//k", Condition::Acquire(id(1)))].map(|it| log.write(it)), [YES; 3]);
+    log.is_level_4 = true;
+    let puts = ["a//k", "a/k", "a//new", "/a"].map(|key| log.write(put(key, Condition::Always)));
+    assert_eq!(puts, [YES, YES, DOUBLED, DOUBLED]);
+    let deletions = [Operation::Delete("b//k".into(), None), Operation::DeleteTree("b//".into())];
+    assert_eq!(deletions.map(|it| log.write(it)), [DOUBLED; 2]);
+
+    let queries = [Query::Key("a//k".into()), Query::Tree("a//".into())];
+    assert!(!queries.iter().any(|query| log.state.is_misspelt(query)));
+    log.write(Operation::Destroy(id(1)));
+    assert!(!queries.iter().any(|query| log.state.is_misspelt(query)));
+    assert_eq!(log.write(put("a//k", Condition::Acquire(id(2)))), NO);
+    log.apply(Command::Timeout(fence(1), Timer::Lift(id(1))));
+    assert!(queries.iter().all(|query| log.state.is_misspelt(query)));
+    assert_eq!(log.write(put("a//k", Condition::Acquire(id(2)))), DOUBLED);
+}
+
+#[test]
 fn a_named_lock_goes_to_its_waiters_in_order_and_clients_cannot_touch_it() {
     let mut log = Log::default();
     log.apply(Command::Watch(fence(1)));

@@ -10,8 +10,9 @@
 
 use std::time::{Duration, Instant};
 
+use group::service::Level;
 use group::{Group, Now};
-use keyspace::{Command, Query};
+use keyspace::{Command, Query, Refusal};
 
 use super::context::{Barrier, Context, REQUEST_TIMEOUT};
 use crate::response::{LockError, Response};
@@ -38,6 +39,8 @@ struct Read {
     /// False if no command has touched the result since the last check. Checking a prefix visits all its keys, which
     /// is too costly for every poll.
     may_have_changed: bool,
+    /// True once the read has seen the keyspace after its barrier.
+    has_looked: bool,
 }
 
 impl Read {
@@ -48,6 +51,11 @@ impl Read {
         }
         if self.may_have_changed {
             self.may_have_changed = false;
+            // Only the first look can refuse. A read that blocks on a stored key must hear of its deletion.
+            if !self.has_looked && cx.group.level() >= Level::FOUR && cx.keyspace.is_misspelt(&self.query) {
+                return Some(Err(Refusal::DoubledSlash.into()));
+            }
+            self.has_looked = true;
             if self.is_outdated(cx) {
                 return Some(Ok(Response::Found(cx.keyspace.read(&self.query))));
             }
@@ -70,7 +78,7 @@ impl Reads {
         let barrier = Barrier::Requested(group.request_barrier(now));
         let blocks_until = now.instant + wait.min(MAX_BLOCK);
         let deadline = now.instant + REQUEST_TIMEOUT;
-        self.0.push(Read { request, query, known, barrier, blocks_until, deadline, may_have_changed: true });
+        self.0.push(Read { request, query, known, barrier, blocks_until, deadline, may_have_changed: true, has_looked: false });
     }
 
     /// Marks the reads whose results a command may have changed. The caller reports every command that it applies, or

@@ -82,6 +82,39 @@ fn a_session_lasts_twice_its_ttl_and_its_key_waits_out_the_delay() {
 }
 
 #[test]
+fn a_long_lock_delay_is_cut_to_a_minute() {
+    let trio = Trio::new();
+    let (_alice, api) = solo(&trio, &[]);
+    for delay in [json!("120s"), json!(61), json!(3_600_000_000_000_u64)] {
+        let session = api.session(&json!({ "TTL": "1h", "LockDelay": delay }).to_string());
+        assert_eq!(api.json(&format!("GET session/info/{session}"), "")[0]["LockDelay"], 60_000_000_000_u64);
+    }
+}
+
+#[test]
+fn a_doubled_slash_is_redirected_and_changes_nothing() {
+    let trio = Trio::new();
+    let (_alice, api) = solo(&trio, &[]);
+    assert_eq!(api.json("PUT kv/app/leader", ""), true);
+    let session = api.session(r#"{"TTL":"1h"}"#);
+    for (request, location) in [
+        (&*format!("PUT kv/app//leader?acquire={session}"), &*format!("kv/app/leader?acquire={session}")),
+        ("PUT kv//app///%C3%A7%3F//", "kv/app/%C3%A7%3F/"),
+        ("PUT kv/app%2F%2fleader", "kv/app/leader"),
+        ("GET kv/app//leader?index=1&wait=10m", "kv/app/leader?index=1&wait=10m"),
+        ("GET kv/app//?keys&separator=//", "kv/app/?keys&separator=//"),
+        ("DELETE kv/app//leader", "kv/app/leader"),
+        ("DELETE kv/app//?recurse", "kv/app/?recurse"),
+        ("GET /kv/app/leader", "kv/app/leader"),
+        ("GET session//list", "session/list"),
+    ] {
+        let answer = api.call(request, "");
+        assert_eq!((answer.status, answer.location), (301, Some(format!("/v1/{location}"))), "{request}");
+    }
+    assert_eq!(api.json("GET kv/?keys", ""), json!(["app/leader"]));
+}
+
+#[test]
 fn a_blocked_read_fails_when_its_member_loses_the_quorum() {
     let (trio, api) = (Trio::new(), Api(ports::free()));
     let _alice = trio.start(0, &["--voters", "3", "--consul", &api.0.to_string()]);
@@ -116,7 +149,7 @@ fn bad_requests_are_refused_with_a_reason_and_change_nothing() {
         ("PUT session/create", "[", 400, "JSON"),
         ("PUT session/create", r#"{"TTL":"999ms"}"#, 500, "Invalid Session TTL"),
         ("PUT session/create", r#"{"TTL":"24h1s"}"#, 500, "Invalid Session TTL"),
-        ("PUT session/create", r#"{"TTL":"1s","LockDelay":61}"#, 400, "at most 60s"),
+        ("PUT session/create", r#"{"TTL":"1s","LockDelay":"long"}"#, 400, "LockDelay is a duration"),
         ("PUT session/create", r#"{"TTL":"1s","NodeChecks":["db"]}"#, 400, "no health checks"),
         ("PUT txn", "[]", 501, "no transactions"),
     ] {

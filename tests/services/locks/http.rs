@@ -15,6 +15,8 @@ pub(crate) struct Answer {
     pub(crate) status: u16,
     /// The header `X-Consul-Index`, or 0.
     pub(crate) index: u64,
+    /// The header `Location`.
+    pub(crate) location: Option<String>,
     pub(crate) body: String,
 }
 
@@ -32,7 +34,8 @@ pub(crate) fn receive(mut stream: TcpStream) -> io::Result<Answer> {
     stream.read_to_string(&mut text)?;
     let (head, body) = text.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
     let index = head.to_lowercase().lines().find_map(|line| line.strip_prefix("x-consul-index: ")?.parse().ok());
-    Ok(Answer { status: head[9..12].parse().unwrap(), index: index.unwrap_or(0), body: body.into() })
+    let location = head.lines().find_map(|line| line.strip_prefix("Location: ")).map(String::from);
+    Ok(Answer { status: head[9..12].parse().unwrap(), index: index.unwrap_or(0), location, body: body.into() })
 }
 
 impl Api {

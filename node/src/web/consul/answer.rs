@@ -11,12 +11,12 @@ use futures::stream::{self, LocalBoxStream};
 use http_body_util::{Either, Full, StreamBody};
 use hyper::body::Frame;
 use hyper::header::HeaderValue;
-use hyper::{Response, StatusCode};
+use hyper::{Response, StatusCode, Uri};
 use keyspace::{Found, Item, Session};
 use serde_json::{Value, json};
 
 use super::super::tally::Tally;
-use super::request::{Form, Refusal};
+use super::request::{Form, Refusal, location};
 
 /// The size from which a list is encoded only as its client reads it.
 const STREAM_FROM: usize = 128 * 1024;
@@ -38,8 +38,14 @@ pub(super) fn json(value: &Value) -> Answer {
     whole(StatusCode::OK, JSON, value.to_string())
 }
 
-pub(super) fn refusal(Refusal(status, text): Refusal) -> Answer {
-    whole(status, TEXT, text)
+/// Refuses the request for `target`, or redirects it.
+pub(super) fn refusal(Refusal(status, text): Refusal, target: &Uri) -> Answer {
+    let mut answer = whole(status, TEXT, text);
+    if status == StatusCode::MOVED_PERMANENTLY {
+        let location = location(target).parse().expect("a URI has no control characters");
+        answer.headers_mut().insert("location", location);
+    }
+    answer
 }
 
 pub(super) fn found(

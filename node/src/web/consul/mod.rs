@@ -101,7 +101,8 @@ async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, s
             };
             rest();
             http::serve(&stream, remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, http::HeaderCase::Title, |request| async {
-                answer(request).await.unwrap_or_else(answer::refusal)
+                let target = request.uri().clone();
+                answer(request).await.unwrap_or_else(|refusal| answer::refusal(refusal, &target))
             })
             .await;
             idle.borrow_mut().remove(number);

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use folkmoot::internal::charset::{self, Source};
 use folkmoot::text::quote;
 use folkmoot::{LockError, LockRefusal};
-use hyper::{Method, StatusCode};
-use keyspace::{Condition, MAX_KEY_BYTES, Operation, Query, SessionId, SessionSpec, Terms};
+use hyper::{Method, StatusCode, Uri};
+use keyspace::{Condition, MAX_DELAY, MAX_KEY_BYTES, Operation, Query, SessionId, SessionSpec, Terms};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
@@ -65,7 +65,7 @@ impl From<LockError> for Refusal {
             LockError::Refused(LockRefusal::KeysFull | LockRefusal::SessionsFull) => {
                 (StatusCode::INSUFFICIENT_STORAGE, "")
             }
-            LockError::Refused(LockRefusal::Delay) => (StatusCode::BAD_REQUEST, ""),
+            LockError::Refused(LockRefusal::DoubledSlash) => (StatusCode::MOVED_PERMANENTLY, ""),
             LockError::Refused(LockRefusal::Ttl) => (StatusCode::INTERNAL_SERVER_ERROR, "Invalid Session TTL: "),
             LockError::Busy => (StatusCode::SERVICE_UNAVAILABLE, ""),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, ""),
@@ -97,9 +97,35 @@ pub(super) fn parse(method: &Method, path: &str, query: &str, body: Option<Bytes
         ["session", "list"] => (Method::GET, sessions(Query::Sessions)),
         ["agent", "self"] => (Method::GET, Ok(Call::Agent)),
         ["status", "leader"] => (Method::GET, Ok(Call::Leader)),
+        _ if is_misspelt_endpoint(path) => return Err(LockError::Refused(LockRefusal::DoubledSlash).into()),
         _ => return Err(Refusal(StatusCode::NOT_IMPLEMENTED, NOT_IMPLEMENTED.into())),
     };
     if method == allowed { call } else { Err(other_method(allowed.as_str())) }
+}
+
+/// Returns where a request with a doubled slash is redirected to.
+pub(super) fn location(target: &Uri) -> String {
+    let path = with_single_slashes(target.path());
+    match target.query() {
+        Some(query) => format!("{path}?{query}"),
+        None => path,
+    }
+}
+
+/// Returns true for a path such as `//v1/kv/a`. Those of keys are left to the member, which knows what is stored.
+fn is_misspelt_endpoint(path: &str) -> bool {
+    path.contains("//") && with_single_slashes(path).starts_with("/v1/")
+}
+
+/// Consul decodes a path before it looks for doubled slashes, so an encoded slash counts too.
+fn with_single_slashes(path: &str) -> String {
+    let mut single = String::new();
+    for sign in path.replace("%2F", "/").replace("%2f", "/").chars() {
+        if sign != '/' || !single.ends_with('/') {
+            single.push(sign);
+        }
+    }
+    single
 }
 
 fn get(key: String, given: &Parameters<'_>) -> Result<Call, Refusal> {
@@ -171,6 +197,8 @@ fn session(body: &[u8]) -> Result<SessionSpec, Refusal> {
         other => return Err(invalid(format!("Behavior is release or delete, not `{}`", quote(other)))),
     };
     let delay = delay.ok_or_else(|| invalid("LockDelay is a duration, such as 15s"))?;
+    // Consul accepts any delay, and waits for a minute at most.
+    let delay = delay.min(MAX_DELAY);
     Ok(SessionSpec { terms: Terms { name: text("Name")?.into(), member: String::new(), ttl, delay }, deletes })
 }
 
