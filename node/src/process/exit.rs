@@ -149,6 +149,12 @@ pub(crate) enum Failure {
     /// A named lock that the group took away before its deadline.
     #[error("the lock `{0}` was revoked, as `folkmoot unlock` does, so the command was stopped")]
     LockRevoked(String),
+    /// A named lock that its member did not take up again after an interruption.
+    #[error(
+        "the lock `{0}` was lost, so the command was stopped: its member could not resume it, as happens after a \
+         takeover, or if the member comes back under another name or in another group"
+    )]
+    LockNotResumed(String),
     /// A named lock that was not granted in time.
     #[error("the lock `{name}` was not granted within --wait, so nothing was run: {why}")]
     WaitOver {
@@ -263,7 +269,7 @@ impl Failure {
             Self::Start(StartError::OtherVoters(..) | StartError::Unfixed(_) | StartError::State(..)) => 6,
             Self::Start(_) => 2,
             Self::WaitOver { .. } => 75,
-            Self::LockLost(_) | Self::LockRevoked(_) => 76,
+            Self::LockLost(_) | Self::LockRevoked(_) | Self::LockNotResumed(_) => 76,
             Self::MaxTime => 124,
             Self::Command { source, .. } if source.kind() == io::ErrorKind::NotFound => 127,
             Self::Command { .. } => 126,

@@ -40,13 +40,16 @@ pub(super) struct Hold {
     until: Duration,
     /// The end of `--max-time`. It is part of the deadline, so that the supervisor enforces it even if this process hangs.
     limit: Duration,
-    is_revoked: bool,
+    /// True if the member has refused the handle before the deadline.
+    is_refused: bool,
 }
 
 /// Why a hold no longer lets its command run.
 pub(super) enum Loss {
     Lapsed,
     Revoked,
+    /// The member has refused to resume it, and the group shows no revocation.
+    NotResumed,
     Limit,
 }
 
@@ -54,7 +57,7 @@ impl Hold {
     pub(super) fn new(path: PathBuf, member: Line<Answer>, grant: Guard) -> Self {
         let until = deadline(&grant).unwrap_or_default();
         let Guard { fence: token, handle, .. } = grant;
-        Self { path, member: Some(member), handle, token, until, limit: Duration::MAX, is_revoked: false }
+        Self { path, member: Some(member), handle, token, until, limit: Duration::MAX, is_refused: false }
     }
 
     /// Tells the member that the work is about to begin. Returns false if the lock was lost before it heard that.
@@ -98,14 +101,26 @@ impl Hold {
         timeout(patience, attempts).await == Some(true)
     }
 
-    pub(super) fn loss(&self) -> Loss {
-        if self.is_revoked {
-            Loss::Revoked
+    /// Finds out why the hold has ended. Call it before the release, which removes the record of a revocation.
+    pub(super) async fn loss(&self) -> Loss {
+        if self.is_refused {
+            // A member also refuses the handle if it is not the one that got the lock, or after a takeover.
+            if self.is_shown_as_revoked().await { Loss::Revoked } else { Loss::NotResumed }
         } else if self.limit <= self.until.min(uptime()) {
             Loss::Limit
         } else {
             Loss::Lapsed
         }
+    }
+
+    /// Returns true if the member lists this hold as revoked.
+    async fn is_shown_as_revoked(&self) -> bool {
+        let Some(mut member) = self.connect() else { return false };
+        let command = json!({ "do": "locks", "ref": "locks" });
+        let Some(Some(answer)) = timeout(ANSWER_TIMEOUT, ask(&mut member, &command)).await else { return false };
+        let Ok(listed) = answer.reply::<Value>() else { return false };
+        let mut locks = listed["locks"].as_array().into_iter().flatten();
+        locks.any(|lock| lock["fence"] == self.token && lock["revoked"] == true)
     }
 
     /// Waits for the next deadline. Returns `None` if there will be none.
@@ -129,7 +144,7 @@ impl Hold {
                     return deadline_in(&answer);
                 };
                 if !PASSING.contains(&&*failed.code) {
-                    self.is_revoked = failed.code == "stale_handle" && uptime() < self.until;
+                    self.is_refused = failed.code == "stale_handle" && uptime() < self.until;
                     return None;
                 }
             }

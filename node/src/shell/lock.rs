@@ -72,9 +72,10 @@ pub(crate) fn run(locked: Locked) -> Result<u8, Failure> {
         hold.limit_to(time);
     }
     let ended = block_on(job.run_once(&mut hold, terminal.as_mut(), &mut signals)).and_then(|code| {
-        code.ok_or_else(|| match hold.loss() {
+        code.ok_or_else(|| match block_on(hold.loss()) {
             Loss::Lapsed => Failure::LockLost(locked.name),
             Loss::Revoked => Failure::LockRevoked(locked.name),
+            Loss::NotResumed => Failure::LockNotResumed(locked.name),
             Loss::Limit => Failure::MaxTime,
         })
     });

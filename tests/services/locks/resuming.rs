@@ -109,6 +109,29 @@ fn unlock_stops_a_hung_command_and_the_next_one_runs() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_holder_whose_observer_is_replaced_is_not_told_of_a_revocation() {
+    let trio = Trio::new();
+    let port = trio.ports[0];
+    let start = |name: &str, options: &str| {
+        let options = format!("--headless --locks --group {} --name {name} --data-dir {name} {options}", trio.group);
+        Process::spawn(name, &mut trio.home.node(options.split(' ')))
+    };
+    let observer = |name| start(name, &format!("--observer --control bob.sock --port 0 --leader 127.0.0.1:{port}"));
+    let _alice = start("alice", &format!("--voters 1 --control alice.sock --port {port}"));
+    trio.until_leads(0);
+    let bob = observer("bob");
+    eventually("bob has locks", || trio.json(1, "locks")["locks"] == json!([]));
+    let holder = Process::spawn("holder", &mut locked(&trio, 1, &["--ttl", "1h"], "echo running; cat"));
+    holder.line("its start", |line| line == "running");
+    assert!(bob.signal(Signal::TERM) && bob.exit_code() == 0);
+    let _blank = observer("blank");
+    // It tries for 15 s to release the lock, which only bob could do.
+    assert_eq!(holder.exit_code_within(4 * mesh_tests::PATIENCE), 76);
+    fails(&holder, 76, "its member could not resume it");
+}
+
+#[test]
 fn the_default_ttl_covers_the_pauses_that_a_group_sits_out() {
     let trio = Trio::new();
     let _alice = solo(&trio, &["--timeout", "20s"]);
