@@ -32,7 +32,9 @@ pub struct Session {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 enum Role {
-    Client { deletes: bool },
+    Client {
+        deletes: bool,
+    },
     Waiter,
     Holder(Fence),
     /// A waiter that has stepped aside.
@@ -213,7 +215,8 @@ impl Sessions {
     }
 
     pub(crate) fn locks(&self) -> Vec<Lock> {
-        let mut queued: Vec<_> = self.iter().filter(|session| session.token().is_some() || session.is_waiting()).collect();
+        let mut queued: Vec<_> =
+            self.iter().filter(|session| session.token().is_some() || session.is_waiting()).collect();
         // The holder comes first even if it has passed over a place that a waiter has taken since.
         queued.sort_by_key(|session| (&session.terms.name, session.is_waiting(), session.create_index));
         let lock = |queue: &[&Session]| {
@@ -274,12 +277,20 @@ impl Sessions {
 
     /// Returns the foremost session of this member and lock that has stepped aside.
     fn place_kept_for(&self, terms: &Terms) -> Option<Arc<Session>> {
-        let is_kept = |it: &&Arc<Session>| it.is_aside() && it.terms.name == terms.name && it.terms.member == terms.member;
+        let is_kept =
+            |it: &&Arc<Session>| it.is_aside() && it.terms.name == terms.name && it.terms.member == terms.member;
         self.all.values().filter(is_kept).min_by_key(|session| session.create_index).cloned()
     }
 
     /// Puts a new session in the place of one that has stepped aside. That needs no further room.
-    fn replace(&mut self, kept: Arc<Session>, id: SessionId, terms: &Terms, role: Role, index: u64) -> Result<(), Refusal> {
+    fn replace(
+        &mut self,
+        kept: Arc<Session>,
+        id: SessionId,
+        terms: &Terms,
+        role: Role,
+        index: u64,
+    ) -> Result<(), Refusal> {
         if self.all.contains_key(&id) {
             return Err(Refusal::InvalidSession);
         }

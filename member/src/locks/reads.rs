@@ -78,7 +78,16 @@ impl Reads {
         let barrier = Barrier::Requested(group.request_barrier(now));
         let blocks_until = now.instant + wait.min(MAX_BLOCK);
         let deadline = now.instant + REQUEST_TIMEOUT;
-        self.0.push(Read { request, query, known, barrier, blocks_until, deadline, may_have_changed: true, has_looked: false });
+        self.0.push(Read {
+            request,
+            query,
+            known,
+            barrier,
+            blocks_until,
+            deadline,
+            may_have_changed: true,
+            has_looked: false,
+        });
     }
 
     /// Marks the reads whose results a command may have changed. The caller reports every command that it applies, or
