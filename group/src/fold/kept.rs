@@ -13,16 +13,23 @@ use serde::Serialize;
 use super::State;
 use crate::lease::Record;
 use crate::service::level::{LEVEL_3_MARK, LEVEL_4_MARK, SNAPSHOT_MARK};
-use crate::service::once::{Keys, Labels, OnceKeys};
+use crate::service::once::{Keys, Labels, OnceKeys, Outcomes};
 
 /// Returns the bytes of a state and of the record of the lease. Only a group with fixed voters keeps that record.
 pub(super) fn encode(state: &State, lease: Record, has_fixed_voters: bool) -> Result<Vec<u8>, DecodeError> {
     let State { resizes, machine, level_3_origin, level_4_origin, labels, outcomes, .. } = state;
     match &state.keys {
-        OnceKeys::Level4(keys) => with_labels(
-            &(LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin, level_4_origin, outcomes),
-            labels,
-        ),
+        OnceKeys::Level4(keys) => {
+            let essential = (LEVEL_4_MARK, state, lease, keys, resizes, machine, level_3_origin, level_4_origin);
+            let whole = with_labels(&(essential, outcomes), labels)?;
+            // A full record beside many long proposals leaves no room for the outcomes. Without a snapshot, the log
+            // could not be cut.
+            if whole.len() <= MAX_STATE_BYTES {
+                Ok(whole)
+            } else {
+                with_labels(&(essential, Outcomes::default()), labels)
+            }
+        }
         OnceKeys::Level2(keys) if level_3_origin.is_some() => {
             with_labels(&(LEVEL_3_MARK, state, lease, keys, resizes, machine, level_3_origin, keys.kinships()), labels)
         }
@@ -236,6 +243,39 @@ mod tests {
             assert_eq!(outcomes.families()[&name.family_name()].last_failure, Some(Timestamp::from_millis(3)));
             assert_eq!(outcomes.duration(key).zip(outcomes.output(key)), details);
         }
+    }
+
+    #[test]
+    fn a_snapshot_at_level_4_fits_with_a_full_record_and_the_longest_proposals() {
+        let mut fold = Fold::default();
+        fold.state.apply(1, Step::Level(Level::FOUR));
+        for number in 2..10_002 {
+            let job: String = (number % 400).to_string().bytes().map(|digit| char::from(digit + 49)).collect();
+            let name: RunName = format!("{job:z>19}-{number}").parse().unwrap();
+            let (key, claim, at) = (name.key(), message_id(1, number), Timestamp::from_millis(number));
+            let time = ClaimTime::new(vec![at], number).unwrap();
+            let runner = "al".parse().unwrap();
+            let steps = [
+                Step::Runs(claim, once::Step::FamilyClaim { key, runner, at, time, family: name.family() }),
+                Step::Label(claim, Label { claim, name }),
+                Step::Outcome(Outcome::new((key, claim), Duration::ZERO, if number > 9_900 { NAME_HEX } else { "" })),
+                Step::Runs(claim, once::Step::End { key, claim, state: Some(RunState::Finished(1)) }),
+            ];
+            for step in steps {
+                fold.state.apply(number, step);
+            }
+        }
+        // Those that find no room among the open ones fail, and are kept as decided.
+        for number in 0..100 {
+            let (id, from, name) = (message_id(2, number), PeerId::random(), "al".parse().unwrap());
+            let open = crate::proposals::Step::Open { id, from, name, text: "x".repeat(15_000) };
+            fold.state.apply(10_002 + number, Step::Proposals(open));
+        }
+        let kept = fold.kept();
+        assert!(kept.len() <= MAX_STATE_BYTES, "{}", kept.len());
+        let mut restored = Fold::default();
+        restored.restore(10_102, &kept);
+        assert_eq!(restored.once_keys().iter().count(), fold.once_keys().iter().count());
     }
 
     #[test]
