@@ -118,6 +118,21 @@ fn recording_neither_waits_for_a_daemon_nor_ends_it() {
 }
 
 #[test]
+fn the_last_words_of_a_script_are_recorded_although_they_pass_through_another_process() {
+    let trio = Trio::new();
+    let _alice = solo(&trio);
+    // This stands for a `tee` that gets its turn only after the script has ended. A busy machine may keep it waiting
+    // for longer than any recording can, so several runs get the chance.
+    let script = "(while kill -0 $$ 2>/dev/null; do :; done; sleep 0.05; echo why >&2) & exit 3";
+    let is_recorded = (0..10).any(|attempt| {
+        let key = format!("k-{attempt}");
+        assert_eq!(once_with(&trio, &format!("{key} --record-output"), script).exit_code(), 3);
+        runs(&trio, 0, &key)[0]["output"] == "why\n"
+    });
+    assert!(is_recorded);
+}
+
+#[test]
 fn the_duration_and_the_output_reach_a_member_that_has_restarted() {
     let trio = Trio::new();
     let [alice, _bob, _carol] = trio.found(&[]);

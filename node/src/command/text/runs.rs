@@ -69,7 +69,9 @@ fn output(KeyedRun { run, output, .. }: &KeyedRun) -> String {
             format!("\n\nthe end of its stderr:\n{}", lines.join("\n"))
         }
         None if run.code.is_some_and(|code| code != 0) => {
-            "\n\nno output is on record: `run --once --record-output` keeps the stderr of the latest failures".into()
+            "\n\nno output is on record: the run had no --record-output or wrote nothing to stderr, or later failures \
+             have taken its room"
+                .into()
         }
         None => String::new(),
     }

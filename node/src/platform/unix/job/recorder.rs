@@ -1,7 +1,7 @@
 //! Copies a command's stderr to this process's own, and keeps its end for `run --once --record-output`.
 //!
 //! The command writes into a pipe. A daemon that it starts inherits that pipe, and may keep it open for months. So the
-//! recording ends with what the pipe holds when the command has ended, and does not wait for the pipe to close.
+//! recording ends a moment after the command, whether or not the pipe has closed.
 //!
 //! The daemon's next write would kill it if nobody were left to read. The same goes for the command itself, should this
 //! process be killed. So a shell stands by from the start, and takes over the copying once this process lets go.
@@ -10,9 +10,10 @@ use std::io::{self, PipeReader, PipeWriter, Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{ChildStdin, Command, Stdio};
 use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
 
 use group::service::MAX_OUTPUT_BYTES;
-use rustix::event::{PollFd, PollFlags, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionread};
 
 /// Waits for the end of its stdin, and then copies the pipe, which it gets as its stdout, until no writer is left.
@@ -20,6 +21,10 @@ const STANDBY: &str = "trap '' HUP INT QUIT TERM USR1 USR2; exec 3<&0; (read -r 
 
 /// The most bytes that are copied at once.
 const CHUNK_BYTES: usize = 16 * 1024;
+
+/// How long the recording goes on after the command has ended, if the pipe is still open. A script that sends its stderr
+/// through `tee` ends before its last words have passed that.
+const LINGER: Duration = Duration::from_millis(200);
 
 pub(super) struct Recorder {
     /// The thread that copies, and returns the end of the output.
@@ -63,22 +68,34 @@ fn start_standby(output: &PipeReader) -> io::Result<Option<ChildStdin>> {
     Ok(pipe)
 }
 
-/// Copies the `output` until it closes or `ended` does, and returns its last bytes.
+/// Copies the `output` until it closes, or for [`LINGER`] after `ended` does. Returns its last bytes.
 fn copy(output: &PipeReader, ended: &PipeReader) -> Vec<u8> {
     let mut tail = Vec::new();
+    let mut deadline: Option<Instant> = None;
     loop {
         let mut pipes = [PollFd::new(output, PollFlags::IN), PollFd::new(ended, PollFlags::IN)];
-        match poll(&mut pipes, None) {
+        let polled = match deadline {
+            None => poll(&mut pipes, None),
+            Some(deadline) => {
+                let left = Timespec::try_from(deadline.saturating_duration_since(Instant::now()));
+                poll(&mut pipes[..1], Some(&left.unwrap_or_default()))
+            }
+        };
+        match polled {
             Ok(_) => {}
             Err(Errno::INTR) => continue,
             Err(_) => return tail,
         }
-        let has_ended = !pipes[1].revents().is_empty();
+        let [is_ready, has_ended] = pipes.map(|pipe| !pipe.revents().is_empty());
+        if has_ended {
+            deadline = Some(Instant::now() + LINGER);
+        }
         // Only what is waiting now is read. A daemon that never stops writing would otherwise hold up the end.
         let waiting = ioctl_fionread(output).unwrap_or_default();
         copy_part(output, waiting, &mut tail);
         // A pipe that is ready without any bytes has no writer left.
-        if has_ended || waiting == 0 {
+        let has_closed = is_ready && waiting == 0;
+        if has_closed || deadline.is_some_and(|deadline| deadline <= Instant::now()) {
             return tail;
         }
     }
