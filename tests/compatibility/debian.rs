@@ -5,6 +5,7 @@ use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::Command;
+use std::thread;
 
 use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::places::{eventually, eventually_within};
@@ -133,6 +134,8 @@ fn the_program_runs_under_the_released_units_and_settings() {
         let member = Process::start_unread("alpha", command.env("WATCHDOG_USEC", "1000000"));
         member.close_stdin();
         ["READY=1", "WATCHDOG=1"].iter().for_each(|state| until_notified(&systemd, state));
+        // The socket holds only ten messages, and the member would wait for room. This ends once it has gone silent.
+        thread::spawn(move || while systemd.recv(&mut [0; 1024]).is_ok() {});
 
         let leads = format!("--silent --fail --noproxy * --cacert web.crt https://localhost:{web}/leader");
         eventually_within(SOLE_FOUNDING, "alpha leads", || {
