@@ -103,5 +103,5 @@ fn queue(world: &World, host: HostId) -> Vec<String> {
 }
 
 fn names(world: &World, hosts: &[HostId]) -> Vec<String> {
-    hosts.iter().map(|host| world.group(*host).unwrap().name().to_string()).collect()
+    hosts.iter().map(|host| world.group(*host).expect("the host runs").name().to_string()).collect()
 }
