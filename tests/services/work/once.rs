@@ -157,7 +157,8 @@ fn doctor_warns_before_new_keys_are_refused() {
     assert!(!warns());
     // Claims that run side by side share their writes to disk.
     let mut callers = [(); 16].map(|()| trio.connect(0));
-    for round in 0..50 {
+    // These are 80 % of the keys that one family may have within an hour.
+    for round in 0..125 {
         for (at, caller) in callers.iter_mut().enumerate() {
             caller.send(&json!({"do": "once", "key": format!("{round}-{at}")})).unwrap();
         }
