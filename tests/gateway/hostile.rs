@@ -80,9 +80,9 @@ fn whatever_clients_send_no_member_is_lost_and_no_memory() {
     let epoch = mesh.agree().epoch;
     // What the first half takes once, as any program does, is no leak.
     make_noise(&mut witness, bob.gateway(), frames / 2, seed.number());
-    let before = bob.resident_kib().expect("it runs");
+    let before = bob.allocated_kib().expect("it runs");
     make_noise(&mut witness, bob.gateway(), frames / 2, !seed.number());
-    let after = bob.resident_kib().expect("it runs");
+    let after = bob.allocated_kib().expect("it runs");
     eprintln!("{frames} frames, seed {}: {before} KiB after half of them, {after} KiB after all", seed.number());
     users_are(&mesh, &["witness"]);
     assert_eq!(witness.list(), ["alice", "bob", "witness"]);

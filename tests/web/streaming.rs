@@ -74,9 +74,10 @@ fn two_hundred_users_on_the_leader_hold_up_nobody() {
     let mesh = mesh(&["alice", "bob"]);
     let alice = mesh.peer("alice");
     let owner = Visitor::owner(alice);
-    let heartbeats = Heartbeats::of(mesh.group(), &alice.address());
     let users: Vec<_> = (0..USERS).map(|number| owner.user(&format!("user{number}"))).collect();
-    let (before, quiet) = (alice.resident_kib().unwrap(), heartbeats.longest());
+    // This member comes after the users, because it stores no guests, and each of them would wait for it.
+    let heartbeats = Heartbeats::of(mesh.group(), &alice.address());
+    let (before, quiet) = (alice.allocated_kib().unwrap(), heartbeats.longest());
     let mut streams: Vec<_> = users.iter().map(|user| user.follow("")).collect();
     streams.iter_mut().for_each(|stream| _ = stream.until("the first line", |event| event["event"] == "ready"));
     heartbeats.longest();
@@ -90,7 +91,7 @@ fn two_hundred_users_on_the_leader_hold_up_nobody() {
     }
     streams.iter_mut().for_each(|stream| _ = stream.hears("answer 19"));
     let busy = heartbeats.longest();
-    let grown = alice.resident_kib().unwrap().saturating_sub(before) as usize / USERS;
+    let grown = alice.allocated_kib().unwrap().saturating_sub(before) as usize / USERS;
     delays.sort_unstable();
     eprintln!("{USERS} streams: {grown} KiB each, a line after {:?} in the middle", delays[delays.len() / 2]);
     eprintln!("the longest time between two heartbeats: {quiet:?} without them, {busy:?} with them");

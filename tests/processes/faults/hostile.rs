@@ -39,7 +39,7 @@ fn a_mebibyte_of_random_bytes_changes_nothing() {
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_length_of_four_gibibytes_takes_no_memory() {
     let mesh = Cluster::of(["alice", "bob"]);
-    let before = mesh.peer("alice").resident_kib().unwrap();
+    let before = mesh.peer("alice").allocated_kib().unwrap();
     let mut held = Vec::new();
     for _ in 0..32 {
         let mut stream = knock(mesh.peer("alice"));
@@ -47,7 +47,7 @@ fn a_length_of_four_gibibytes_takes_no_memory() {
         held.push(stream);
     }
     goes_on(&mesh, "still here");
-    let grown = mesh.peer("alice").resident_kib().unwrap().saturating_sub(before);
+    let grown = mesh.peer("alice").allocated_kib().unwrap().saturating_sub(before);
     assert!(grown < 8 << 10, "{grown} KiB more");
 }
 

@@ -42,7 +42,7 @@ fn whatever_a_linked_stranger_sends_nobody_leaves_hangs_grows_or_believes_it() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     let before = mesh.agree();
     mesh.all_linked();
-    let sizes: Vec<_> = mesh.peers().iter().map(resident).collect();
+    let sizes: Vec<_> = mesh.peers().iter().map(allocated).collect();
     let mut stranger = Stranger::link(&mesh, seed.generator());
     let (mut said, began, mut longest) = (BTreeSet::new(), Instant::now(), Duration::ZERO);
     while began.elapsed() < Duration::from_secs(seconds) {
@@ -59,13 +59,13 @@ fn whatever_a_linked_stranger_sends_nobody_leaves_hangs_grows_or_believes_it() {
     assert_eq!(mesh.agree().name, before.name);
     for (peer, size) in mesh.peers().iter().zip(sizes) {
         believes_nothing(peer, &before.name, &said);
-        let grown = resident(peer).saturating_sub(size);
+        let grown = allocated(peer).saturating_sub(size);
         assert!(grown < MOST_KIB, "{} has grown by {grown} KiB", peer.name());
     }
 }
 
-fn resident(peer: &Peer) -> u64 {
-    peer.resident_kib().expect("it runs")
+fn allocated(peer: &Peer) -> u64 {
+    peer.allocated_kib().expect("it runs")
 }
 
 /// The events of a member tell of lines and names of members only.

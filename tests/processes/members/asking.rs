@@ -123,13 +123,13 @@ fn bytes_that_are_no_text_do_not_stop_a_peer() {
 fn a_line_without_an_end_is_refused_and_not_kept_in_memory() {
     let mesh = Cluster::of(["alice"]);
     let alice = mesh.peer("alice");
-    let before = alice.resident_kib().unwrap();
+    let before = alice.allocated_kib().unwrap();
     for _ in 0..64 {
         alice.process().write(&vec![b'x'; 1 << 20]);
     }
     alice.process().write(b"\n");
     alice.wait("an error", |event| event.is("error"));
     alice.say("I am fine");
-    let grown = alice.resident_kib().unwrap().saturating_sub(before);
+    let grown = alice.allocated_kib().unwrap().saturating_sub(before);
     assert!(grown < 16 << 10, "{grown} KiB more after a line of 64 MiB");
 }
