@@ -25,7 +25,7 @@ fn three_laptops_that_come_and_go_and_change_address_keep_one_history() {
     let ana = crew.open("ana");
     ana.say("alone");
     let news = ana.wait("whom she awaits", |event| event.is("quorum") && event["held"] == false);
-    assert!([json!(["ben", "cy"]), json!(["cy", "ben"])].contains(&news["missing"]), "{news:?}");
+    assert_eq!(news["missing"], json!(["ben", "cy"]), "{news:?}");
     assert_eq!(texts(ana), ["together"]);
     ana.leave();
 

@@ -66,7 +66,9 @@ impl Quorum {
             return;
         }
         self.is_held = is_held;
-        let names: Vec<_> = missing.iter().filter_map(|voter| peers.known_name(*voter)).collect();
+        let mut names: Vec<_> = missing.iter().filter_map(|voter| peers.known_name(*voter)).collect();
+        // `Group::missing_voters` has the same order.
+        names.sort();
         // When two groups meet, the other group's log may arrive before its list of members. Then some voters have no
         // name yet, and `name_missing` completes the report later.
         self.awaiting_names = if names.len() < missing.len() { missing } else { Vec::new() };
