@@ -252,7 +252,9 @@ mod tests {
         for number in 2..10_002 {
             let job: String = (number % 400).to_string().bytes().map(|digit| char::from(digit + 49)).collect();
             let name: RunName = format!("{job:z>19}-{number}").parse().unwrap();
-            let (key, claim, at) = (name.key(), message_id(1, number), Timestamp::from_millis(number));
+            let key = name.key();
+            let claim = message_id(1, number);
+            let at = Timestamp::from_millis(number);
             let time = ClaimTime::new(vec![at], number).unwrap();
             let runner = "al".parse().unwrap();
             let steps = [
@@ -267,8 +269,9 @@ mod tests {
         }
         // Those that find no room among the open ones fail, and are kept as decided.
         for number in 0..100 {
-            let (id, from, name) = (message_id(2, number), PeerId::random(), "al".parse().unwrap());
-            let open = crate::proposals::Step::Open { id, from, name, text: "x".repeat(15_000) };
+            let id = message_id(2, number);
+            let name = "al".parse().unwrap();
+            let open = crate::proposals::Step::Open { id, from: PeerId::random(), name, text: "x".repeat(15_000) };
             fold.state.apply(10_002 + number, Step::Proposals(open));
         }
         let kept = fold.kept();
