@@ -53,6 +53,8 @@ pub struct Chat {
     alerts: Alerts,
     /// True if a waiting message may have become due.
     has_mail: bool,
+    /// True if somebody has taken a text or an access back through this member since the last poll.
+    needs_level_4: bool,
     pages: BTreeMap<PeerId, String>,
     actions: Actions,
 }
@@ -72,6 +74,7 @@ impl Chat {
             uploads: Uploads::default(),
             alerts: Alerts::default(),
             has_mail: false,
+            needs_level_4: false,
             pages: BTreeMap::new(),
             actions: Actions::default(),
         };

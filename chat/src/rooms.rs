@@ -208,6 +208,12 @@ impl RoomList {
 }
 
 impl Room {
+    /// Returns true if an earlier state of this room had a topic, and this one has another or none.
+    #[doc(hidden)]
+    pub fn replaces_topic_of(&self, earlier: &Self) -> bool {
+        !earlier.topic.is_empty() && earlier.topic != self.topic
+    }
+
     fn check_open(&self) -> Result<&Self, RoomError> {
         if self.is_archived { Err(RoomError::Archived(self.name.clone())) } else { Ok(self) }
     }

@@ -172,8 +172,8 @@ pub use crate::transfer::files::{Download, FileError};
 pub use ::group::Defects;
 pub use ::group::fitness::{Bottleneck, BottleneckKind};
 pub use ::group::service::{
-    Level, Obstacle, OldRun, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState, StepDownError, Tag, TagError,
-    Tags, Unready, UpgradeError, VoterCountError, VotersError,
+    Level, LevelObstacles, Obstacle, OldRun, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState, StepDownError,
+    Tag, TagError, Tags, Unready, UpgradeError, VoterCountError, VotersError,
 };
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,

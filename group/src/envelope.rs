@@ -14,6 +14,7 @@ use crate::lease::Renewal;
 use crate::name::Name;
 use crate::private_line::PrivateLine;
 use crate::service::Tags;
+use crate::service::auto_upgrade::UpgradeReport;
 use crate::service::bootstrap::Stance;
 use crate::service::level::Levels;
 use crate::service::resize::Counts;
@@ -87,6 +88,9 @@ pub(crate) enum Envelope {
     Doubt(DoubtReport),
     /// Tag 20, from the leader to members without a vote: decided entries that only name their long messages.
     CompactLearn(Box<CompactLesson<PeerId>>),
+    /// Tag 21, below level 4 without fixed voters: in answer to a first hello, once the rise is wanted, and from the
+    /// leader when it loses a member with a disk.
+    Upgrade(UpgradeReport),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -144,6 +148,7 @@ impl Envelope {
             Self::Testimony(testimony) => encode(&(ENVELOPE, 18_u16, testimony)),
             Self::Doubt(report) => encode(&(ENVELOPE, 19_u16, report)),
             Self::CompactLearn(lesson) => encode(&(ENVELOPE, 20_u16, lesson)),
+            Self::Upgrade(report) => encode(&(ENVELOPE, 21_u16, report)),
         }
     }
 
@@ -171,6 +176,7 @@ impl Envelope {
             [0, 18, content @ ..] => decode(content).map(Self::Testimony),
             [0, 19, content @ ..] => decode(content).map(Self::Doubt),
             [0, 20, content @ ..] => decode(content).map(Self::CompactLearn),
+            [0, 21, content @ ..] => decode(content).map(Self::Upgrade),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
@@ -200,11 +206,12 @@ pub(crate) mod tests {
     use super::*;
     use crate::fitness::Fitness;
     use crate::lease::Outstanding;
+    use crate::service::auto_upgrade::{KnownMember, Sighting};
     use crate::service::resize::CountSet;
     use crate::service::{Charter, Level, Origin};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 24] {
+    pub(crate) fn golden() -> [(Envelope, String); 25] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let state = DiskState { has_history: true, ..DiskState::default() };
         let disk = DiskReport { state, salvaged: None, former_id: Some(PeerId::new(uuid)) };
@@ -227,7 +234,13 @@ pub(crate) mod tests {
         let testimony = Testimony { own: count, kept: 1, recovered_in: None, yours: Some(count) };
         let vitals =
             Vitals { sync_time: second, slow_links: vec![(peer, second)], has_bandwidth: true, ..Vitals::default() };
+        let sighting = Sighting { run: overlay::Incarnation(2), understands_level_4: true };
+        let known = KnownMember { name: "a".parse().ok(), sighting: Some(sighting) };
         [
+            (
+                Envelope::Upgrade(UpgradeReport { wanted_in: Some(second), members: vec![(peer, known)] }),
+                format!("02001501{one}00000000{one}{id}01{one}6101{two}01"),
+            ),
             (
                 Envelope::Vitals(vitals),
                 format!("02000f00000003{one}0000000000{one}{id}{one}0000000000010000{zero}{zero}"),

@@ -312,6 +312,8 @@ impl Group {
     pub fn recover(&mut self, recovered: Recovered, now: Now) {
         self.engine.members.remember_names(recovered.names);
         self.engine.layers.observers = layers::Observers::stored(recovered.observers);
+        self.engine.gate.upgrade.bind(recovered.upgrade.level);
+        self.engine.auto_upgrade.recover(recovered.upgrade, now.instant);
         self.engine.cx.timeline.note_shown(recovered.displaced);
         // A sole voter whose damaged store was moved aside would otherwise found an empty group. Clients would take
         // that for the old one, and finished jobs would run again.

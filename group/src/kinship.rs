@@ -5,7 +5,7 @@
 //! identity in common even if they have never met. The register needs no quorum, and outlasts takeovers and compaction.
 //! Fixed voters and restored groups show no roster to a stranger, and are recognised by their founders or their origin.
 //!
-//! Both questions are part of the released protocol, and neither says anything about the asker's history. This guards
+//! The questions are part of the released protocol, and none says anything about the asker's history. This guards
 //! against a mistake. It is no proof against a former member, who knows all that is compared.
 
 use std::collections::BTreeSet;
@@ -17,7 +17,8 @@ use crate::envelope::Envelope;
 use crate::message::{self, Incoming, Message};
 use crate::register::Register;
 use crate::service::bootstrap::Stance;
-use crate::service::{Charter, Origin, Relation};
+use crate::service::level::Levels;
+use crate::service::{Charter, Level, Origin, Relation};
 
 /// How a peer's group relates to the remembered one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,7 +52,10 @@ impl Kin {
 
     /// Returns the frames to send to a peer, again and again until one of its own is [judged](Self::judge).
     pub fn questions() -> Vec<Vec<u8>> {
-        let questions = [Message::Envelope(Envelope::Stance(Stance::Open, true)), Message::Pull];
+        // A group at level 4 shows its roster only to a peer that understands that level.
+        let levels = Envelope::Levels(Levels { understood: Level::LATEST, bound: Level::ONE });
+        let stance = Envelope::Stance(Stance::Open, true);
+        let questions = [Message::Envelope(levels), Message::Envelope(stance), Message::Pull];
         questions.iter().filter_map(|question| question.to_frame().ok()).collect()
     }
 

@@ -10,10 +10,12 @@
 //! I/O ([`Duty`]). The submodules are these:
 //!
 //! - Getting into a group: `charter`, `origin`, `bootstrap`, `choice`, `obstacle`, `foreigners` and `locked_out`.
-//! - Changing it: `level` for the version of its rules, and `resize` for the number of voters.
+//! - Changing it: `level` for the version of its rules, and `resize` for the number of voters. `auto_upgrade` raises the
+//!   level of a group whose voters are not fixed.
 //! - Noticing a disk that was replaced by an old copy: `witness` and `lineage`.
 //! - Using it: `once` for jobs that run once, `machine` and `position` for replicated state, `tags` and `readiness`.
 
+pub(crate) mod auto_upgrade;
 pub(crate) mod bootstrap;
 mod charter;
 mod choice;
@@ -39,10 +41,11 @@ use overlay::{Address, PeerId};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+pub use self::auto_upgrade::UpgradeRecord;
 pub use self::charter::Relation;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::foreigners::{ForeignGroup, Foreigner};
-pub use self::level::{Level, UpgradeError};
+pub use self::level::{Level, LevelObstacles, UpgradeError};
 pub use self::lineage::Lineage;
 pub use self::machine::Machine;
 pub(crate) use self::obstacle::Diagnosis;
@@ -94,6 +97,9 @@ pub struct Service {
     pub remembered: Vec<(PeerId, Address)>,
     /// True for an observer that is a host of an application, and not somebody's laptop.
     pub is_application_host: bool,
+    /// True if a person has asked for a new group. That has no way back to an earlier release to lose, so this member
+    /// founds it at the latest level.
+    pub creates_group: bool,
 }
 
 /// Whether the system permits a member to stop its work. It does not if the job has switched to another user.
@@ -143,6 +149,9 @@ pub enum Duty {
     /// Put this list of the known observers on the disk, to come back in
     /// [`Recovered::observers`](crate::Recovered::observers). It replaces the one before, and needs no sync.
     StoreObservers(Vec<PeerId>),
+    /// Put this on the disk before any later write, to come back in [`Recovered::upgrade`](crate::Recovered::upgrade).
+    /// It replaces the one before. Only the record of level 4 needs a sync of its own.
+    StoreUpgrade(UpgradeRecord),
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.
     Quarantine,
     /// From now on peers that do not understand this level get no new links, because they would misread the log.

@@ -108,7 +108,9 @@ pub(crate) fn locked_out_member(given: &str, chat: &Chat, group: &Group, now: In
 fn removable_by_id(id: PeerId, given: &str, chat: &Chat, group: &Group) -> Option<Removable> {
     let Some((name, role)) = chat.person(id) else {
         // The chat has not met it, but the group may know it. For an id that it does not know, it makes up a name.
-        let registered = || Some(group.name_of(id)).filter(|name| *name != Name::of_stranger(id));
+        // That will do for one that holds the level back, or nothing could get it out of the way.
+        let is_known = |name: &Name| *name != Name::of_stranger(id) || group.holds_level_back(id);
+        let registered = || Some(group.name_of(id)).filter(is_known);
         return barred_name(id, group).or_else(registered).map(|name| Removable::Member(id, name));
     };
     if is_member(role) {

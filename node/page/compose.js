@@ -109,13 +109,14 @@ async function correct(draft) {
   const message = draft.editing?.id ?? '';
   const before = lineOf(message)?.message;
   if (before && bodyOf(before) === draft.text && !before.replaces) return;
-  const { unreached = [] } = await act({ do: 'edit', message, text: draft.text }).catch(error => {
+  const { unreached = [], level_notice } = await act({ do: 'edit', message, text: draft.text }).catch(error => {
     // Without a quorum the correction is sent all the same, and need not come back as a draft.
     if (![...lines.values()].some(line => line.message.replaces?.includes(message) && bodyOf(line.message) === draft.text)) throw error;
     answer(reason(error), true);
     return {};
   });
   if (unreached.length) answer(`The edit has not reached ${list(unreached)} yet.`);
+  if (level_notice) answer(level_notice);
 }
 
 /**
@@ -231,8 +232,9 @@ async function retract({ id, hook }, question, yes) {
   const content = [quote(make('p', { className: 'quote' }), id), make('p', {}, what)];
   if (hook) content.push(make('p', {}, 'A firing alert stays open without its text, and keeps paging until it is taken or closed in Alerts.'));
   if (!(await ask(question, content, yes))) return;
-  const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
+  const { unreached = [], level_notice } = (await attempt({ do: 'retract', message: id })) ?? {};
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
+  if (level_notice) answer(level_notice);
 }
 
 whenRefused(({ line, typed = line, command, reply_to, room }, error) =>

@@ -51,7 +51,8 @@ async function remove(name, id) {
   const rest = me.isOwner ? 'Their messages and files stay.' : 'Their files are taken down.';
   if (!(await ask(`Remove ${name}?`, [make('p', {}, `This signs ${name} out on every device. ${rest}`)], 'Remove'))) return;
   const reply = await act(me.isOwner ? { do: 'person', remove: id } : { do: 'remove', name: id });
-  tell(`${name} is removed.${reply.closed ? '' : ' While the guest URL is open, they can join again by it.'}${delay(reply)}`);
+  const level = reply.level_notice ? ` Note that ${reply.level_notice}.` : '';
+  tell(`${name} is removed.${reply.closed ? '' : ' While the guest URL is open, they can join again by it.'}${delay(reply)}${level}`);
   $('#manage .buttons button').focus();
 }
 

@@ -59,8 +59,9 @@ function rowsOf([emoji, given]) {
 async function takeDown(id, question) {
   picker.close();
   if (!(await ask(question, [make('p', {}, 'The reaction disappears for everybody. The message stays.')], 'Take down'))) return;
-  const { unreached = [] } = await act({ do: 'retract', message: id });
+  const { unreached = [], level_notice } = await act({ do: 'retract', message: id });
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
+  if (level_notice) answer(level_notice);
 }
 
 /**

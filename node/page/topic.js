@@ -5,6 +5,7 @@ import { $, make } from './dom.js';
 import { chosen, onSwitch } from './drafts.js';
 import { askUntilDone } from './forms.js';
 import { mayModerate, onPeople } from './group.js';
+import { answer } from './log.js';
 import { written } from './markup.js';
 import { MAIN, hasRooms, openRoom, rooms, whyClosed } from './rooms.js';
 
@@ -40,12 +41,13 @@ function expand(isOpen) {
   more.hidden = !isOpen && line.scrollWidth <= line.clientWidth && line.scrollHeight <= line.clientHeight;
 }
 
-export function changeTopic() {
+export async function changeTopic() {
   const room = openRoom === MAIN ? undefined : openRoom;
   const input = make('input', { value: source, ariaLabel: 'Topic', autocomplete: 'off' });
   const hint = make('small', {}, 'Everybody sees it. An empty text clears it.');
   const title = hasRooms() ? `Set the topic of #${openRoom}` : 'Set the topic';
-  return askUntilDone(title, [input, hint], 'Set', () => act({ do: 'topic', room, text: input.value.trim() }));
+  const reply = await askUntilDone(title, [input, hint], 'Set', () => act({ do: 'topic', room, text: input.value.trim() }));
+  if (reply?.level_notice) answer(reply.level_notice);
 }
 
 onPeople(display);

@@ -273,7 +273,7 @@ fn blame_unreadable(error: Unread) -> Unread {
 
 /// Checks the header and the rows that a backup lacks, and returns the last index of the log.
 fn check_own_rows(connection: &Connection) -> columns::Result<u64> {
-    let is_known = (schema::STEPS.len() as i64..=schema::LEVEL_4).contains(&schema::version(connection)?);
+    let is_known = (schema::STEPS.len() as i64..=schema::LATEST).contains(&schema::version(connection)?);
     if !is_known || schema::application_id(connection)? != schema::APPLICATION_ID {
         return Err(Unread::Damaged("the header of history.db is not what was written".into()));
     }

@@ -34,7 +34,7 @@ use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{charter, names, origin, schema, unsigned, verify};
+use super::{charter, names, origin, schema, unsigned, upgrade, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -280,6 +280,10 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     target.execute_batch(schema::ADDITIONS)?;
     if let Some(origin) = origin::read(source)? {
         origin::write(target, &origin)?;
+    }
+    // A text that is only hidden for now is to be erased in the restored group too.
+    if let Some(record) = upgrade::read(source)? {
+        upgrade::write(target, &record)?;
     }
     if source.table_exists(None, "names")? {
         names::write(target, &names::read(source)?)?;

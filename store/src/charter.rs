@@ -1,13 +1,13 @@
-//! The charter and the level of a group with fixed voters. Storing either raises the version of the tables.
+//! The charter of a group with fixed voters, and the level of any. Storing either raises the version of the tables.
 
 use group::service::{Charter, Level};
 use rusqlite::{Connection, params};
 
 use super::columns::{self, Sum, Unread};
-use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3, LEVEL_4};
+use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3, LEVEL_4, UNCHARTERED_LEVEL_4};
 
 pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
-    if schema::version(connection)? < CHARTERED.0 {
+    if !schema::is_chartered(connection)? {
         connection.execute_batch(CHARTERED.1)?;
         connection.pragma_update(None, "user_version", CHARTERED.0)?;
     }
@@ -17,7 +17,7 @@ pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Res
 }
 
 pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> {
-    if schema::version(connection)? < CHARTERED.0 {
+    if !schema::is_chartered(connection)? {
         if connection.table_exists(None, "charter")? {
             return Err(Unread::Damaged("its version does not match its tables".into()));
         }
@@ -34,11 +34,18 @@ pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> 
 pub(super) fn raise_level(connection: &Connection, level: Level) -> rusqlite::Result<()> {
     let version = match level {
         Level::ONE => return Ok(()),
+        _ if !schema::is_chartered(connection)? => {
+            // A group without fixed voters has no level in between.
+            if level < Level::FOUR {
+                return Ok(());
+            }
+            UNCHARTERED_LEVEL_4
+        }
         Level::TWO => LEVEL_2,
         Level::THREE => LEVEL_3,
         _ => LEVEL_4,
     };
-    if (CHARTERED.0..version).contains(&schema::version(connection)?) {
+    if schema::version(connection)? < version {
         connection.pragma_update(None, "user_version", version)?;
     }
     Ok(())

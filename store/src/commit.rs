@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chat::Record;
 use group::Name;
-use group::service::{Charter, Level, Origin, WitnessRecord};
+use group::service::{Charter, Level, Origin, UpgradeRecord, WitnessRecord};
 use history::{Op, Regime, Snapshot};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
@@ -14,7 +14,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, lineage, names, observers, origin, records, replaced, schema, witness};
+use super::{charter, lineage, names, observers, origin, records, replaced, schema, upgrade, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -30,6 +30,7 @@ pub(super) enum Chore {
     Replaced(Replaced),
     RunElsewhere(Incarnation),
     Sync,
+    Upgrade(UpgradeRecord),
     Witness(WitnessRecord),
 }
 
@@ -109,7 +110,10 @@ impl Database {
             self.overwrites = overwrites;
         }
         let is_awaited = self.records.iter().any(Record::is_durable)
-            || self.chores.iter().any(|chore| !matches!(chore, Chore::Observers(_) | Chore::Witness(_)));
+            || self
+                .chores
+                .iter()
+                .any(|chore| !matches!(chore, Chore::Observers(_) | Chore::Upgrade(_) | Chore::Witness(_)));
         let synchronous = is_awaited || batches.iter().any(Batch::promises);
         if self.synchronous != synchronous {
             schema::set_synchronous(&self.connection, synchronous)?;
@@ -135,6 +139,7 @@ impl Database {
                 Chore::Replaced(replaced) => policy.replaced = *replaced,
                 Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,
                 Chore::Sync => {}
+                Chore::Upgrade(record) => upgrade::write(&transaction, record)?,
                 Chore::Witness(record) => witness::write(&transaction, record)?,
             }
         }

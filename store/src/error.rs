@@ -9,7 +9,7 @@ use overlay::wording::DATA_DIR;
 use thiserror::Error;
 
 use crate::columns::Unread;
-use crate::schema::LEVEL_4;
+use crate::schema::LATEST;
 use crate::shortage::Shortage;
 
 /// A data directory that cannot be used. The program then ends with exit code 6.
@@ -48,7 +48,7 @@ pub enum Unusable {
     },
     /// A newer version of the program wrote the directory. The field is the version of its tables. The store is
     /// unchanged.
-    #[error("was written by a newer version of this program (tables {0}, known {known}): use that version, or choose another {DATA_DIR}; if no newer version has run here, history.db is damaged, so move the directory away", known = LEVEL_4)]
+    #[error("was written by a newer version of this program (tables {0}, known {known}): use that version, or choose another {DATA_DIR}; if no newer version has run here, history.db is damaged, so move the directory away", known = LATEST)]
     Newer(i64),
     /// The `history.db` belongs to another program. It is unchanged.
     #[error(

@@ -91,6 +91,7 @@ mod store;
 mod stranded;
 mod syncs;
 mod unsigned;
+mod upgrade;
 mod upkeep;
 mod verify;
 mod witness;

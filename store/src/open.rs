@@ -24,7 +24,9 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, witness};
+use super::{
+    backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, upgrade, witness,
+};
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
 
@@ -280,6 +282,7 @@ fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<R
         origin: origin::read(connection)?,
         names: names::read(connection)?,
         observers: observers::read(connection)?,
+        upgrade: upgrade::read(connection)?.unwrap_or_default(),
         displaced: displaced.sessions.clone(),
         former_id: former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id))),
         ..Recovered::default()
@@ -314,7 +317,7 @@ fn is_new(connection: &Connection, version: i64) -> Result<bool, Trouble> {
     let tables: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
     match (schema::application_id(connection)?, version, tables) {
         (0, 0, 0) => Ok(true),
-        (schema::APPLICATION_ID, version, _) if (0..=schema::LEVEL_4).contains(&version) => Ok(false),
+        (schema::APPLICATION_ID, version, _) if (0..=schema::LATEST).contains(&version) => Ok(false),
         (schema::APPLICATION_ID, version, _) => Err(Trouble::Unusable(Unusable::Newer(version))),
         _ => Err(Trouble::Unusable(Unusable::Foreign)),
     }

@@ -34,8 +34,15 @@ pub(super) const LEVEL_2: i64 = 6;
 /// The same for level 3.
 pub(super) const LEVEL_3: i64 = 7;
 
-/// The same for level 4, and the latest version that this program knows.
+/// The same for level 4.
 pub(super) const LEVEL_4: i64 = 8;
+
+/// The version of a store without a charter at level 4. Its tables are those of [`STEPS`]. With the same number as
+/// [`LEVEL_4`], a store that has lost its charter would pass for one that never had any.
+pub(super) const UNCHARTERED_LEVEL_4: i64 = 9;
+
+/// The latest version that this program knows.
+pub(super) const LATEST: i64 = UNCHARTERED_LEVEL_4;
 
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
@@ -108,6 +115,11 @@ pub(super) fn empty_write_ahead_log(connection: &Connection) -> Result<bool> {
 /// Returns the version of the tables; 0 for an empty database.
 pub(super) fn version(connection: &Connection) -> Result<i64> {
     connection.pragma_query_value(None, "user_version", |row| row.get(0))
+}
+
+/// Returns true if the version of the tables is that of a store with a charter.
+pub(super) fn is_chartered(connection: &Connection) -> Result<bool> {
+    Ok((CHARTERED.0..=LEVEL_4).contains(&version(connection)?))
 }
 
 /// Returns the mark of the program that owns the database; 0 if there is none.

@@ -2,7 +2,7 @@
 
 use futures::FutureExt as _;
 use group::HistoryError;
-use group::service::{Charter, Origin, WitnessRecord};
+use group::service::{Charter, Origin, UpgradeRecord, WitnessRecord};
 use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::{Incarnation, PeerId};
 
@@ -51,6 +51,12 @@ impl Upkeep<'_> {
     /// Replaces the list of known observers, together with the next batch.
     pub fn save_observers(self, observers: Vec<PeerId>) {
         self.queue.put_latest(Chore::Observers(observers));
+    }
+
+    /// Replaces the record of the way to level 4, together with the next batch. Once that level is stored, version 0.1.6
+    /// refuses the directory.
+    pub fn save_upgrade(self, record: UpgradeRecord) {
+        self.queue.put_latest(Chore::Upgrade(record));
     }
 
     /// Records a run on another copy of this directory, so that the next one here gets a higher number.

@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::columns::{self, ENTRY, Result, Unread};
-use super::{charter, origin, records, schema, unsigned};
+use super::{charter, origin, records, schema, unsigned, upgrade};
 
 /// The weight of the entries that are checked in one step.
 const STEP_BYTES: usize = 1 << 20;
@@ -24,6 +24,7 @@ pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
     let log = columns::log(connection)?;
     charter::read(connection)?;
     origin::read(connection)?;
+    upgrade::read(connection)?;
     columns::roster(connection)?;
     records::check(connection)?;
     each_row(connection, "SELECT idx FROM snapshot", |row| {

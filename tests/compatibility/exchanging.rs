@@ -83,9 +83,9 @@ fn pass_a_file(sender: &Path, receiver: &Path) {
 /// What an `author` retracts, admits and revokes holds at a `reader` that was there, and at one that joins later.
 fn pass_facts(author: &Path, reader: &Path) {
     let mut mesh = Cluster::empty();
-    for (name, version) in [("alice", author), ("bob", reader)] {
-        mesh.start(mesh.through_first(name).using(version).with("--web", 0)).ready();
-    }
+    mesh.start(mesh.launch("alice").using(author).with("--web", 0)).ready();
+    // With his disk, a bob of the release keeps the group below level 4 after he has left, so that carol can join.
+    mesh.start(mesh.on_disk("bob").using(reader).with("--web", 0)).ready();
     until_voters(&mesh, 2);
     let alice = mesh.peer("alice");
     let owner = Visitor::owner(alice);

@@ -27,6 +27,10 @@ fn a_group_of_the_release_keeps_its_keys_and_locks_and_then_keeps_the_release_ou
     let refused = trio.run("alice", "upgrade --to 4");
     assert!(refused.code == 1 && refused.stderr.concat().contains("upgrade or stop carol"), "{refused:?}");
     assert!(!is_advised(&trio));
+    let password = trio.ask("alice", "say hunter2")["message"].take();
+    let hidden = trio.run("alice", &format!("retract {}", password.as_str().unwrap())).stdout.concat();
+    let remedy = "only hidden for now, because erasing needs level 4: upgrade carol from version 0.1.6; then run";
+    assert!(hidden.contains(remedy), "{hidden}");
     trio.restart(2, program::node(), Signal::TERM);
 
     eventually("doctor advises the level, and finds no fault", || {

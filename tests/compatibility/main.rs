@@ -26,6 +26,7 @@ mod people;
 mod python;
 mod recording;
 mod release;
+mod rising;
 mod rolling;
 mod rolling_incidents;
 mod room_commands;

@@ -26,6 +26,11 @@ fn a_chat_keeps_its_incidents() {
     for at in 0..3 {
         mesh.start(launch(&mesh, at).using(&released)).ready();
     }
+    // The edits and removals would end the way back, if this member of the release were not away.
+    let absent = mesh.through_first("dave").with("--data-dir", home.path().join("dave").display());
+    mesh.start(absent.using(&released)).ready();
+    mesh.all_linked();
+    mesh.leave("dave");
     settle(&mesh);
     let mut incidents = Incidents::default();
     for (at, version, signal) in steps(&released) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program, write_private};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::recording::assert_compatible;
 use crate::release::Release;
@@ -45,9 +45,8 @@ fn after_a_week_of_meetings_in_pairs_laptops_of_both_versions_have_the_same_mess
     for ((name, version), home) in ["ana", "ben", "cy", "dee"].into_iter().zip(versions).zip(&homes) {
         launches.push(laptop(&mesh, name, home.path()).using(version).port(ports::free()).with("--web", 0));
     }
-    let created = mesh.start(launches[0].clone().switch("--new")).ready();
     let invitation = homes[0].path().join("invitation");
-    write_private(&invitation, created["invitation"].as_str().unwrap());
+    create(&mut mesh, launches[0].clone(), &invitation);
     for launch in &launches[1..3] {
         mesh.start(launch.clone().with("--invite-file", invitation.display())).ready();
     }
@@ -88,7 +87,7 @@ fn after_a_week_of_meetings_in_pairs_laptops_of_both_versions_have_the_same_mess
     }
 }
 
-/// Ana creates a group with the `first` version, and ben joins with the `second`. Then they swap versions twice.
+/// Ana opens a group with the `first` version, and ben joins with the `second`. Then they swap versions twice.
 fn swap_versions(first: &Path, second: &Path) {
     let anas_home = tempfile::tempdir().unwrap();
     let bens_home = tempfile::tempdir().unwrap();
@@ -96,9 +95,8 @@ fn swap_versions(first: &Path, second: &Path) {
     let ana = laptop(&mesh, "ana", anas_home.path());
     let ben = laptop(&mesh, "ben", bens_home.path());
     let with_ports = |launch: &Launch| launch.clone().port(ports::free()).with("--web", ports::free());
-    let created = mesh.start(with_ports(&ana).using(first).switch("--new")).ready();
     let invitation = bens_home.path().join("invitation");
-    write_private(&invitation, created["invitation"].as_str().unwrap());
+    create(&mut mesh, with_ports(&ana).using(first), &invitation);
     mesh.start(with_ports(&ben).using(second).with("--invite-file", invitation.display())).ready();
 
     let mut said = Vec::new();
@@ -122,6 +120,17 @@ fn swap_versions(first: &Path, second: &Path) {
     // A `Launch` always gives the name, so only this shows that it is saved.
     mesh.peer("ana").leave();
     assert_eq!(ready(&open(second, anas_home.path(), mesh.group()))["name"], "ana");
+}
+
+/// Has the release create a group, which this version would found at level 4. Then opens it with `launch`, and saves that
+/// member's invitation.
+fn create(mesh: &mut Cluster, launch: Launch, invitation: &Path) {
+    let founder = mesh.start(launch.clone().using(&Release::latest().node()).switch("--new"));
+    founder.ready();
+    founder.leave();
+    let inviter = mesh.start(launch);
+    inviter.ready();
+    write_private(invitation, &inviter.ask(json!({"do": "invite", "reusable": true})).text("invitation"));
 }
 
 fn laptop(mesh: &Cluster, name: &str, home: &Path) -> Launch {

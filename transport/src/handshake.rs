@@ -20,7 +20,9 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
-use overlay::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
+use overlay::{
+    DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, LEVEL_4_VERSION, PROTOCOL_VERSION, PeerId, Refusal,
+};
 use secure::{
     ANSWER_BYTES, Certificate, Cipher, Dialler, FirstFlight, HandshakeError, PREAMBLE_BYTES, PlainRefusal, Preamble,
     PreambleError, Secret, SecretId, Secrets, last_flight_length,
@@ -74,7 +76,7 @@ pub(crate) async fn first_flight(
         Err(PreambleError::Version(theirs)) => {
             // This may be a current release that does not know the group's level yet, and dials again. If it does not,
             // `versions` warns.
-            if matches!(theirs, PROTOCOL_VERSION | LEVEL_2_VERSION)
+            if matches!(theirs, PROTOCOL_VERSION | LEVEL_2_VERSION | LEVEL_3_VERSION)
                 && let Some(from) = from
             {
                 local.versions.await_return(from);

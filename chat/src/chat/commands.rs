@@ -19,6 +19,12 @@ use crate::topic::{Topic, TopicError};
 use crate::uploads::FileLimits;
 
 impl Chat {
+    /// Returns true once after somebody has retracted, edited or signed out anything through this member. Those take
+    /// their full effect only at level 4. Facts from peers or the disk do not count, since they may stem from 0.1.6.
+    pub fn poll_needs_level_4(&mut self) -> bool {
+        std::mem::take(&mut self.needs_level_4)
+    }
+
     // Retractions.
 
     /// Retracts all versions of a message, whose author the caller has checked.
@@ -27,6 +33,7 @@ impl Chat {
     ///
     /// There is always room, so this never fails.
     pub fn retract(&mut self, id: MessageId, annotation: &Annotation, now: Instant) -> Result<Receipt, Full> {
+        self.needs_level_4 = true;
         let receipt = self.publish(Fact::Retracted(id, annotation.key), now);
         // A file cannot be edited.
         if annotation.file.is_none() {
@@ -37,6 +44,7 @@ impl Chat {
 
     /// Retracts somebody else's message in the name of this member, which the caller has found entitled to that.
     pub fn take_down(&mut self, id: MessageId, annotation: &Annotation, by: Name, now: Instant) -> Receipt {
+        self.needs_level_4 = true;
         self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now))
     }
 
@@ -64,6 +72,10 @@ impl Chat {
         now: Now,
     ) -> Result<(Room, Receipt), RoomError> {
         let room = self.rooms().after(name, change, by, now.wall)?;
+        // A new topic is an edit of the one before, which members can drop only at level 4.
+        let earlier = self.rooms().find(name).ok().flatten();
+        let is_edit = earlier.is_some_and(|earlier| room.replaces_topic_of(earlier));
+        self.needs_level_4 |= is_edit;
         Ok((room.clone(), self.publish_later(&Later::Room(room), now.instant)))
     }
 
@@ -216,8 +228,14 @@ impl Chat {
         Some(self.publish(self.access(Access::Guest(registration)), now))
     }
 
-    /// Revokes a guest's token, and deletes nothing.
+    /// Signs a guest out by revoking their token, and deletes nothing.
     pub fn revoke(&mut self, person: Person, now: Instant) -> Receipt {
+        self.needs_level_4 = true;
+        self.revoke_token(person, now)
+    }
+
+    /// Revokes a token. Unlike a sign-out, the renewal of a link does that without ending the way back to 0.1.6.
+    pub(super) fn revoke_token(&mut self, person: Person, now: Instant) -> Receipt {
         if self.guests().accounts.get(person).is_some() {
             self.publish_later(&Later::AccountRemoved(person), now);
         }

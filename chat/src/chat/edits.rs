@@ -48,6 +48,7 @@ impl Chat {
         self.facts.edits_mut().finish(correction);
         let mut receipt = None;
         for (id, key) in self.facts.edits().before(correction) {
+            self.needs_level_4 = true;
             receipt = Some(self.publish(Fact::Retracted(id, key), now));
         }
         receipt

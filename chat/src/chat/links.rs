@@ -139,7 +139,7 @@ impl Chat {
             if !before.is_revoked(person) {
                 receipts.push(self.publish_later(&Later::AccountRenewed(person, account.person()), now));
             }
-            receipts.push(self.revoke(person, now));
+            receipts.push(self.revoke_token(person, now));
         }
         receipts
     }

@@ -234,6 +234,12 @@ impl Directory<'_> {
         id != self.chat.me && self.chat.people.get(id).is_none() && Person::of(id) != Person::HOOK
     }
 
+    /// Returns the members with data directories that this one has met, each with its last name.
+    pub fn members_with_disks(self) -> Vec<(PeerId, Name)> {
+        let members = self.chat.people.all().filter(|known| known.role == Role::Member);
+        members.map(|known| (known.id, known.name.clone())).collect()
+    }
+
     /// Returns the members with data directories that were last known under a name, including removed ones. Each
     /// comes with the time when it last came, went or wrote, the earliest first.
     pub fn members_called(self, name: &str) -> Vec<(PeerId, Timestamp)> {

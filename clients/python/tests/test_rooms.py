@@ -36,6 +36,13 @@ class RoomsTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual([found for found in ids if found in (disk, lunch)], wanted)
         self.assertFalse((await alice.reopen_room("db"))["archived"])
 
+    async def test_only_the_first_edit_that_cannot_erase_yet_logs_a_warning(self):
+        # A founder without a disk stays below level 4 for a minute, which is longer than a test may take.
+        with self.assertLogs("folkmoot", "WARNING") as logs:
+            for _ in range(2):
+                await self.alice.edit(await self.alice.say("typo"), "right")
+        self.assertEqual(sum("only hidden for now" in line for line in logs.output), 1)
+
     async def test_reactions_and_edits_stay_in_the_room_of_their_message(self):
         alice = self.alice
         typo = await alice.say("disk ful", room="db")

@@ -6,6 +6,7 @@
 
 use std::iter;
 
+use group::service::Level;
 use group::{Group, Member, Name, Now};
 use overlay::PeerId;
 use secure::Secret;
@@ -70,8 +71,8 @@ fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Deta
         disk: storage.map(Storage::details),
         fixed_voters: log.fixed_voters(),
         voter_goal,
-        // Only a group with fixed voters has a charter, and only such a group has a level.
-        level: if group.charter().is_some() { Some(group.level()) } else { None },
+        // Programs of 0.1.6 expect no level without fixed voters, so there it appears only once the group has risen.
+        level: if group.charter().is_some() || Level::FOUR <= group.level() { Some(group.level()) } else { None },
         voter_names: sorted_names(log.voters(), group),
         voters_with_disks: sorted_names(with_disks, group),
         observer: group.is_observer(group.me().id) || group.voter_view().is_seated_observer(),

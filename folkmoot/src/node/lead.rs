@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
+use group::service::{Level, LevelObstacles, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader};
 use overlay::PeerId;
 
@@ -102,6 +102,16 @@ impl Node {
     /// See [`UpgradeError`].
     pub async fn upgrade_to(&self, goal: Level) -> Result<Level, UpgradeError> {
         self.ask_member(Caller::Upgraded, move |member, request, now| member.upgrade_to(request, goal, now)).await?
+    }
+
+    /// Returns what keeps the group below [`Level`] 4, or `None` once it is there. Until then, a text that is
+    /// [retracted](crate::Speaker::retract) or [edited](crate::Speaker::edit) is only hidden.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn level_obstacles(&self) -> Result<Option<LevelObstacles>, Ended> {
+        self.call(|cx| cx.member.group().level_obstacles(cx.now.instant)).await
     }
 
     /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any

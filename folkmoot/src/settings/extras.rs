@@ -38,6 +38,8 @@ pub struct Extras {
     pub is_headless: bool,
     /// True for the member of `folkmoot open`. Others discover its port, and it takes no seat unless it has `voters`.
     pub is_roaming: bool,
+    /// True if a person has asked for a new group, which then begins at the latest level.
+    pub creates_group: bool,
     /// The number of fixed voters.
     pub voters: Option<usize>,
     /// True if the member never founds a group.
@@ -103,6 +105,7 @@ impl Extras {
         setup.service.stopping = self.stopping;
         setup.service.is_observer = self.is_observer || (self.is_roaming && self.voters.is_none());
         setup.service.is_application_host = self.is_observer && !self.is_roaming;
+        setup.service.creates_group = self.creates_group;
         setup.service.joins_only = self.never_founds();
         self.tags.iter().try_for_each(|tag| setup.service.tags.insert(tag.clone()))?;
         setup.keep = match self.keep {

@@ -62,7 +62,7 @@ pub struct Details {
     /// The number to which it is changing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_goal: Option<usize>,
-    /// The level of such a group.
+    /// The level of such a group, or of any other once it has reached level 4.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<Level>,
     /// The names of the voters, missing ones included.

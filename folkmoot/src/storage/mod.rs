@@ -18,7 +18,7 @@ use election::Epoch;
 use futures::future::BoxFuture;
 use group::Group;
 use group::fitness::DiskSample;
-use group::service::Duty;
+use group::service::{Duty, Level};
 use history::Op;
 use member::Output;
 use member::state::Task;
@@ -136,6 +136,15 @@ impl Storage {
             Output::Duty(Duty::StoreObservers(observers)) => {
                 self.store.upkeep().save_observers(observers);
                 self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
+            }
+            Output::Duty(Duty::StoreUpgrade(record)) => {
+                let has_risen = Level::FOUR <= record.level;
+                self.store.upkeep().save_upgrade(record);
+                if has_risen {
+                    self.push(Job::Probe);
+                } else if self.trouble.is_none() {
+                    self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
+                }
             }
             Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),

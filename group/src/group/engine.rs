@@ -19,7 +19,8 @@
 //!
 //! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
 //! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
-//! tracks the application's own state, and [`removals`] holds back the removals that need a quorum.
+//! tracks the application's own state, and [`removals`] holds back the removals that need a quorum. [`rising`] takes a
+//! group without fixed voters to level 4.
 //!
 //! The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries. A group
 //! with *fixed voters* has a set number of *seats* for them, and a *spare* is a member that could take one. Such a
@@ -29,6 +30,7 @@
 
 mod receive;
 mod removals;
+mod rising;
 mod saved_state;
 mod to_leader;
 mod visibility;
@@ -60,6 +62,7 @@ use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
 use super::voting::Voting;
 use crate::envelope::OBSERVER;
+use crate::service::auto_upgrade::AutoUpgrade;
 use crate::service::{Level, Service};
 
 /// The parts of one member, the lowest first.
@@ -90,6 +93,11 @@ pub(super) struct Engine {
     pub(super) layers: Layers,
     /// Hides peers with other fixed voters from the other parts.
     pub(super) gate: Gate,
+    /// Decides when a group without fixed voters rises to level 4.
+    pub(super) auto_upgrade: AutoUpgrade,
+    /// True if a person has asked for a new group.
+    creates_group: bool,
+    has_disk: bool,
     /// How far the application's saved state reaches.
     pub(super) saved: SavedState,
     rhythm: Rhythm,
@@ -107,11 +115,12 @@ impl Engine {
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, joins_only, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
-        let Service { tags, has_keyspace, is_observer, remembered, .. } = service.unwrap_or_default();
+        let Service { tags, has_keyspace, is_observer, remembered, creates_group, .. } = service.unwrap_or_default();
         let mut layers = Layers::new(&settings, tags, now.instant);
         layers.versions.is_observer = is_observer;
         layers.versions.joins_only = joins_only;
         layers.suspension.remember(remembered);
+        let has_disk = settings.disk.is_some();
         let mut outbox = Outbox::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
         let mut engine = Self {
@@ -127,6 +136,9 @@ impl Engine {
             forgers: Forgers::default(),
             layers,
             gate,
+            auto_upgrade: AutoUpgrade::default(),
+            creates_group,
+            has_disk,
             saved: SavedState::new(has_keyspace),
             rhythm: Rhythm::default(),
         };
@@ -142,6 +154,7 @@ impl Engine {
             engine.membership.give_up(&mut engine.cx);
         } else if wants_to_found {
             membership::found(&mut engine.members, &engine.cx);
+            engine.handle_founded();
             engine.advance();
         }
         engine
@@ -180,6 +193,8 @@ impl Engine {
         }
         admission::drop_overdue(&mut self.members, &mut self.cx);
         self.membership.compare(&mut self.members, &mut self.cx);
+        // This needs no timer of its own, because the comparison is due every second.
+        self.rise_if_due();
         self.settle();
     }
 
@@ -325,7 +340,9 @@ impl Engine {
         // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
         // One that is leaving lets its successor change the voters.
         let level = self.voting.fold().level();
-        self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
+        if self.gate.charter().is_some() {
+            self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
+        }
         if intent == Intent::Stay {
             self.gate.resize.advance(self.voting.fold().resizes(), &mut self.cx);
         }
@@ -351,7 +368,11 @@ impl Engine {
             // the application could get a message twice: among the earlier ones, and again as a new one.
             self.drain();
         }
-        self.membership.pursue(&mut self.members, &mut self.cx)
+        let has_founded = self.membership.pursue(&mut self.members, &mut self.cx);
+        if has_founded {
+            self.handle_founded();
+        }
+        has_founded
     }
 
     /// Routes the events of the lower parts, and sends election messages and pending chat messages.
@@ -374,7 +395,10 @@ impl Engine {
     fn drain_members(&mut self) {
         while let Some(event) = self.members.poll_event() {
             match event {
-                MembersEvent::Changed => self.users.handle_roster(&self.members, &mut self.cx),
+                MembersEvent::Changed => {
+                    self.users.handle_roster(&self.members, &mut self.cx);
+                    self.review_known_members();
+                }
                 MembersEvent::Left(user) => self.direct.handle_left(user, &mut self.cx.outbox),
                 MembersEvent::Dropped(peer, why) => self.voting.handle_dropped(peer, why),
                 MembersEvent::Begun => {

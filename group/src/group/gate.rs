@@ -16,9 +16,10 @@
 //! I/O, to deny it links for a while. So is a peer that is too old.
 //!
 //! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
-//! Any other member blocks only peers whose hello names an outdated release. A group that is *restored* from a backup
-//! gets a new charter, so the hosts of the old group are foreigners to it. Without fixed voters, it gets a new *origin*
-//! instead, which takes the place of the charter here, and makes its members strict.
+//! Any other member blocks only peers that are too old for its level, or whose hello names an outdated release. A group
+//! that is *restored* from a backup gets a new charter, so the hosts of the old group are foreigners to it. Without
+//! fixed voters, it gets a new *origin* instead, which takes the place of the charter here, and makes its members
+//! strict.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
 //! this member does if it is the one that cannot get in. See `docs/decisions/021-charter-and-pledges.md` and
@@ -33,7 +34,7 @@ use overlay::{Address, LONGEST_REDIAL_PAUSE, PeerId, PeerInfo};
 use tracing::warn;
 
 use super::context::Context;
-use super::layers::UPGRADE_ADVICE;
+use super::layers::{UPGRADE_ADVICE, is_outdated, level_of};
 use super::outbox::Outbox;
 use super::peers::Path;
 use super::resize::Resize;
@@ -44,6 +45,7 @@ use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
 use crate::service::foreigners::Foreigners;
+use crate::service::level::Levels;
 use crate::service::locked_out::LockedOut;
 use crate::service::{Charter, Duty, Foreigner, Level, Relation, Service};
 
@@ -61,7 +63,7 @@ const MAX_UNANSWERED: u32 = 6;
 /// How long a peer with another history gets no link. Then it is asked again, in case it was misjudged.
 const REFUSAL: Duration = Duration::from_secs(30);
 
-/// How long a peer that may be too old gets no link. This only has to end its present link. With fixed voters, the
+/// How long a peer that may be too old gets no link. This only has to end its present link. The
 /// handshake refuses the next one, in a way that an old program can report as a matter of versions.
 const OLDER_REFUSAL: Duration = Duration::from_secs(1);
 
@@ -177,6 +179,11 @@ impl Gate {
     /// Returns this member's charter, once it is sealed and stored.
     pub(super) fn charter(&self) -> Option<&Charter> {
         self.bootstrap.stance().sealed()
+    }
+
+    /// Returns true if this member has a group, and its voters are not fixed.
+    pub(super) fn is_unfixed(&self) -> bool {
+        self.bootstrap.stance().origin().is_some()
     }
 
     /// Returns what identifies this member's group: its charter, or its origin in that form.
@@ -320,7 +327,19 @@ impl Gate {
     /// Tells peers the number of voters, and then which levels this member understands and is bound to.
     pub(super) fn send_levels(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
         self.send_counts(to.clone(), outbox);
-        outbox.multicast(to, Message::Envelope(Envelope::Levels(self.upgrade.own())));
+        let own = self.upgrade.own();
+        // A leader of 0.1.6 would answer any bound with a note, which must not get into a log without fixed voters.
+        let (told, spared): (Vec<_>, Vec<_>) =
+            to.into_iter().partition(|peer| !self.is_unfixed() || self.upgrade.accepts(*peer));
+        outbox.multicast(told, Message::Envelope(Envelope::Levels(own)));
+        outbox.multicast(spared, Message::Envelope(Envelope::Levels(Levels { bound: Level::ONE, ..own })));
+    }
+
+    /// Takes the version in a reachable peer's hello. Without fixed voters, peers do not report their levels unasked.
+    pub(super) fn handle_version(&mut self, from: PeerId, version: &str) {
+        if self.charter().is_none() && !is_outdated(version) {
+            self.upgrade.handle_report(from, Levels { understood: level_of(version), bound: Level::ONE });
+        }
     }
 
     /// Tells peers the group's number of voters, unless the charter already says all about it.
@@ -451,6 +470,10 @@ impl Gate {
         // only on a direct link does its absence prove an old version.
         let is_version_known = blocked.path == Path::Direct || self.upgrade.has_report_of(peer.id);
         let is_newly_refused = self.refuse(peer.id, OLDER_REFUSAL, now);
+        // A member that is not strict denies no links, and leaves it to the handshake to refuse the next one.
+        if is_newly_refused && !self.bootstrap.is_strict() {
+            self.duties.push_back(Duty::Disconnect(peer.id));
+        }
         if is_newly_refused && is_version_known {
             let who = Foreigner::from(peer);
             if self.upgrade.understood_by(peer.id) < Level::THREE {

@@ -5,8 +5,8 @@
 //! not understand it. Every log begins at level 1, and a group rises to level 3 by itself. A new group rises at once to
 //! the highest level that all its founders understand. For an existing one, an operator asks for that.
 //!
-//! Only a group with *fixed voters* has a level. Suppose that host b is started in such a group, while a leads at
-//! level 1:
+//! This is about a group with *fixed voters*. Any other only uses the bounds and reports: see `engine/rising.rs`. Suppose
+//! that host b is started while a leads at level 1:
 //!
 //! 1. b *binds* itself to level 3. From then on, it refuses peers that do not understand that level.
 //! 2. b reports its [`Levels`] to all peers: the highest that it understands, and the one to which it is bound.
@@ -68,6 +68,7 @@ impl Upgrade {
         // Reports may overtake each other on a relay. Since a bound only rises, the highest is the latest.
         let known = self.reports.entry(from).or_insert(levels);
         known.bound = known.bound.max(levels.bound);
+        known.understood = known.understood.max(levels.understood);
     }
 
     /// Forgets a peer's report, since it may come back with another version.
@@ -115,6 +116,11 @@ impl Upgrade {
     /// Returns true if a peer is known to understand the level to which this member is bound.
     pub(super) fn accepts(&self, peer: PeerId) -> bool {
         self.bound <= self.understood_by(peer)
+    }
+
+    /// Returns the level to which a peer is known to be bound.
+    pub(super) fn bound_of(&self, peer: PeerId) -> Level {
+        self.reports.get(&peer).map_or(Level::ONE, |report| report.bound)
     }
 
     /// Returns the highest level that a peer is known to understand.

@@ -1,4 +1,4 @@
-//! The *level* of a group with fixed voters: the version of the rules by which its members read the log.
+//! The *level* of a group: the version of the rules by which its members read the log.
 //!
 //! Every member computes the group's state from the log, so all must use the same rules. Suppose that a new release
 //! changes when the key of a job that runs once is forgotten. If host a used the new rule and b the old one, they would
@@ -6,16 +6,19 @@
 //! raises its level, much like etcd's cluster version, and older programs are shut out from then on.
 //!
 //! The *voters* are the members that confirm, or *decide*, the entries of the log. They are *fixed* in a group that was
-//! founded with `--voters`. Other groups have no level.
+//! founded with `--voters`. Other groups go straight from level 1 to level 4, and without a note: see
+//! `auto_upgrade`.
 //!
-//! The level is raised by a *note*, a log entry that the leader appends, so all members switch at the same index. A
-//! member is *bound* to the level from the moment that it asks for that note or stores it, and refuses older peers from
-//! then on. It cannot wait until the note is decided, because that may happen without its knowledge. Every leader that
-//! meets a bound member appends the note if its log lacks it, so an upgrade that has begun always completes.
+//! With fixed voters, the level is raised by a *note*, a log entry that the leader appends, so all members switch at the
+//! same index. A member is *bound* to the level from the moment that it asks for that note or stores it, and refuses
+//! older peers from then on. It cannot wait until the note is decided, because that may happen without its knowledge.
+//! Every leader that meets a bound member appends the note if its log lacks it, so an upgrade that has begun always
+//! completes.
 //!
 //! `docs/decisions/024-levels.md` has the alternatives, and `group/upgrade.rs` takes the steps.
 
 use std::fmt;
+use std::time::Duration;
 
 use history::{Entry, Op, Piece};
 use overlay::PeerId;
@@ -151,12 +154,29 @@ pub(crate) struct Levels {
     pub(crate) bound: Level,
 }
 
+/// What keeps a group below level 4.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct LevelObstacles {
+    /// The members in reach that run version 0.1.6.
+    pub older: Vec<Name>,
+    /// The members that may run it, because they have not been heard from. Each is given by its name, and by its id if
+    /// the name would not do to remove it.
+    pub unheard: Vec<String>,
+    /// How long the group still waits for members of that version that may be running out of reach.
+    pub wait: Duration,
+    /// True if the voters are fixed, so that the group rises only when an operator asks for it.
+    pub needs_operator: bool,
+    /// True if the group rises by itself once nothing else is in the way, because somebody has needed the level.
+    pub is_wanted: bool,
+}
+
 /// The reasons why a group's level was not raised. Only after `Unconfirmed` has anything changed.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum UpgradeError {
-    /// The group has no fixed voters, and so no level.
-    #[error("only a group with {VOTERS} has a level, so there is nothing to upgrade")]
+    /// The group has no fixed voters, and so raises its level by itself.
+    #[error("only a group with {VOTERS} needs this: any other raises its level by itself, once it has a use for that")]
     NeedsVoters,
     /// These voters are absent, and may run an older version.
     #[error("every voter must be present, because an older one could never return: bring back or replace {}", list(.0))]

@@ -118,6 +118,7 @@ impl Member {
         if let Some(recovered) = setup.recovered {
             group.recover(recovered, now);
         }
+        group.remember_members(chat.directory().members_with_disks());
         let replica =
             setup.snapshot.map(|saved| Replica::new(saved, has_keyspace, setup.log_base, seed, &mut group, now));
         Self {

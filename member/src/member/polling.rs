@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use group::Now;
 use group::extension::Extension;
+use group::service::Duty;
 use history::Earliest as _;
 
 use super::Member;
@@ -76,6 +77,7 @@ impl Member {
     /// Takes the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
         self.choice.refuse_other(&self.work, &self.group, &mut self.outbox);
+        self.review_level(now);
         let output = self.group.poll_output();
         while let Some(extension) = self.group.poll_extension() {
             self.route(extension, now);
@@ -87,6 +89,17 @@ impl Member {
                 true
             }
             None => self.poll_parts(now),
+        }
+    }
+
+    /// Asks for level 4 if the chat needs it, and has the disk store the level ahead of anything that relies on it.
+    fn review_level(&mut self, now: Now) {
+        let needs_level_4 = self.chat.get_mut().poll_needs_level_4();
+        if needs_level_4 {
+            self.group.want_level_4(now);
+        }
+        if let Some(record) = self.group.poll_upgrade_record() {
+            self.outbox.push_back(Output::Duty(Duty::StoreUpgrade(record)));
         }
     }
 
@@ -103,6 +116,7 @@ impl Member {
                     retention.schedule(true, now.instant);
                 }
             }
+            group::Output::Removed(_, Ok(removed)) => self.group.want_level_4_without(*removed, now),
             group::Output::News(news) => {
                 if let Some(event) = news.event() {
                     self.inquiries.handle_event(event, now.instant);

@@ -6,6 +6,7 @@ use super::ack::Taker;
 use super::arguments::Target;
 use super::error::CommandError;
 use super::handles;
+use super::level_notice::{LevelWatch, TakenBack};
 use super::messages::posts;
 use super::paging::MAX_LINES;
 use super::reply::{Outcome, Reply};
@@ -71,15 +72,19 @@ impl<'a> Author<'a> {
 
     pub(super) async fn take_down(self, by: Person, target: Target) -> Outcome {
         let message = self.resolve(target).await?;
+        let watch = LevelWatch::begin(self.node).await?;
         let unreached = self.speaker.retract_as(by, message).await?;
+        let level = watch.end(TakenBack::Text, self.node).await?;
         let has_open_alert = self.node.hooks().has_open_alert_in(message).await == Ok(true);
         let notice = if has_open_alert { format!("{TEXT_STAYS}; {ALERT_STAYS}") } else { TEXT_STAYS.into() };
-        Ok(Reply::Retracted { message, unreached, notice })
+        Ok(Reply::Retracted { message, unreached, notice, level })
     }
 
     pub(super) async fn edit(self, target: Target, text: &str) -> Outcome {
+        let watch = LevelWatch::begin(self.node).await?;
         let (message, unreached) = self.speaker.edit(self.resolve(target).await?, text).await?;
-        Ok(Reply::Room(RoomReply::Edited { message, unreached }))
+        let level = watch.end(TakenBack::EarlierText, self.node).await?;
+        Ok(Reply::Room(RoomReply::Edited { message, unreached, level }))
     }
 
     pub(super) async fn react(self, target: Target, with: &str, is_on: bool, key: Option<MessageKey>) -> Outcome {

@@ -5,6 +5,7 @@ use group::AwaitedVoter;
 use member::takeovers::GiveUpError;
 
 use super::error::CommandError;
+use super::level_notice::{LevelWatch, TakenBack};
 use super::removal;
 use super::reply::{Outcome, Reply};
 use super::text::phrases::list;
@@ -16,7 +17,9 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let name = awaited.map_or_else(|| lost.name.to_string(), |voter| voter.to_string());
     let id = lost.id;
     let last_copies = node.lost_files().last_copies(Some(id)).await?;
+    let watch = LevelWatch::begin(node).await?;
     let verdict = node.voters().remove_lost(lost).await?;
+    let level = watch.end(TakenBack::Access, node).await?;
     let (hooks, mut aftermath) = removal::ways_back(node).await?;
     let warnings = Vec::from_iter(removal::files_taken(last_copies));
     for warning in &warnings {
@@ -25,9 +28,12 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     match verdict {
         Ok(()) => {
             let notice = format!("messages get their numbers without its vote; {aftermath}");
-            Ok(Reply::Removed { id, notice, hooks, name, warnings })
+            Ok(Reply::Removed { id, notice, hooks, name, warnings, level })
         }
-        Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {aftermath}"))),
+        Err(error) => {
+            aftermath.extend(level.text.map(|text| format!("; {text}")));
+            Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {aftermath}")))
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
+use super::level_notice::{LevelWatch, TakenBack};
 use super::reply::{Outcome, Reply};
 use super::test_page;
 use super::text::alerts::AlertReply;
@@ -75,12 +76,14 @@ async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError>
     let account = by_nick.and_then(|person| account_notice(node, person, &given));
     let person = given.parse().ok().or(Name::id_in(&given).map(Person::of)).or(by_nick);
     let name = own_name(node, person, &given);
+    let watch = LevelWatch::begin(node).await?;
     let unreached = node.people().remove(&given).await?;
+    let level = watch.end(TakenBack::Access, node).await?;
     let namesakes = remaining_namesakes(node, &name, |_| true).await?;
     let fallback = fallback_notice(node).await?;
     let notice =
         [account, namesakes, fallback].into_iter().flatten().reduce(|first, second| format!("{first}; {second}"));
-    Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given })
+    Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given, level })
 }
 
 fn sign_in_link(

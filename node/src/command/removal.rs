@@ -9,6 +9,7 @@ use member::Removable;
 
 use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::error::CommandError;
+use super::level_notice::{LevelWatch, TakenBack};
 use super::reply::{Outcome, Reply};
 use super::text::phrases::list;
 
@@ -52,6 +53,7 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     // After the ban, nobody can ask it what it holds.
     let present_id = if is_here { holder.as_ref().map(|holder| holder.id) } else { None };
     let last_copies = node.lost_files().last_copies(id.or(present_id)).await?;
+    let watch = LevelWatch::begin(node).await?;
     let removed = match id {
         Some(id) => node.removals().remove_member(id, name.clone()).await?,
         None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {
@@ -86,7 +88,8 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings })
+    let level = watch.end(TakenBack::Access, node).await?;
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings, level })
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
@@ -157,7 +160,9 @@ pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended>
 async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let account = addition(account_notice(node, Person::of(id), &given));
     let name = own_name(node, Some(Person::of(id)), &given);
+    let watch = LevelWatch::begin(node).await?;
     let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
+    let level = watch.end(TakenBack::Access, node).await?;
     let absent_owner = match given.parse::<Name>() {
         Ok(name) => node.lobby().absent_owner(name).await,
         Err(_) => None,
@@ -177,11 +182,14 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
         unreached,
         hooks,
         name: given,
+        level,
     })
 }
 
 pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
+    let watch = LevelWatch::begin(node).await?;
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
+    let level = watch.end(TakenBack::Access, node).await?;
     let name = own_name(node, Some(Person::of(id)), &given);
     let guests = node.lobby().guests();
     let is_plain_guest = |person: Person| guests.get(person).is_some() && !guests.has_had_account(person);
@@ -193,6 +201,7 @@ pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> 
         unreached,
         hooks: Vec::new(),
         name: given,
+        level,
     })
 }
 

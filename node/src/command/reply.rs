@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::doctor::DoctorReply;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
+use super::level_notice::LevelNotice;
 use super::text::alerts::AlertReply;
 use super::text::hooks::HookReply;
 use super::text::inquired::Inquired;
@@ -67,6 +68,8 @@ pub(crate) enum Reply {
         unreached: Vec<Name>,
         /// Who still has the text, and whether its alerts stay open.
         notice: String,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
     #[serde(serialize_with = "fields::of_stored")]
     Stored {
@@ -91,6 +94,8 @@ pub(crate) enum Reply {
         hooks: Vec<Name>,
         #[serde(skip)]
         name: String,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
     Renamed {
         name: String,
@@ -180,6 +185,8 @@ pub(crate) enum Reply {
         /// The parts of the notice that are about rare dangers. A terminal prints each by itself.
         #[serde(skip)]
         warnings: Vec<String>,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
     Allowed {
         #[serde(skip)]
@@ -221,6 +228,8 @@ pub(crate) enum Reply {
         /// After a change, the members that do not have it yet.
         #[serde(skip_serializing_if = "Option::is_none")]
         unreached: Option<Vec<Name>>,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
     Hook(HookReply),
     Web {
@@ -241,6 +250,8 @@ pub(crate) enum Reply {
     Alerts(AlertReply),
     /// The events follow.
     Following {},
+    /// A guest has left, and their token is revoked.
+    SignedOut(LevelNotice),
     /// The member is to leave, once open commands have their replies.
     Leaving,
 }
@@ -262,6 +273,7 @@ pub(crate) fn shown(
     let answer = match outcome {
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
+        Ok(Reply::SignedOut(level)) => level.text.clone()?,
         Ok(Reply::Sent { delivered: true, to, text, .. }) => return Some(format::delivered(to, text, now)),
         Ok(Reply::Sent { to, state, is_deposited, .. }) => {
             return Some(undelivered(&escape(to), *state, *is_deposited));
@@ -303,8 +315,8 @@ pub(crate) fn shown(
             return Some(history::with_warning(history::found(history::rows(&page), page.is_partial()), &page));
         }
         Ok(Reply::Waiting { messages, removed }) => notices::waiting(messages, removed),
-        Ok(Reply::Retracted { unreached, notice, .. }) => {
-            format!("retracted, but {notice}{}", notices::unreached(unreached))
+        Ok(Reply::Retracted { unreached, notice, level, .. }) => {
+            format!("retracted, but {notice}{}{}", notices::unreached(unreached), level.line())
         }
         Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies, format::Ids::Whole),
         Ok(Reply::Fetched(Fetched { output, size })) => {
@@ -315,17 +327,20 @@ pub(crate) fn shown(
             "this member's copy is deleted; the file is gone unless another member has one".into()
         }
         Ok(Reply::Files(space)) => files::space(space, format::Ids::Whole),
-        Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
-            format!("{} is removed; {notice}{}", escape(name), notices::unreached(unreached))
+        Ok(Reply::GuestRemoved { name, notice, unreached, level, .. }) => {
+            format!("{} is removed; {notice}{}{}", escape(name), notices::unreached(unreached), level.line())
         }
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
-        Ok(Reply::Removed { id, notice, name, .. }) => {
+        Ok(Reply::Removed { id, notice, name, level, .. }) => {
             let name = escape(name);
             format!("{name} is removed (@allow {id} lets it back in, or `folkmoot allow` with that id); {notice}")
+                + &level.line()
         }
         Ok(Reply::Diagnosis(reply)) => reply.text(),
-        Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
+        Ok(Reply::Topic { topic, unreached, level }) => {
+            notices::topic(topic.as_ref(), unreached.as_deref()) + &level.line()
+        }
         Ok(Reply::Room(reply)) => reply.text(),
         Ok(Reply::Alerts(reply)) => reply.text(wording, now),
         Ok(Reply::Hook(reply)) => return Some(reply.shown(is_local, now)),

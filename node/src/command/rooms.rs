@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use folkmoot::{Name, Node, Room, RoomChange};
 
 use super::arguments::RoomCommand;
+use super::level_notice::{LevelNotice, LevelWatch, TakenBack};
 use super::reply::{Outcome, Reply};
 use super::text::rooms::RoomReply;
 
@@ -30,6 +31,7 @@ pub(super) async fn topic(node: &Node, room: Option<&str>, text: Option<String>,
         Some(name) => node.rooms().get(name).await?,
         None => None,
     };
+    let mut level = LevelNotice::default();
     let (topic, unreached) = match (room, text) {
         (None, None) => (node.topic().await?, None),
         (None, Some(text)) => {
@@ -37,13 +39,17 @@ pub(super) async fn topic(node: &Node, room: Option<&str>, text: Option<String>,
             (Some(topic), Some(unreached))
         }
         (Some(room), None) => (Some(room.into()), None),
-        (Some(room), Some(text)) => {
+        (Some(earlier), Some(text)) => {
+            let watch = LevelWatch::begin(node).await?;
             let (room, unreached) =
-                node.rooms().change(room.name.as_str(), RoomChange::SetTopic(text), moderator).await?;
+                node.rooms().change(earlier.name.as_str(), RoomChange::SetTopic(text), moderator).await?;
+            if room.replaces_topic_of(&earlier) {
+                level = watch.end(TakenBack::EarlierText, node).await?;
+            }
             (Some(room.into()), Some(unreached))
         }
     };
-    Ok(Reply::Topic { topic, unreached })
+    Ok(Reply::Topic { topic, unreached, level })
 }
 
 pub(crate) fn without_oldest(mut rooms: Vec<Room>) -> Vec<Room> {

@@ -100,10 +100,12 @@ impl Answers {
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
             // The reaction's own line says the same, unless the message has other alerts too.
             Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
-            Ok(Reply::Removed { id, name, hooks, warnings, .. }) => {
-                removal::notices(name, self.met.lacks_secret(*id), hooks, warnings, &self.node).await
+            Ok(Reply::Removed { id, name, hooks, warnings, level, .. }) => {
+                let mut lines = removal::notices(name, self.met.lacks_secret(*id), hooks, warnings, &self.node).await;
+                lines.extend(level.text.clone().map(Shown::Answer));
+                lines
             }
-            Ok(Reply::Topic { topic: Some(topic), unreached: None }) if !topic.text.is_empty() => {
+            Ok(Reply::Topic { topic: Some(topic), unreached: None, .. }) if !topic.text.is_empty() => {
                 let time = Clock::local().date_and_time(topic.at);
                 vec![Shown::Answer(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
             }

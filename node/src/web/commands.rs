@@ -29,6 +29,7 @@ use super::local_guests::{LocalGuest, LocalGuests};
 use super::own::{Own, Personal};
 use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
+use crate::command::level_notice::{LevelWatch, TakenBack};
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::command::text::format;
 use crate::command::typed::Typed;
@@ -307,9 +308,10 @@ impl Commands {
         let lobby = self.node.lobby();
         if command == Command::Leave {
             let leave = async {
+                let watch = LevelWatch::begin(&self.node).await?;
                 lobby.revoke(guest.person).await?;
                 self.local_guests.review();
-                Ok(Reply::Leaving)
+                Ok(Reply::SignedOut(watch.end(TakenBack::Access, &self.node).await?))
             };
             return Ok(self.node.durably::<_, CommandError>(leave).await?);
         }

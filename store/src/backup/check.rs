@@ -35,7 +35,7 @@ pub enum Flaw {
     #[error("is not a Folkmoot backup, or its header is damaged: if it is compressed or encrypted, unpack it first")]
     Foreign,
     /// Its tables have this version, which is unknown.
-    #[error("was written by a newer version (tables {0}, known {known}), or is damaged: restore it with that version", known = schema::LEVEL_4)]
+    #[error("was written by a newer version (tables {0}, known {known}), or is damaged: restore it with that version", known = schema::LATEST)]
     Newer(i64),
     /// It is a member's own database, whose latest commits may be in another file.
     #[error("is a member's own history.db, not a backup: make one with `folkmoot backup FILE --from DIR`")]
@@ -97,7 +97,7 @@ fn check_header(path: &Path) -> Result<(), Flaw> {
     let application = word(68).cast_signed();
     if application != schema::APPLICATION_ID {
         Err(Flaw::Foreign)
-    } else if version > schema::LEVEL_4 {
+    } else if version > schema::LATEST {
         Err(Flaw::Newer(version))
     } else if journal_modes == [2, 2] {
         Err(Flaw::Live)
@@ -114,7 +114,7 @@ fn check_header(path: &Path) -> Result<(), Flaw> {
 fn check_tables(backup: &Connection) -> columns::Result<()> {
     let model = Connection::open_in_memory()?;
     schema::STEPS.iter().try_for_each(|step| model.execute_batch(step))?;
-    if schema::version(backup)? >= schema::CHARTERED.0 {
+    if schema::is_chartered(backup)? {
         model.execute_batch(schema::CHARTERED.1)?;
     } else if backup.table_exists(None, "charter")? {
         return Err(Unread::Damaged("its version does not fit its tables".into()));

@@ -104,6 +104,13 @@ CREATE TABLE IF NOT EXISTS origin (
   checksum INTEGER NOT NULL
 ) STRICT;
 
+-- Without fixed voters: the level, whether a rise is wanted, and the versions with which the members were last seen.
+CREATE TABLE IF NOT EXISTS upgrade (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  bytes BLOB NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;
+
 -- The peers whose latest hello said that they are observers. The one that was met last has the highest rowid.
 CREATE TABLE IF NOT EXISTS observers (
   peer BLOB NOT NULL

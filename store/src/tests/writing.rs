@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use group::service::{Charter, Level};
+use group::service::{Charter, Level, UpgradeRecord};
 use history::Entries;
 use rusqlite::Connection;
 
@@ -340,4 +340,26 @@ fn a_backup_has_the_level_of_its_store() {
     assert_eq!(restore(), (5, Level::ONE));
     write(&opened, batch(2, vec![append_level_note(1), Op::Decided(2)]));
     assert_eq!(restore(), (6, Level::TWO));
+}
+
+#[test]
+fn level_4_without_a_charter_has_a_schema_of_its_own_which_a_backup_keeps() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let mut ticket = 0;
+    for (record, schema) in [(UpgradeRecord::default(), 4), (UpgradeRecord::at_level_4(), 9)] {
+        opened.store.upkeep().save_upgrade(record.clone());
+        let entries = vec![said(ticket + 1, "a")].into();
+        write(&opened, batch(ticket + 1, vec![Op::Append { after: ticket, entries }, Op::Decided(ticket + 1)]));
+        ticket += 1;
+        assert_eq!(after_a_crash(directory.path()), (schema, record.level, ticket));
+
+        let restored = tempfile::tempdir().unwrap();
+        let path = restored.path().join("history.db");
+        backup::write(directory.path(), &path, |_, _| ()).unwrap();
+        backup::check(&path).unwrap();
+        let store = Store::open(restored.path()).unwrap().store;
+        assert_eq!((schema_of(restored.path()), &store.recovered().upgrade), (schema, &record));
+        assert!(store.charter().is_none());
+    }
 }

@@ -7,6 +7,7 @@ mod counting;
 mod data_dir;
 mod joining;
 mod leaving;
+mod levels;
 mod meeting;
 mod recovering;
 mod taking_over;

@@ -1,6 +1,7 @@
 """A running member, as a program uses it."""
 
 import asyncio
+import logging
 import os
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
@@ -52,6 +53,7 @@ class Node:
         self._leases = Leases()
         self._waiting: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
         self._dropped = 0
+        self._has_warned_of_hiding = False
         self._news = asyncio.Event()
         self._position = Position(status.get("confirmed", 0))
         self._view = View(status)
@@ -75,8 +77,17 @@ class Node:
         return str((await self.ask("say", text=text, reply_to=reply_to, room=room))["message"])
 
     async def edit(self, message: str, text: str) -> str:
-        """Replaces the text of one of this member's messages, and returns the id of the correction."""
-        return str((await self.ask("edit", message=message, text=text))["message"])
+        """Replaces the text of one of this member's messages, and returns the id of the correction.
+
+        The logger `folkmoot` gets a warning the first time that the earlier text can only be hidden, and when the edit
+        has raised the group to the level at which it is erased.
+        """
+        reply = await self.ask("edit", message=message, text=text)
+        is_only_hidden = reply.get("only_hidden", False)
+        if "level_notice" in reply and not (is_only_hidden and self._has_warned_of_hiding):
+            logging.getLogger("folkmoot").warning("%s", reply["level_notice"])
+            self._has_warned_of_hiding = is_only_hidden
+        return str(reply["message"])
 
     async def react(self, message: str, emoji: str) -> str:
         """Reacts to a message with one emoji or `ack`, and returns the id of the reaction."""

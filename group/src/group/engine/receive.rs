@@ -19,7 +19,7 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::{Envelope, JOINS_ONLY};
+use crate::envelope::{Envelope, Hello, JOINS_ONLY};
 use crate::extension::Extension;
 use crate::group::gate::Reply;
 use crate::group::layers::is_outdated;
@@ -83,7 +83,10 @@ impl Engine {
             }
             // These tell which versions of the group's rules (*levels*) the sender understands, and its number of
             // voters.
-            Envelope::Levels(levels) => self.gate.upgrade.handle_report(from, levels),
+            Envelope::Levels(levels) => {
+                self.gate.upgrade.handle_report(from, levels);
+                self.follow_partners_level();
+            }
             Envelope::Counts(counts) => self.gate.bootstrap.handle_counts(from, counts),
             // A testimony has counts of disk commits, by which voters notice a disk that was replaced by an old copy.
             Envelope::Testimony(testimony) => self.gate.witness.handle_testimony(from, testimony, &mut self.cx),
@@ -91,12 +94,18 @@ impl Engine {
         }
     }
 
-    /// Handles any other frame from a blocked peer. It reaches no part but the gate.
+    /// Handles any other frame from a blocked peer. It reaches no part but the gate, unless it opens that.
     fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
         if let Some(Incoming::Message(message)) = incoming
             && let Message::Envelope(Envelope::Hello(hello)) = *message
         {
             self.gate.handle_hello(from, &hello);
+            if self.gate.is_unfixed() && self.gate.blocked_peer(from).is_some() {
+                // A peer that does not know the level yet blocks nobody, and so will not repeat what follows its hello.
+                self.gate.handle_version(from, &hello.version);
+                self.update_gate();
+                self.handle_message(from, Message::Envelope(Envelope::Hello(hello)));
+            }
         }
     }
 
@@ -130,6 +139,7 @@ impl Engine {
                 self.layers.versions.remind(from, &mut cx.outbox);
                 membership.handle_version(from, version, members, cx);
                 self.drop_if_hello_is_overdue(from);
+                self.remind_of_level(from);
             }
             Message::Pull => membership.send_roster(from),
             // A newcomer joins nobody whose version is unknown. It asks for the roster again.
@@ -174,22 +184,31 @@ impl Engine {
             Message::Envelope(Envelope::Hello(hello)) if is_outdated(&hello.version) => {
                 self.refuse_outdated(from, &hello.version);
             }
-            Message::Envelope(envelope) => {
-                if matches!(&envelope, Envelope::Hello(hello) if hello.features & JOINS_ONLY != 0) {
-                    membership.handle_joins_only(from);
-                }
-                // Hellos are repeated, so this repairs a report of the levels or a testimony that a relay has lost.
-                if matches!(envelope, Envelope::Hello(_)) {
-                    if self.gate.charter().is_some() {
-                        self.gate.send_levels(vec![from], &mut cx.outbox);
-                    } else {
-                        self.gate.witness.testify(from, &mut cx.outbox);
-                    }
-                }
-                self.layers.handle_envelope(from, envelope, members, cx);
-            }
+            Message::Envelope(Envelope::Hello(hello)) => self.handle_hello(from, hello),
+            Message::Envelope(Envelope::Upgrade(report)) => self.handle_upgrade_report(report),
+            Message::Envelope(envelope) => self.layers.handle_envelope(from, envelope, members, cx),
             Message::Claims(claims) => self.apply_claims(from, claims),
             Message::Decisions(decisions) => self.handle_decisions(from, &decisions),
+        }
+    }
+
+    /// Handles the hello of a peer that the gate has let through, and whose release is not outdated.
+    fn handle_hello(&mut self, from: PeerId, hello: Hello) {
+        if hello.features & JOINS_ONLY != 0 {
+            self.membership.handle_joins_only(from);
+        }
+        self.gate.handle_version(from, &hello.version);
+        // Hellos are repeated, so this repairs a report of the levels or a testimony that a relay has lost.
+        if self.gate.charter().is_some() {
+            self.gate.send_levels(vec![from], &mut self.cx.outbox);
+        } else {
+            self.gate.witness.testify(from, &mut self.cx.outbox);
+            self.remind_of_level(from);
+        }
+        let is_first = !self.layers.versions.has_hello(from);
+        self.layers.handle_envelope(from, Envelope::Hello(hello), &mut self.members, &mut self.cx);
+        if is_first {
+            self.handle_first_hello(from);
         }
     }
 

@@ -47,6 +47,7 @@ impl Engine {
 
     /// Tells all parts that a peer is unreachable.
     pub(crate) fn remove_peer(&mut self, peer: PeerId, why: Unreachable) {
+        self.handle_losing(peer, why);
         self.membership.handle_unreachable(peer, self.cx.now.instant);
         self.forgers.handle_unreachable(peer);
         self.members.handle_unreachable(peer, why, &mut self.cx);
@@ -94,9 +95,10 @@ impl Engine {
         let has_level_risen = self.review_bound();
         let has_become_strict = !was_strict && self.gate.bootstrap.is_strict();
         if has_level_risen || has_become_strict {
-            // The parts may be seeing peers that passed under the looser rules. If the gate was not strict, nobody had
-            // to show a charter, so all of them are blocked. Otherwise only those are that it would now keep out.
-            let unproved = self.members.peers().reachable().filter(|peer| !was_strict || !self.gate.accepts(*peer));
+            // The parts may be seeing peers that passed under the looser rules. If the gate has become strict, nobody
+            // has had to show a charter, so all are blocked. Otherwise only those are that it would now keep out.
+            let is_unproved = |peer: &PeerId| has_become_strict || !self.gate.accepts(*peer);
+            let unproved = self.members.peers().reachable().filter(is_unproved);
             for peer in unproved.collect::<Vec<_>>() {
                 self.block_visible_peer(peer);
             }
@@ -146,15 +148,16 @@ impl Engine {
         self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
     }
 
-    /// Binds this member to the level of its log, and at least to level 3, to which the leader then raises the group.
-    /// Returns true if the bound has risen since the last call. Being *bound* means that it refuses peers that do not
-    /// understand that level.
+    /// With fixed voters, binds this member to the level of its log, and at least to level 3, to which the leader then
+    /// raises the group. Returns true if the bound has risen since the last call. Being *bound* means that it refuses
+    /// peers that do not understand that level.
     fn review_bound(&mut self) -> bool {
-        // Only a group with fixed voters has levels.
-        if self.gate.charter().is_none() {
+        if self.gate.charter().is_some() {
+            self.gate.upgrade.bind(self.voting.fold().level().max(Level::THREE));
+        } else if !self.gate.is_unfixed() {
+            // A member without a group has no level yet.
             return false;
         }
-        self.gate.upgrade.bind(self.voting.fold().level().max(Level::THREE));
         self.gate.poll_bound(self.members.peers().reachable(), &mut self.cx.outbox)
     }
 }

@@ -66,7 +66,7 @@ use self::seats::{SeatWish, Seats};
 use self::survey::Survey;
 use self::suspension::Suspension;
 use self::versions::Versions;
-pub(super) use self::versions::{UPGRADE_ADVICE, VERSION, is_outdated};
+pub(super) use self::versions::{UPGRADE_ADVICE, VERSION, is_outdated, level_of};
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
@@ -248,6 +248,7 @@ impl Layers {
             | Envelope::CompactLearn(_)
             | Envelope::Stance(..)
             | Envelope::Levels(_)
+            | Envelope::Upgrade(_)
             | Envelope::Counts(_)
             | Envelope::Testimony(_) => {}
         }

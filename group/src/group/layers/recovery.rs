@@ -36,7 +36,7 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
 use crate::name::Name;
-use crate::service::{Lineage, Origin, WitnessRecord};
+use crate::service::{Lineage, Origin, UpgradeRecord, WitnessRecord};
 
 /// The pause between attempts to take over from former ids. It is longer than a takeover waits for answers, so that the
 /// next attempt does not interrupt the last.
@@ -57,6 +57,8 @@ pub struct Recovered {
     pub names: Vec<(PeerId, Name)>,
     /// The last [stored](crate::service::Duty::StoreObservers) list of observers.
     pub observers: Vec<PeerId>,
+    /// The last [stored](crate::service::Duty::StoreUpgrade) record of the way to level 4, or the default.
+    pub upgrade: UpgradeRecord,
     /// The addresses of earlier members, the latest last. The driver dials each for that member only.
     pub absent: Vec<(PeerId, Address)>,
     /// The numbers of each session's displaced lines, which the application saw in an earlier run.

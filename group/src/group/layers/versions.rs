@@ -11,6 +11,7 @@ use super::seats::SeatWish;
 use crate::envelope::{Envelope, FEATURES, HEADLESS, Hello, JOINS_ONLY, OBSERVER, UNANSWERED};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
+use crate::service::Level;
 use crate::text;
 
 /// The version of this member.
@@ -23,10 +24,23 @@ const OLDEST_RELEASE: [u64; 3] = [0, 1, 6];
 pub(crate) const UPGRADE_ADVICE: &str =
     "this version works only beside 0.1.6 or later: upgrade that member, which keeps its data";
 
-/// Returns true if a version is older than the [`OLDEST_RELEASE`]. Anything unreadable is taken for a later one.
+/// The first release that understands level 4.
+const LEVEL_4_RELEASE: [u64; 3] = [0, 2, 0];
+
+/// Returns true if a version is older than the [`OLDEST_RELEASE`].
 pub(crate) fn is_outdated(version: &str) -> bool {
+    is_before(version, OLDEST_RELEASE)
+}
+
+/// Returns the highest level that a version is sure to understand, unless it [is outdated](is_outdated).
+pub(crate) fn level_of(version: &str) -> Level {
+    if is_before(version, LEVEL_4_RELEASE) { Level::THREE } else { Level::FOUR }
+}
+
+/// Returns true if a version is older than a release. Anything unreadable is taken for a later one.
+fn is_before(version: &str, release: [u64; 3]) -> bool {
     let numbers: Result<Vec<u64>, _> = version.split('.').map(str::parse).collect();
-    numbers.is_ok_and(|numbers| numbers[..] < OLDEST_RELEASE[..])
+    numbers.is_ok_and(|numbers| numbers[..] < release[..])
 }
 
 /// The hellos of the reachable peers, and what this member says about itself in its own.
@@ -87,6 +101,11 @@ impl Versions {
     /// Returns the version of a reachable peer, once its hello has arrived.
     pub(crate) fn of(&self, peer: PeerId) -> Option<&str> {
         self.peers.get(&peer).map(|hello| hello.version.as_str())
+    }
+
+    /// Returns the highest level that a reachable peer understands, once its hello has arrived.
+    pub(crate) fn understood_by(&self, peer: PeerId) -> Option<Level> {
+        self.of(peer).map(level_of)
     }
 
     /// Returns true if a peer's hello has arrived, and has the bit of a role.

@@ -35,7 +35,7 @@ impl Group {
     /// or above.
     pub fn name_machine(&mut self, machine: Machine, now: Now) -> bool {
         // The note is an entry of level 2, which the older members of a group at level 1 would not understand.
-        if self.level() < Level::TWO {
+        if self.engine.voting.fold().level() < Level::TWO {
             return false;
         }
         let body = overlay::encode(&machine).expect("a variant fits a message").into();

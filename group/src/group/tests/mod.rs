@@ -8,6 +8,7 @@
 mod cases;
 mod entries;
 mod homes;
+mod levels;
 mod names;
 mod races;
 mod removing;
@@ -30,6 +31,8 @@ use crate::event::{Event, LeftReason};
 use crate::message::{Incoming, Message, read_frame};
 use crate::proposals::ProposalState;
 use crate::roster::Roster;
+use crate::service::Level;
+use crate::service::level::Levels;
 use crate::timestamp::Timestamp;
 
 const TICK: Duration = Duration::from_millis(5);
@@ -245,8 +248,22 @@ impl Net {
                         let forged = Envelope::Hello(Hello { version: version.into(), ..hello });
                         frame = self::frame(&Message::Envelope(forged));
                     }
-                    let linked = to.into_iter().filter(|to| self.links.contains(&pair(id, *to)));
-                    self.in_flight.extend(linked.map(|to| (id, to, frame.clone())));
+                    let mut linked: Vec<_> = to.into_iter().filter(|to| self.links.contains(&pair(id, *to))).collect();
+                    // A peer that claims version 0.1.6 also acts the part: it knows nothing of level 4.
+                    let is_older = |peer: PeerId| self.hellos.get(&peer) == Some(&Some("0.1.6"));
+                    if let Ok(Incoming::Message(message)) = read_frame(frame.clone()) {
+                        match *message {
+                            Message::Envelope(Envelope::Upgrade(_)) => {
+                                linked.retain(|to| !is_older(id) && !is_older(*to));
+                            }
+                            Message::Envelope(Envelope::Levels(levels)) if is_older(id) => {
+                                let older = Envelope::Levels(Levels { understood: Level::THREE, ..levels });
+                                frame = self::frame(&Message::Envelope(older));
+                            }
+                            _ => {}
+                        }
+                    }
+                    self.in_flight.extend(linked.into_iter().map(|to| (id, to, frame.clone())));
                 }
                 Output::Dial { peer, .. } => {
                     mind.dials.insert(peer);

@@ -8,6 +8,7 @@ use super::format::table;
 use super::notices;
 use super::phrases::list;
 use super::shown::Shown;
+use crate::command::level_notice::LevelNotice;
 use crate::command::wire::Closed;
 use crate::display::qr;
 
@@ -43,6 +44,8 @@ pub(crate) enum PeopleReply {
         unreached: Vec<Name>,
         #[serde(skip_serializing_if = "Option::is_none")]
         notice: Option<String>,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
     Switched {
         #[serde(flatten)]
@@ -86,13 +89,14 @@ impl PeopleReply {
                 let secret = if *is_rotating { secret.as_deref() } else { None };
                 Shown::Answer(confirmed(outcome, secret))
             }
-            Self::Removed { name, closed, unreached, notice } => Shown::Answer(format!(
-                "{} is signed out on every device{}{}\n{}{}",
+            Self::Removed { name, closed, unreached, notice, level } => Shown::Answer(format!(
+                "{} is signed out on every device{}{}\n{}{}{}",
                 escape(name),
                 notices::unreached(unreached),
                 if unreached.is_empty() { "" } else { MAY_BE_RENEWED },
                 door(closed),
-                notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default()
+                notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default(),
+                level.line()
             )),
             Self::Switched { state: Closed { closed: true }, spread } => {
                 Shown::Answer(format!("{CLOSED}, and nobody is signed out{}", notices::unreached(&spread.unreached)))

@@ -5,6 +5,7 @@ use folkmoot::{MessageId, Name, Room};
 use serde::{Serialize, Serializer};
 
 use super::notices;
+use crate::command::level_notice::LevelNotice;
 
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
@@ -32,6 +33,8 @@ pub(crate) enum RoomReply {
         #[serde(serialize_with = "text::display")]
         message: MessageId,
         unreached: Vec<Name>,
+        #[serde(flatten)]
+        level: LevelNotice,
     },
 }
 
@@ -61,8 +64,9 @@ impl RoomReply {
                 let room = escape(room.trim_start_matches('#'));
                 format!("the hook {} posts to #{room}{}", escape(name), notices::unreached(unreached))
             }
-            Self::Edited { unreached, .. } => {
+            Self::Edited { unreached, level, .. } => {
                 format!("edited; disks, log files and terminals keep the earlier text{}", notices::unreached(unreached))
+                    + &level.line()
             }
         }
     }

@@ -226,6 +226,7 @@ fn carry_out(
         }
         (Plan::Create, _) => {
             profile.seeds.clear();
+            options.wanted.builder.extras.creates_group = true;
             if !secret_file.exists() {
                 SecretFile::create(&secret_file, Secrets::new(Secret::random()))?;
             }

@@ -102,6 +102,9 @@ impl Driver<'_> {
                     self.submit(Job::Probe);
                 }
             }
+            Duty::StoreUpgrade(record) if self.disks.get(self.process.info.id).is_some() => {
+                self.submit(Job::Upgrade(record))
+            }
             Duty::Quarantine => self.shut_down(),
             _ => {}
         }

@@ -8,6 +8,7 @@ mod bounds;
 mod deaths;
 mod history;
 mod joining;
+mod levels;
 mod lost;
 mod meetings;
 mod networks;

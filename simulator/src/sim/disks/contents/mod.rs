@@ -8,7 +8,7 @@ use std::ops::Range;
 use chat::{FileId, Record};
 use election::Epoch;
 use group::body::Body;
-use group::service::{Charter, Level, Lineage, Origin, WitnessRecord};
+use group::service::{Charter, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op,
@@ -43,6 +43,7 @@ pub(crate) enum Job {
     Origin(Origin),
     Records(Vec<Record>),
     Witness(WitnessRecord),
+    Upgrade(UpgradeRecord),
     /// Marks the log as confirmed up to this index.
     Sync(u64),
     Delete(Part),
@@ -63,6 +64,7 @@ impl Job {
             | Self::ReadDisplaced(_)
             | Self::Keep(_)
             | Self::Forget(..)
+            | Self::Upgrade(_)
             | Self::Witness(_) => false,
             Self::Records(records) => records.iter().any(Record::is_durable),
             _ => true,
@@ -91,6 +93,8 @@ pub(crate) struct Contents {
     pub(crate) origin: Option<Origin>,
     /// The highest level that a write has needed.
     pub(crate) level: Level,
+    /// Without fixed voters, the level is in this record.
+    pub(crate) upgrade: UpgradeRecord,
     /// The application's latest snapshot.
     pub(crate) saved: State,
     /// The log's snapshots, at which it can be trimmed.
@@ -164,6 +168,7 @@ impl Contents {
         self.syncs += u64::from(job.syncs());
         match job {
             Job::Witness(record) => self.witness = record,
+            Job::Upgrade(record) => self.upgrade = record,
             Job::Write(write) => {
                 self.level = write.ops.iter().map(Level::needed_for).fold(self.level, Level::max);
                 write.ops.iter().for_each(|op| self.apply(op));
@@ -251,6 +256,7 @@ impl Contents {
             lineage: Some(self.lineage.clone()),
             origin: self.origin.clone(),
             names: self.names.clone(),
+            upgrade: self.upgrade.clone(),
             ..Recovered::default()
         };
         for MessageId { session, number } in self.displaced.values().map(|say| say.id) {

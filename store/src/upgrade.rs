@@ -1,0 +1,27 @@
+//! The record of how far a group without fixed voters is on its way to level 4.
+
+use group::service::UpgradeRecord;
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use super::charter;
+use super::columns::{self, Sum, Unread};
+
+/// Writes the record. At level 4, that makes earlier releases refuse the store.
+pub(super) fn write(connection: &Connection, record: &UpgradeRecord) -> rusqlite::Result<()> {
+    let bytes = overlay::encode(record).expect("two thousand names fit a message");
+    let sum = Sum::new().bytes(&bytes).finish();
+    connection.execute("INSERT OR REPLACE INTO upgrade VALUES (1, ?, ?)", params![bytes, sum])?;
+    charter::raise_level(connection, record.level)
+}
+
+pub(super) fn read(connection: &Connection) -> columns::Result<Option<UpgradeRecord>> {
+    // The backups and directories of earlier releases lack the table.
+    if !connection.table_exists(None, "upgrade")? {
+        return Ok(None);
+    }
+    let row = connection
+        .query_row("SELECT bytes, checksum FROM upgrade", [], |row| Ok((row.get::<_, Vec<u8>>(0)?, row.get(1)?)));
+    let Some((bytes, sum)) = row.optional()? else { return Ok(None) };
+    Sum::new().bytes(&bytes).check(sum, || "the record of the group's level".into())?;
+    overlay::decode(&bytes).map(Some).map_err(|_| Unread::Damaged("the record of its level is not valid".into()))
+}
