@@ -151,7 +151,7 @@ impl Chat {
     }
 
     /// Takes the annotation of a message, before any event about that message.
-    pub fn handle_annotation(&mut self, message: MessageId, annotation: Annotation) {
+    pub fn handle_annotation(&mut self, message: MessageId, annotation: &Annotation) {
         self.feed.handle_annotation(message, annotation);
     }
 

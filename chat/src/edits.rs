@@ -3,6 +3,8 @@
 //! A correction is an ordinary message, and a fact links it to the original. All versions of a message have one order,
 //! even if two devices edited it at once. An edit retracts only lesser versions, so the greatest always remains.
 
+mod corrections;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::{HistoryError, Name, SayError};
@@ -10,6 +12,7 @@ use history::MessageId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use self::corrections::{Correction, Corrections};
 use crate::annotation::{Key, Keyed};
 use crate::disk::DiskError;
 use crate::id::{MessageKey, Person};
@@ -75,61 +78,49 @@ pub(crate) struct Version {
     pub(crate) key: Key,
 }
 
-/// What all versions of a message have in common. An original that was repeated has several ids, but only one key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Origin {
-    Key(Key),
-    Id(MessageId),
-}
-
 /// An index of the facts about edits.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Edits {
-    /// The corrections of each original. One that was sent through two members has two ids.
-    corrections: BTreeMap<Origin, BTreeSet<(Version, MessageId)>>,
-    versions: BTreeMap<MessageId, Version>,
+    corrections: Corrections,
     /// The messages that were retracted for good, and not to make way for a correction.
     withdrawn: BTreeSet<MessageId>,
     withdrawn_keys: BTreeSet<Key>,
-    /// The keys of the messages that any fact names.
+    /// The keys of the messages that facts name, unless a correction has told of them first.
     keys: BTreeMap<MessageId, Key>,
-    /// The corrections that this run of the member has found safe.
-    finished: BTreeSet<MessageId>,
     /// The messages of which some version may have become obsolete.
     to_review: BTreeSet<MessageId>,
 }
 
-impl Origin {
-    fn of((id, key): Keyed) -> Self {
-        key.map_or(Self::Id(id), Self::Key)
-    }
-}
-
 impl Edits {
     pub(crate) fn add(&mut self, version: Version, id: MessageId) {
-        self.note_key(version.original);
-        self.corrections.entry(Origin::of(version.original)).or_default().insert((version, id));
-        self.versions.insert(id, version);
+        self.corrections.add(version, id);
         self.to_review.insert(id);
+        // The key of a withdrawn original may have become known only now.
+        let (original, _) = version.original;
+        if self.withdrawn.contains(&original) {
+            self.withdraw(original);
+        }
     }
 
     pub(crate) fn withdraw(&mut self, id: MessageId) {
         self.withdrawn.insert(id);
-        self.withdrawn_keys.extend(self.keys.get(&id));
+        self.withdrawn_keys.extend(self.key_of(id));
         self.to_review.insert(id);
     }
 
     pub(crate) fn note_key(&mut self, (id, key): Keyed) {
-        if let Some(key) = key
-            && self.keys.insert(id, key).is_none()
-            && self.withdrawn.contains(&id)
-        {
+        let Some(key) = key else { return };
+        if self.key_of(id).is_some() {
+            return;
+        }
+        self.keys.insert(id, key);
+        if self.withdrawn.contains(&id) {
             self.withdraw(id);
         }
     }
 
     pub(crate) fn finish(&mut self, correction: MessageId) {
-        self.finished.insert(correction);
+        self.corrections.finish(correction);
     }
 
     /// Returns versions that have to go: all of a withdrawn message, or those before a finished correction. Facts from
@@ -143,14 +134,14 @@ impl Edits {
         if all.iter().any(is_withdrawn) {
             return Some(all);
         }
-        let finished = all.iter().rfind(|(id, _)| self.finished.contains(id));
+        let finished = all.iter().rfind(|(id, _)| self.corrections.is_finished(*id));
         Some(finished.map(|(id, _)| self.before(*id)).unwrap_or_default())
     }
 
     /// Returns the version that gives a message a new text. Its key is a hash, so that an edit which a client repeats at
     /// another member is recognised as a repeat.
     pub(crate) fn next(&self, message: Keyed, author: Person, text: &str) -> Result<Version, EditError> {
-        let latest = self.corrections_of(message.0).next_back().map(|(version, _)| version);
+        let latest = self.corrections_of(message.0).last().map(|correction| correction.version);
         let original = latest.map_or(message, |latest| latest.original);
         let number = latest.map_or(0, |latest| latest.number).saturating_add(1);
         let key = (author, correction_key(original, number, text));
@@ -159,19 +150,30 @@ impl Edits {
 
     /// Returns all versions of a message, the original first, or none if it was never edited.
     pub(crate) fn all(&self, id: MessageId) -> Vec<Keyed> {
-        let original = self.corrections_of(id).next().map(|(version, _)| version.original);
-        original.into_iter().chain(self.corrections_of(id).map(|(version, id)| (*id, Some(version.key)))).collect()
+        let corrections = self.corrections_of(id);
+        let Some(first) = corrections.first() else { return Vec::new() };
+        let mut all = vec![first.version.original];
+        all.extend(corrections.iter().map(|correction| (correction.id, Some(correction.version.key))));
+        all
     }
 
     /// Returns the versions that a correction replaces, the original first.
     pub(crate) fn before(&self, id: MessageId) -> Vec<Keyed> {
-        let Some(version) = self.versions.get(&id) else { return Vec::new() };
+        let Some(version) = self.corrections.version(id) else { return Vec::new() };
         self.all(id).into_iter().take_while(|(_, key)| *key != Some(version.key)).collect()
     }
 
-    fn corrections_of(&self, id: MessageId) -> impl DoubleEndedIterator<Item = &(Version, MessageId)> {
-        let original = self.versions.get(&id).map_or((id, self.keys.get(&id).copied()), |version| version.original);
-        self.corrections.get(&Origin::of(original)).into_iter().flatten()
+    /// Returns the corrections of the message of which `id` is a version, the least first.
+    fn corrections_of(&self, id: MessageId) -> Vec<Correction> {
+        let original = match self.corrections.version(id) {
+            Some(version) => version.original,
+            None => (id, self.key_of(id)),
+        };
+        self.corrections.of(original)
+    }
+
+    fn key_of(&self, id: MessageId) -> Option<Key> {
+        self.keys.get(&id).copied().or_else(|| self.corrections.key_of(id))
     }
 }
 

@@ -25,7 +25,8 @@ pub enum Verdict {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Feed {
-    annotations: BTreeMap<MessageId, Annotation>,
+    /// They are encoded, because most have only a key or a reply, which takes an eighth of the whole struct.
+    annotations: BTreeMap<MessageId, Box<[u8]>>,
     /// Their messages, the oldest first.
     order: VecDeque<MessageId>,
     keys: BTreeMap<Key, Copies>,
@@ -41,27 +42,31 @@ struct Copies {
 }
 
 impl Feed {
-    pub(crate) fn handle_annotation(&mut self, id: MessageId, annotation: Annotation) {
+    pub(crate) fn handle_annotation(&mut self, id: MessageId, annotation: &Annotation) {
         if let Some(key) = annotation.key {
             self.keys.entry(key).or_default();
         }
-        if self.annotations.insert(id, annotation).is_none() {
+        if self.annotations.insert(id, annotation.encode().as_slice().into()).is_none() {
             self.order.push_back(id);
         }
         if self.order.len() > MAX_ANNOTATIONS
-            && let Some(key) = self.order.pop_front().and_then(|oldest| self.annotations.remove(&oldest)?.key)
+            && let Some(oldest) = self.order.pop_front()
         {
-            self.keys.remove(&key);
+            if let Some(key) = self.key(oldest) {
+                self.keys.remove(&key);
+            }
+            self.annotations.remove(&oldest);
         }
     }
 
     pub(crate) fn handle_message(&mut self, id: MessageId, hidden: &Hidden) -> Verdict {
-        let key = self.key(id);
+        let annotation = self.annotation(id);
+        let key = annotation.as_ref().and_then(|annotation| annotation.key);
         let copies = key.and_then(|key| self.keys.get_mut(&key));
         if hidden.hides((id, key)) || copies.is_some_and(|copies| *copies.shown.get_or_insert(id) != id) {
             return Verdict::Drop;
         }
-        self.annotations.get(&id).cloned().map_or(Verdict::Pass, Verdict::Annotate)
+        annotation.map_or(Verdict::Pass, Verdict::Annotate)
     }
 
     /// Notes a confirmation. If it is that of a repeat, returns the fact that hides the repeat in the history. That must
@@ -87,8 +92,8 @@ impl Feed {
         self.keys.get(&key).and_then(|copies| copies.shown.or(copies.confirmed))
     }
 
-    pub(crate) fn annotation(&self, id: MessageId) -> Option<&Annotation> {
-        self.annotations.get(&id)
+    pub(crate) fn annotation(&self, id: MessageId) -> Option<Annotation> {
+        Annotation::decode(Annotation::TAG, self.annotations.get(&id)?)
     }
 
     pub(crate) fn annotates_any(&self, ids: Range<MessageId>) -> bool {
@@ -96,6 +101,6 @@ impl Feed {
     }
 
     fn key(&self, id: MessageId) -> Option<Key> {
-        self.annotations.get(&id)?.key
+        self.annotation(id)?.key
     }
 }

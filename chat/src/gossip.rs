@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use overlay::PeerId;
+use overlay::{PeerId, decode};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::action::Actions;
 use crate::message::{Digest, Message};
@@ -23,8 +24,9 @@ const LATEST: usize = 256;
 #[derive(Clone, Debug)]
 pub(crate) struct Gossip<T> {
     tag: u16,
-    /// The parts that members compare, so that a small difference does not cost the whole set.
-    buckets: Vec<BTreeSet<T>>,
+    /// The parts that members compare, so that a small difference does not cost the whole set. The facts are
+    /// encoded, because they last for good, and each would otherwise take as much memory as the largest kind.
+    buckets: Vec<BTreeSet<Box<[u8]>>>,
     digest: Digest,
     latest: VecDeque<T>,
     peers: BTreeMap<PeerId, Peer>,
@@ -42,7 +44,7 @@ struct Peer {
     awaited: Option<Vec<usize>>,
 }
 
-impl<T: Clone + Ord + Serialize> Gossip<T> {
+impl<T: Clone + Serialize + DeserializeOwned> Gossip<T> {
     pub(crate) fn new(tag: u16, buckets: usize) -> Self {
         Self {
             tag,
@@ -56,8 +58,9 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
 
     /// Adds a fact. Returns true if it is news.
     pub(crate) fn insert(&mut self, fact: &T, now: Instant) -> bool {
-        let (bucket, hash) = self.locate(fact);
-        let is_news = self.buckets[bucket].insert(fact.clone());
+        let encoded = encode(fact);
+        let (bucket, hash) = self.locate(&encoded);
+        let is_news = self.buckets[bucket].insert(encoded.as_slice().into());
         if is_news {
             self.digest[bucket] ^= hash;
             self.latest.push_back(fact.clone());
@@ -70,8 +73,9 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
     }
 
     pub(crate) fn remove(&mut self, fact: &T) {
-        let (bucket, hash) = self.locate(fact);
-        if self.buckets[bucket].remove(fact) {
+        let encoded = encode(fact);
+        let (bucket, hash) = self.locate(&encoded);
+        if self.buckets[bucket].remove(encoded.as_slice()) {
             self.digest[bucket] ^= hash;
         }
     }
@@ -108,7 +112,7 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
         if self.lacks_facts_of(from) {
             // A bucket that has arrived whole is complete here, even if this member has more in it than the peer.
             let mut arrived = vec![0; self.digest.len()];
-            facts.iter().map(|fact| self.locate(fact)).for_each(|(bucket, hash)| arrived[bucket] ^= hash);
+            facts.iter().map(|fact| self.locate(&encode(fact))).for_each(|(bucket, hash)| arrived[bucket] ^= hash);
             has_advanced = self.peers.get_mut(&from).is_some_and(|peer| peer.tick_off(&self.digest, &arrived));
         }
         let asks = self.lacks_facts_of(from) && self.peers[&from].awaited.is_some();
@@ -133,7 +137,7 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
         let mut wanted = Vec::new();
         for number in (peer.next..peer.next + count).map(|number| number % count) {
             if wanted.len() < FACTS_AT_ONCE && digest[number] != self.digest[number] {
-                wanted.extend(self.buckets[number].iter().cloned());
+                wanted.extend(self.buckets[number].iter().filter_map(|encoded| decode::<T>(encoded).ok()));
                 peer.next = number + 1;
             }
         }
@@ -186,16 +190,16 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
     }
 
     pub(crate) fn bucket_of(&self, fact: &T) -> usize {
-        self.locate(fact).0
+        self.locate(&encode(fact)).0
     }
 
     pub(crate) fn len(&self) -> usize {
         self.buckets.iter().map(BTreeSet::len).sum()
     }
 
-    /// Returns the bucket and the hash of a fact.
-    fn locate(&self, fact: &T) -> (usize, u64) {
-        let hash = blake3::hash(&encode(fact));
+    /// Returns the bucket and the hash of an encoded fact.
+    fn locate(&self, encoded: &[u8]) -> (usize, u64) {
+        let hash = blake3::hash(encoded);
         let hash = u64::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"));
         ((hash % self.buckets.len() as u64) as usize, hash)
     }

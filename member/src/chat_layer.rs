@@ -94,7 +94,7 @@ impl ChatLayer {
             Extension::Envelope(from, TAG_CHAT, content) => return self.chat.handle_message(*from, content, now),
             Extension::Annotation(message, tag, content) => {
                 if let Some(annotation) = Annotation::decode(*tag, content) {
-                    self.chat.handle_annotation(*message, annotation);
+                    self.chat.handle_annotation(*message, &annotation);
                 }
                 return;
             }

@@ -35,7 +35,7 @@ impl Chat {
     }
 
     /// Returns the annotation of a recent message.
-    pub fn annotation(&self, id: MessageId) -> Option<&Annotation> {
+    pub fn annotation(&self, id: MessageId) -> Option<Annotation> {
         self.feed.annotation(id)
     }
 

@@ -2,6 +2,7 @@
 
 mod hooks;
 mod limits;
+mod memory;
 mod returning;
 mod roles;
 mod rooms;

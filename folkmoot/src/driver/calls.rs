@@ -113,7 +113,7 @@ impl Context<'_> {
     pub(super) fn describe_file(&self, id: MessageId) -> BoxFuture<'static, Option<FileDescription>> {
         let found = self.find(id);
         // A file is described in the annotation of its message, which is in memory only while the message is recent.
-        let recent = self.member.chat().annotation(id).cloned();
+        let recent = self.member.chat().annotation(id);
         let stored = self.outputs.storage.as_ref().map(|storage| storage.archive().0.annotations(vec![id]));
         Box::pin(async move {
             let (line, _) = found.await.ok()??;

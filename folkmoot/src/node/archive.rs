@@ -446,8 +446,7 @@ impl Archive<'_> {
             let chat = cx.member.chat();
             let post = |line: Line| {
                 let id = line.message.id;
-                let mut annotation: Annotation =
-                    stored.remove(&id).or_else(|| chat.annotation(id).cloned()).unwrap_or_default();
+                let mut annotation: Annotation = stored.remove(&id).or_else(|| chat.annotation(id)).unwrap_or_default();
                 let why = if chat.is_retracted(id, &annotation) { Hidden::Retracted } else { Hidden::Repeat };
                 let hidden = chat.hides(id, &annotation).then_some(why);
                 annotation.replaces = chat.replaced_by(id);

@@ -71,7 +71,7 @@ impl Member {
             }
             Output::Hidden(Event::Message(message)) => {
                 if let Some(annotation) = chat.annotation(message.id) {
-                    self.board.handle_message(message, annotation, chat, &self.group);
+                    self.board.handle_message(message, &annotation, chat, &self.group);
                 }
             }
             _ => {}

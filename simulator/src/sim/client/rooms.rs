@@ -39,7 +39,7 @@ impl Client<'_, '_> {
         let mut earlier = vec![original];
         earlier.extend(member.chat().versions(original));
         let message = earlier.iter().rev().find_map(|id| member.group().find(*id))?.message;
-        let annotation = member.chat().annotation(message.id).cloned().unwrap_or_default();
+        let annotation = member.chat().annotation(message.id).unwrap_or_default();
         let text = format!("{}, {ending}", message.text);
         let (author, name) = self.me();
         self.driver.call_member(|member, now| member.edit(request, author, &message, &annotation, &text, now));

@@ -49,7 +49,7 @@ impl Driver<'_> {
     }
 
     pub(super) fn describe_file(&mut self, message: MessageId) {
-        let file = self.process.member().chat().annotation(message).and_then(|annotation| annotation.file.clone());
+        let file = self.process.member().chat().annotation(message).and_then(|annotation| annotation.file);
         let found = self.group().find(message).zip(file);
         let description = found.map(|(line, file)| FileDescription { size: file.size, sent_at: line.message.sent_at });
         self.call_member(|member, _| member.file_copies().handle_description(description));

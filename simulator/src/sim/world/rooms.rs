@@ -39,7 +39,7 @@ impl World {
     pub fn shows(&self, host: HostId, id: MessageId) -> Option<bool> {
         let member = self.processes.get(host)?.member();
         member.group().find(id)?;
-        Some(!member.chat().hides(id, &member.chat().annotation(id).cloned().unwrap_or_default()))
+        Some(!member.chat().hides(id, &member.chat().annotation(id).unwrap_or_default()))
     }
 
     /// Pages through all rooms at every member, in both directions. The group need not be at rest.
