@@ -30,6 +30,7 @@
 //!   `placeholder` keep a service's writes out of another history.
 //! - **Saving traffic:** `compact` names the lines that a follower has instead of sending them again, and `flow` pushes
 //!   less to a peer that has fallen behind.
+//! - **Old messages:** `gaps` has the indexes that a disk lacks before its log.
 //! - **The data:** `say` is one line, `batch` and `bodies` are several in a row, and `id` and `author` identify them.
 //!
 //! # No side effects
@@ -79,6 +80,7 @@ mod earliest;
 mod early;
 mod event;
 mod flow;
+mod gaps;
 mod history;
 mod id;
 mod log;
@@ -100,6 +102,7 @@ pub use compact::CompactLesson;
 pub use earliest::Earliest;
 pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
+pub use gaps::Gaps;
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};

@@ -83,7 +83,7 @@ pub struct HostReport {
     pub findings: Vec<HostFinding>,
     /// The time since its store last passed an audit.
     pub audit_age: Option<Duration>,
-    /// The index after which its disk has all entries, if it has a disk that answers.
+    /// The index after which its disk has all messages, if it has a disk that answers.
     pub log_base: Option<u64>,
     /// True if it deletes old entries on purpose.
     pub trims_log: bool,

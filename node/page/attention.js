@@ -172,7 +172,7 @@ async function reportGap({ entries }) {
   const page = await act({ do: 'history', from: position + 1, limit: 1 }).catch(() => null);
   if (!page?.first || reported === position) return;
   reported = position;
-  announce(`The history here begins at #${page.first}, so you may have missed messages`);
+  announce(`The history here is complete only from #${page.first}, so you may have missed messages`);
 }
 
 /**

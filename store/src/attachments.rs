@@ -17,7 +17,7 @@ pub(super) fn decode(body: &[u8]) -> Option<Attachment> {
     Annotation::decode(tag, content)?.file
 }
 
-/// Returns the files of a part of the log.
+/// Returns the files of a part of the archive and the log.
 pub(super) fn in_log(connection: &Connection, part: RangeInclusive<u64>) -> columns::Result<Vec<Attachment>> {
     let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND idx BETWEEN ? AND ?");
     let mut statement = connection.prepare_cached(&sql)?;

@@ -30,11 +30,11 @@ pub use self::folder::{Absence, FileFolder, VerifiedFile};
 pub(crate) use self::restore::is_unfinished;
 #[doc(hidden)]
 pub use self::restore::{Restore, RestoreError};
-use super::columns::{self, ENTRY, Log, Unread};
+use super::columns::{self, ENTRY, Insert, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{charter, names, origin, schema, unsigned, upgrade, verify};
+use super::{archive, charter, names, origin, schema, unsigned, upgrade, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -277,7 +277,9 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         target,
         &Log { promised, bounds: LogBounds { last, decided, base, ..LogBounds::default() }, ..Log::default() },
     )?;
+    copy_archive(source, target, base)?;
     target.execute_batch(schema::ADDITIONS)?;
+    archive::write_gaps(target, base, &archive::gaps(source)?)?;
     if let Some(origin) = origin::read(source)? {
         origin::write(target, &origin)?;
     }
@@ -294,6 +296,19 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         }
     }
     Ok(decided)
+}
+
+fn copy_archive(source: &Connection, target: &Connection, base: u64) -> columns::Result<()> {
+    let mut insert = Insert::new(target)?;
+    let mut copied = 0;
+    loop {
+        let rows = archive::rows_after(source, copied, base, PIECE_BYTES)?;
+        let Some(last) = rows.last() else { return Ok(()) };
+        copied = last.index.number();
+        for row in &rows {
+            insert.row(row)?;
+        }
+    }
 }
 
 /// Copies the application's state, which stands for the entries that the log no longer has.

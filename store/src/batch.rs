@@ -105,7 +105,7 @@ impl Batch {
 fn op_weight(op: &Op<PeerId>) -> usize {
     match op {
         Op::Append { entries, .. } => entries.iter().map(|entry| entry_weight(&entry)).sum(),
-        Op::Snapshot(snapshot) | Op::Restart(snapshot) => snapshot_weight(snapshot),
+        Op::Snapshot(snapshot) | Op::Restart { snapshot, .. } => snapshot_weight(snapshot),
         _ => ROW_OVERHEAD,
     }
 }

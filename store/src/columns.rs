@@ -10,9 +10,9 @@ use std::hash::Hasher as _;
 use bytes::Bytes;
 use fnv::FnvHasher;
 use group::{Message, Name, Timestamp};
-use history::{Ballot, Entries, Index, MessageId, Regime, Say, Session, Snapshot};
+use history::{Ballot, Entries, Entry, Index, MessageId, Regime, Say, Session, Snapshot};
 use overlay::{DecodeError, Incarnation, PeerId};
-use rusqlite::{Connection, OptionalExtension as _, Row as SqlRow, params};
+use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Row as SqlRow, params};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -149,7 +149,7 @@ fn decode<T: for<'a> Deserialize<'a>>(bytes: Option<Vec<u8>>, what: &str) -> Res
 }
 
 /// Encodes a value. This fails for no value of an accepted batch.
-fn encode<T: Serialize>(value: &T) -> rusqlite::Result<Vec<u8>> {
+pub(super) fn encode<T: Serialize>(value: &T) -> rusqlite::Result<Vec<u8>> {
     overlay::encode(value).map_err(unstorable)
 }
 
@@ -159,12 +159,28 @@ fn unstorable(error: DecodeError) -> rusqlite::Error {
 
 /// Writes entries that follow the place `after`.
 pub(super) fn write_entries(connection: &Connection, after: u64, entries: &Entries<PeerId>) -> rusqlite::Result<()> {
-    let mut statement =
-        connection.prepare_cached(&format!("INSERT INTO entries ({ENTRY}) VALUES (?,?,?,?,?,?,?,?,?,?)"))?;
+    let mut insert = Insert::new(connection)?;
     for (index, entry) in (after + 1..).filter_map(Index::new).zip(entries.iter()) {
-        let row = Row::new(index, &entry).map_err(unstorable)?;
+        insert.entry(index, &entry)?;
+    }
+    Ok(())
+}
+
+/// The statement that adds rows to `entries`.
+pub(super) struct Insert<'a>(CachedStatement<'a>);
+
+impl<'a> Insert<'a> {
+    pub(super) fn new(connection: &'a Connection) -> rusqlite::Result<Self> {
+        connection.prepare_cached(&format!("INSERT INTO entries ({ENTRY}) VALUES (?,?,?,?,?,?,?,?,?,?)")).map(Self)
+    }
+
+    pub(super) fn entry(&mut self, index: Index, entry: &Entry<PeerId>) -> rusqlite::Result<()> {
+        self.row(&Row::new(index, entry).map_err(unstorable)?)
+    }
+
+    pub(super) fn row(&mut self, row: &Row) -> rusqlite::Result<()> {
         let line = row.line.as_ref();
-        statement.execute(params![
+        self.0.execute(params![
             Unsigned(row.index.number()),
             row.kind,
             line.map(|line| *line.id.session.uuid().as_bytes()),
@@ -176,8 +192,8 @@ pub(super) fn write_entries(connection: &Connection, after: u64, entries: &Entri
             &row.entry[..],
             row.sum().finish(),
         ])?;
+        Ok(())
     }
-    Ok(())
 }
 
 /// Reads an entry from the columns [`ENTRY`].

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chat::Record;
 use group::Name;
 use group::service::{Charter, Level, Origin, UpgradeRecord, WitnessRecord};
-use history::{Op, Regime, Snapshot};
+use history::{Gaps, Op};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
 
@@ -14,7 +14,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, lineage, names, observers, origin, records, replaced, schema, upgrade, witness};
+use super::{archive, charter, lineage, names, observers, origin, records, schema, upgrade, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -24,10 +24,10 @@ const MAX_REMEMBERED: u32 = 256;
 pub(super) enum Chore {
     Charter(Charter),
     Delete(Expired),
+    /// The news that this run deletes old messages.
+    Limit,
     Observers(Vec<PeerId>),
     Origin(Origin),
-    /// A policy for the rest of this run.
-    Replaced(Replaced),
     RunElsewhere(Incarnation),
     Sync,
     Upgrade(UpgradeRecord),
@@ -38,17 +38,7 @@ pub(super) enum Chore {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
     pub(super) keeps_snapshots: bool,
-    replaced: Replaced,
-}
-
-/// What becomes of the entries that a snapshot of the same history replaces.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) enum Replaced {
-    /// All are saved, as after a merge.
-    #[default]
-    Displaced,
-    /// The messages stay until they expire.
-    Stranded,
+    has_limit: bool,
 }
 
 /// The database, as its only writer uses it.
@@ -57,6 +47,8 @@ pub(super) struct Database {
     pub(super) connection: Connection,
     /// The row of the table `log`.
     pub(super) log: Log,
+    /// The indexes that the archive lacks.
+    pub(super) gaps: Gaps,
     pub(super) displaced: Ledger,
     /// The names to write with the next commit.
     pub(super) names: Option<Vec<(PeerId, Name)>>,
@@ -75,6 +67,7 @@ impl Database {
     pub(super) fn new(connection: Connection, log: Log) -> Self {
         Self {
             connection,
+            gaps: Gaps::through(log.bounds.base),
             log,
             displaced: Ledger::default(),
             names: None,
@@ -90,8 +83,7 @@ impl Database {
     /// there.
     pub(super) fn commit(&mut self, batches: &[Batch]) -> Result<bool> {
         // Under a limit, a message's copies in the pool and among the displaced entries must not outlast it either.
-        let has_limit = !matches!(self.policy.replaced, Replaced::Displaced);
-        let overwrites = has_limit || self.needs_scrub();
+        let overwrites = self.policy.has_limit || self.needs_scrub();
         let is_private = self.records.iter().any(Record::erases_private_text);
         match self.transact(batches, overwrites) {
             // Overwriting takes as much room in the write-ahead log as it frees, and must not keep a full disk full.
@@ -120,12 +112,13 @@ impl Database {
             self.synchronous = synchronous;
         }
         let mut log = self.log.clone();
+        let mut gaps = self.gaps.clone();
         let mut displaced = self.displaced.clone();
         let mut policy = self.policy;
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for batch in batches {
-            apply(&transaction, batch, &mut log, &mut displaced, policy)?;
+            apply(&transaction, batch, &mut log, &mut gaps, &mut displaced, policy)?;
         }
         for chore in &self.chores {
             match chore {
@@ -133,10 +126,12 @@ impl Database {
                     charter::write(&transaction, founders)?;
                     policy.keeps_snapshots = true;
                 }
-                Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log, &mut displaced)?,
+                Chore::Delete(expired) => {
+                    retention::delete(&transaction, expired, &mut log, &mut gaps, &mut displaced)?
+                }
+                Chore::Limit => policy.has_limit = true,
                 Chore::Observers(peers) => observers::write(&transaction, peers)?,
                 Chore::Origin(adopted) => origin::write(&transaction, adopted)?,
-                Chore::Replaced(replaced) => policy.replaced = *replaced,
                 Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,
                 Chore::Sync => {}
                 Chore::Upgrade(record) => upgrade::write(&transaction, record)?,
@@ -148,8 +143,14 @@ impl Database {
         if log != self.log {
             columns::write_log(&transaction, &log)?;
         }
+        // A log that begins anew has lost the record of its gaps to a trigger, even if they are the same as before.
+        let has_begun_anew = log.bounds.base != self.log.bounds.base || log.bounds.cuts != self.log.bounds.cuts;
+        if gaps != self.gaps || has_begun_anew {
+            archive::write_gaps(&transaction, log.bounds.base, &gaps)?;
+        }
         transaction.commit()?;
         self.log = log;
+        self.gaps = gaps;
         self.displaced = displaced;
         self.names = None;
         self.policy = policy;
@@ -163,7 +164,8 @@ impl Database {
         let mut log = self.log.clone();
         log.commits += 1;
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        apply(&transaction, &Batch { ops, ..Batch::default() }, &mut log, &mut self.displaced, self.policy)?;
+        let batch = Batch { ops, ..Batch::default() };
+        apply(&transaction, &batch, &mut log, &mut self.gaps, &mut self.displaced, self.policy)?;
         columns::write_log(&transaction, &log)?;
         columns::write_identity(&transaction, to, run)?;
         let [from, to] = [from, to].map(|id| id.uuid().into_bytes());
@@ -202,7 +204,7 @@ impl Database {
     /// limit, because the run before may have been killed while one was due.
     pub(super) fn needs_scrub(&self) -> bool {
         self.records.iter().any(Record::erases_private_text)
-            || self.chores.iter().any(|chore| matches!(chore, Chore::Delete(_) | Chore::Replaced(_)))
+            || self.chores.iter().any(|chore| matches!(chore, Chore::Delete(_) | Chore::Limit))
     }
 }
 
@@ -210,6 +212,7 @@ fn apply(
     transaction: &Transaction<'_>,
     batch: &Batch,
     log: &mut Log,
+    gaps: &mut Gaps,
     displaced: &mut Ledger,
     policy: Policy,
 ) -> Result<()> {
@@ -217,15 +220,12 @@ fn apply(
         let before = log.bounds;
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
         if before.cuts < log.bounds.cuts {
-            match (op, policy.replaced) {
-                (Op::Restart(snapshot), Replaced::Stranded) if continues(transaction, snapshot, log) => {
-                    replaced::strand(transaction, before.decided)?;
-                    displaced.recount(transaction, before.decided)?;
-                }
-                (Op::Restart(_), _) => displaced.save(transaction, 0, before.decided)?,
-                _ => displaced.save(transaction, log.bounds.decided, before.decided)?,
+            let kept = if let Op::Restart { kept, .. } = op { *kept } else { log.bounds.decided };
+            if kept < before.decided {
+                displaced.save(transaction, kept, before.decided)?;
             }
         }
+        gaps.apply(op);
         apply_op(transaction, op, log, policy)?;
         charter::raise_level(transaction, Level::needed_for(op))?;
         if let Op::Append { entries, .. } = op {
@@ -280,20 +280,13 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log, polic
             after(transaction, "DELETE FROM snapshot WHERE idx > ?", log.bounds.base)?;
             columns::write_snapshot(transaction, snapshot)?;
         }
-        Op::Restart(snapshot) => {
-            cut(transaction, 0)?;
+        Op::Restart { snapshot, kept } => {
+            after(transaction, "DELETE FROM entries WHERE idx > ?", *kept)?;
+            after(transaction, "DELETE FROM snapshot WHERE idx > ?", 0)?;
             columns::write_snapshot(transaction, snapshot)?;
         }
     }
     Ok(())
-}
-
-/// Returns true if a snapshot is certainly of the history on this disk: no takeover lies between them.
-fn continues(connection: &Connection, snapshot: &Snapshot<PeerId>, log: &Log) -> bool {
-    let stored = columns::snapshots(connection, log.regime).ok().and_then(|mut snapshots| snapshots.pop());
-    let own = stored.and_then(|own| own.lineage.regime()).or(snapshot.lineage.at(1));
-    own == snapshot.lineage.regime()
-        && log.promised.is_none_or(|ballot| Some(ballot.regime.unstamped()) <= own.map(Regime::unstamped))
 }
 
 fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {

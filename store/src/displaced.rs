@@ -122,7 +122,7 @@ impl Ledger {
 }
 
 /// Copies the chat after `kept` up to `decided` into `former`. Returns the number of messages.
-pub(super) fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize> {
+fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize> {
     connection.execute(
         "INSERT OR REPLACE INTO former (session, number, idx, sent_at, from_id, from_name, text)
          SELECT session, number, idx, sent_at, from_id, from_name, text FROM entries
@@ -153,7 +153,7 @@ pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> co
 }
 
 /// Visits the users' entries after one index up to another. A damaged one is left out, so that it is never offered.
-pub(super) fn each_line(
+fn each_line(
     connection: &Connection,
     after: u64,
     last: u64,

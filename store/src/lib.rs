@@ -35,8 +35,8 @@
 //!   encodes entries and `snapshot` snapshots. `records` keeps the chat's records, and `state` an application's state.
 //! - **Reading:** `reader` reads ranges of the log. `messages` and `rooms` look up messages, and `search` has the index
 //!   of their words.
-//! - **Entries that leave the log:** `retention` deletes old ones. `displaced` keeps those whose history gave way to
-//!   another, and `replaced` the messages that another member's snapshot has replaced.
+//! - **Entries that leave the log:** `archive` keeps those before another member's snapshot, and `displaced` those
+//!   whose history gave way to another. `retention` deletes old ones, with `replaced` for those of earlier versions.
 //! - **Finding damage:** `high_water` finds the loss of commits that were already on disk, `lineage` an old copy of the
 //!   directory, and `footing` files that were deleted while in use. `audit` runs the checks of `verify` in the
 //!   background.
@@ -46,6 +46,7 @@
 //!
 //! `docs/reference/data-directory.md` describes the files for people, and shows how to query the history.
 
+mod archive;
 mod attachments;
 mod audit;
 pub mod backup;

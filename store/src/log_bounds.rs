@@ -11,7 +11,7 @@ pub(super) struct LogBounds {
     pub(super) last: u64,
     /// The last place that is surely decided.
     pub(super) decided: u64,
-    /// The place before the first entry. It is not 0 if the log began again after another member's snapshot.
+    /// The place before the first entry of the log. Any rows up to it are the [archive](super::archive).
     pub(super) base: u64,
     /// The place of the latest snapshot, or 0 without one. It is never lower than `base`.
     pub(super) folded: u64,
@@ -71,9 +71,12 @@ impl LogBounds {
                 self.rests_on(storable(given)?)?;
                 self.folded = given;
             }
-            Op::Restart(snapshot) => {
+            Op::Restart { snapshot, kept } => {
                 let index = storable(snapshot.index)?;
-                self.cuts += u64::from(self.decided > self.base);
+                if *kept > self.last.min(index) {
+                    return Err(Refusal::Gap { given: *kept, last: self.last.min(index) });
+                }
+                self.cuts += u64::from(self.decided > 0);
                 self.base = index;
                 self.folded = index;
                 self.last = index;
@@ -139,6 +142,10 @@ mod tests {
         Box::new(Snapshot { index, hash, lineage, config, config_index: 1, applied, state })
     }
 
+    fn restart(index: u64) -> Op<PeerId> {
+        Op::Restart { snapshot: snapshot(index), kept: 0 }
+    }
+
     fn extent(last: u64, decided: u64) -> LogBounds {
         LogBounds { last, decided, ..LogBounds::default() }
     }
@@ -163,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_log_begins_anew_after_a_snapshot() {
-        let after = extent(9, 8).after(&[Op::Restart(snapshot(100)), append(100, 1)]).unwrap();
+        let after = extent(9, 8).after(&[restart(100), append(100, 1)]).unwrap();
         assert_eq!(after, LogBounds { base: 100, folded: 100, cuts: 1, ..extent(101, 100) });
         assert_eq!(after.after(&[Op::Truncate(50)]), Err(Refusal::Baseless(100)));
         assert_eq!(after.after(&[Op::SetAside(50)]), Err(Refusal::Baseless(100)));
@@ -172,7 +179,7 @@ mod tests {
 
     #[test]
     fn a_truncated_snapshot_gives_way_to_the_one_before() {
-        let start = [Op::Restart(snapshot(5)), append(5, 5), Op::Snapshot(snapshot(8)), Op::Truncate(7)];
+        let start = [restart(5), append(5, 5), Op::Snapshot(snapshot(8)), Op::Truncate(7)];
         assert_eq!(LogBounds::default().after(&start).unwrap().folded, 5);
         let start = [append(0, 5), Op::Snapshot(snapshot(4)), Op::Truncate(3)];
         assert_eq!(LogBounds::default().after(&start).unwrap().folded, 0);
@@ -202,7 +209,7 @@ mod tests {
     #[test]
     fn no_place_is_beyond_what_can_be_stored() {
         for index in [0, u64::MAX] {
-            assert_eq!(extent(0, 0).after(&[Op::Restart(snapshot(index))]), Err(Refusal::Place(index)));
+            assert_eq!(extent(0, 0).after(&[restart(index)]), Err(Refusal::Place(index)));
         }
     }
 

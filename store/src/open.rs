@@ -8,7 +8,7 @@ use bytes::Bytes;
 use chat::Record;
 use group::Recovered;
 use group::service::{Charter, Level, WitnessRecord};
-use history::{Durable, Entries, Say, Write, hand_over};
+use history::{Durable, Entries, Gaps, Say, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OptionalExtension as _};
@@ -25,7 +25,8 @@ use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
 use super::{
-    backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, upgrade, witness,
+    archive, backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, upgrade,
+    witness,
 };
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
@@ -42,6 +43,8 @@ pub struct Found {
     pub durable: Durable<PeerId>,
     /// The place after which all entries are on disk, without a gap.
     pub first: u64,
+    /// The indexes up to `first` whose messages the disk lacks.
+    pub gaps: Gaps,
     /// The unconfirmed lines.
     pub pool: Vec<Say>,
     /// The members of the group at the last run.
@@ -252,6 +255,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     )?;
     schema::stop_automatic_checkpoints(&connection)?;
     let mut database = Database::new(connection, log);
+    database.gaps = archive::gaps(&database.connection)?;
     database.displaced = displaced;
     let identity = match key {
         Some(key) => key,
@@ -260,7 +264,8 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     let addresses = addresses(&database.connection, "addresses")?;
     database.connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false)?;
     let first = database.log.bounds.base;
-    Ok((database, Found { identity, incarnation, durable, first, pool, roster, addresses }))
+    let gaps = database.gaps.clone();
+    Ok((database, Found { identity, incarnation, durable, first, gaps, pool, roster, addresses }))
 }
 
 /// Reads the key from which an id follows. Earlier versions had random ids, which have none.

@@ -47,14 +47,15 @@ impl Answer {
 }
 
 impl Reader {
-    /// Returns the entries after a place. The result is empty if the entry right after the place is missing.
+    /// Returns the log's entries after a place. The result is empty if the log lacks the entry right after the place.
     pub(super) fn entries_after(
         &mut self,
         after: u64,
         max_entries: usize,
         max_bytes: usize,
     ) -> Result<Entries<PeerId>, HistoryError> {
-        let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
+        // The rows of the archive are no part of the log, and must reach neither a peer's log nor a state machine.
+        let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ?1 AND ?1 >= (SELECT base FROM log) ORDER BY idx");
         let mut entries = 0;
         let mut bytes = 0_usize;
         let has_room = |weight| {

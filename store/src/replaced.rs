@@ -1,36 +1,12 @@
-//! The messages of a log that another member's snapshot has replaced, because nobody had the entries in between.
+//! The expiry of messages that a version before 0.2.0 has moved to `former`, when a snapshot replaced its log.
 //!
-//! A member that keeps more than the others may have their last copy. So they stay as stranded messages, and expire in
-//! the parts in which the log would have.
+//! Under `--keep`, such a version noted the parts in which its log would have been deleted. They still go in those.
 
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension as _, Result, params};
+use rusqlite::{Connection, OptionalExtension as _, Result};
 
 use super::unsigned::{self, Unsigned};
-use super::{attachments, displaced};
-
-/// Moves the messages up to `decided` out of the log. Each part frees its pages for the next, so the file hardly grows.
-pub(super) fn strand(connection: &Connection, decided: u64) -> Result<()> {
-    let mut insert = connection.prepare("INSERT OR REPLACE INTO replaced_files VALUES (?, ?)")?;
-    displaced::each_line(connection, 0, decided, |row, say| match attachments::decode(&say.body) {
-        Some(_) => insert.execute(params![Unsigned(row.index.number()), &say.body[..]]).map(drop),
-        None => Ok(()),
-    })?;
-    let mut ends = connection.prepare("SELECT idx FROM snapshot WHERE idx < ?1 UNION SELECT ?1 ORDER BY 1")?;
-    for end in ends.query_map([Unsigned(decided)], unsigned::first)?.collect::<Result<Vec<_>>>()? {
-        if displaced::save_texts(connection, 0, end)? > 0 {
-            // An author's clock may be far ahead.
-            connection.execute(
-                "INSERT OR REPLACE INTO replaced
-                 SELECT ?1, min(max(sent_at), 1000 * unixepoch()) FROM entries NOT INDEXED WHERE idx <= ?1",
-                [Unsigned(end)],
-            )?;
-        }
-        connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(end)])?;
-    }
-    Ok(())
-}
 
 /// Returns the last index of the oldest part.
 pub(super) fn oldest(connection: &Connection) -> Result<Option<u64>> {

@@ -1,10 +1,12 @@
-//! The deletion of a prefix of the log, one snapshot at a time.
+//! The deletion of the oldest entries: first those of the archive, and then the log, one snapshot at a time.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use chat::FileId;
+use group::Timestamp;
+use history::Gaps;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::batch::ROW_OVERHEAD;
@@ -16,6 +18,13 @@ use super::{attachments, replaced};
 /// A cut that leaves this many entries is never postponed, so no more have to be weighed.
 const AMPLE_ENTRIES: u64 = 10_000;
 
+/// The number of parts in which a full archive is deleted, at the least. Each deletion costs a sync and a checkpoint.
+const ARCHIVE_PARTS: u64 = 8;
+
+/// The most rows without a message that stay at the start of an archive under a limit of age. They have no time by which
+/// they could expire, and each review has to look past them.
+const MAX_UNDATED_ROWS: u64 = 1000;
+
 /// How much of the history a member keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -26,7 +35,7 @@ pub enum Keep {
     Age(Duration),
 }
 
-/// The oldest part of the log, which need not be kept.
+/// The oldest part of the history, which need not be kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expired {
     /// The index of its last entry.
@@ -37,36 +46,99 @@ pub struct Expired {
     pub files: BTreeSet<FileId>,
     /// The number of times that the log had been cut. After another cut, the index means something else.
     cuts: u64,
-    /// The end of the expired part of a [`replaced`] log. That goes first, and `index` is then the start of the present log.
-    replaced: Option<u64>,
+    part: Part,
 }
 
-/// Returns the bytes that the database holds, and the part of the log up to its first snapshot if that has expired.
+/// What has expired, in the order in which these go.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Part {
+    /// The [`replaced`] messages up to this index. They have no rows in `entries`, so the part's own index is 0.
+    Replaced(u64),
+    Archive,
+    Log,
+}
+
+/// Returns the bytes that the database holds, and its oldest part if that has expired.
 pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result<(u64, Option<Expired>)> {
     let connection = connection.transaction()?;
     let used = "SELECT (page_count - freelist_count) * page_size
                 FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
     let used = connection.query_row(used, [], unsigned::first)?;
     let bounds = columns::log(&connection)?.bounds;
-    let replaced = match keep {
-        Keep::Bytes(most) if used <= most => return Ok((used, None)),
-        Keep::Bytes(_) => replaced::oldest(&connection)?,
-        Keep::Age(age) => replaced::older_than(&connection, age)?,
-    };
-    if replaced.is_some() {
-        let expired =
-            Expired { index: bounds.base, has_entries: false, files: BTreeSet::new(), cuts: bounds.cuts, replaced };
-        return Ok((used, Some(expired)));
-    }
-    let Some(index) = next_cut(&connection, keep, bounds.base)? else { return Ok((used, None)) };
+    let Some((index, part)) = expired_part(&connection, keep, used, bounds.base)? else { return Ok((used, None)) };
+    // No state machine reads the archive, so only the entries in the log count.
     let has_entries = connection
-        .prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?
-        .exists([Unsigned(index)])?;
+        .prepare_cached("SELECT 1 FROM entries WHERE idx > ? AND idx <= ? AND kind = 'entry'")?
+        .exists([bounds.base, index].map(Unsigned))?;
     let mut files = files(&connection, 1..=index)?;
     if !files.is_empty() {
         files = &files - &self::files(&connection, index + 1..=bounds.last)?;
     }
-    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts, replaced })))
+    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts, part })))
+}
+
+/// Returns the oldest part with its last index, if it has expired.
+fn expired_part(connection: &Connection, keep: Keep, used: u64, base: u64) -> rusqlite::Result<Option<(u64, Part)>> {
+    let replaced = match keep {
+        Keep::Bytes(most) if used <= most => return Ok(None),
+        Keep::Bytes(_) => replaced::oldest(connection)?,
+        Keep::Age(age) => replaced::older_than(connection, age)?,
+    };
+    if let Some(end) = replaced {
+        return Ok(Some((0, Part::Replaced(end))));
+    }
+    let archived = match keep {
+        // A row takes more room than it weighs, so going by the whole excess would delete too much.
+        Keep::Bytes(most) => archive_weighing(connection, base, ((used - most) / 2).max(most / ARCHIVE_PARTS))?,
+        Keep::Age(age) => archive_older_than(connection, base, age)?,
+    };
+    if let Some(index) = archived {
+        return Ok(Some((index, Part::Archive)));
+    }
+    Ok(next_cut(connection, keep, base)?.map(|index| (index, Part::Log)))
+}
+
+/// Returns the index up to which the archive weighs so many bytes, or that of its last row if it is lighter.
+fn archive_weighing(connection: &Connection, base: u64, bytes: u64) -> rusqlite::Result<Option<u64>> {
+    let sql = "SELECT idx, length(entry) + coalesce(octet_length(text), 0) FROM entries WHERE idx <= ? ORDER BY idx";
+    let mut statement = connection.prepare_cached(sql)?;
+    let mut rows = statement.query([Unsigned(base)])?;
+    let mut through = None;
+    let mut weight = 0;
+    while weight <= bytes
+        && let Some(row) = rows.next()?
+    {
+        through = Some(unsigned::first(row)?);
+        weight += unsigned::column(row, 1)? + ROW_OVERHEAD as u64;
+    }
+    Ok(through)
+}
+
+/// Returns the index up to which all messages of the archive have reached an age.
+///
+/// The archive has no snapshots that say when it was stored, so this goes by the authors' clocks. A message whose clock
+/// was far ahead holds up the rest only until the first part of the log expires, which takes the archive with it.
+fn archive_older_than(connection: &Connection, base: u64, age: Duration) -> rusqlite::Result<Option<u64>> {
+    let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
+    let exact = Timestamp::from(SystemTime::now()).as_millis().saturating_sub(age);
+    // The limit advances in steps, or each message would be deleted by itself.
+    let oldest_kept = exact - exact % (age / ARCHIVE_PARTS).max(1);
+
+    let mut statement = connection.prepare_cached("SELECT idx, sent_at FROM entries WHERE idx <= ? ORDER BY idx")?;
+    let mut rows = statement.query([Unsigned(base)])?;
+    let mut through = None;
+    let mut undated = 0;
+    while let Some(row) = rows.next()? {
+        match row.get::<_, Option<i64>>(1)? {
+            Some(sent_at) if sent_at.cast_unsigned() >= oldest_kept => break,
+            None if undated < MAX_UNDATED_ROWS => undated += 1,
+            _ => {
+                through = Some(unsigned::first(row)?);
+                undated = 0;
+            }
+        }
+    }
+    Ok(through)
 }
 
 /// Returns the index of the first snapshot, if the log may be cut there.
@@ -105,24 +177,32 @@ pub(super) fn delete(
     connection: &Connection,
     expired: &Expired,
     log: &mut Log,
+    gaps: &mut Gaps,
     ledger: &mut Ledger,
 ) -> rusqlite::Result<()> {
     if expired.cuts != log.bounds.cuts {
         return Ok(());
     }
-    if let Some(index) = expired.replaced {
-        replaced::delete(connection, index)?;
-        return ledger.recount(connection, log.bounds.last);
-    }
     let index = expired.index;
-    if connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])? {
-        connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(index)])?;
-        connection.execute("DELETE FROM snapshot WHERE idx < ?", [Unsigned(index)])?;
-        let bounds = &mut log.bounds;
-        bounds.base = index;
-        bounds.folded = bounds.folded.max(index);
-        bounds.decided = bounds.decided.max(index);
+    match expired.part {
+        Part::Replaced(end) => {
+            replaced::delete(connection, end)?;
+            return ledger.recount(connection, log.bounds.last);
+        }
+        Part::Archive => {}
+        Part::Log => {
+            if !connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])? {
+                return Ok(());
+            }
+            connection.execute("DELETE FROM snapshot WHERE idx < ?", [Unsigned(index)])?;
+            let bounds = &mut log.bounds;
+            bounds.base = index;
+            bounds.folded = bounds.folded.max(index);
+            bounds.decided = bounds.decided.max(index);
+        }
     }
+    connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(index)])?;
+    gaps.insert_through(index);
     Ok(())
 }
 

@@ -13,7 +13,7 @@ use futures::FutureExt as _;
 use group::fitness::DiskSample;
 use group::service::{Charter, Level};
 use group::{HistoryError, Line, Name, Page, Pattern, Recovered};
-use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
+use history::{Entries, Entry, Gaps, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
 
 use super::audit::{AuditReport, Audits, Subject};
@@ -34,7 +34,7 @@ use super::syncs::Syncs;
 use super::upkeep::Upkeep;
 use super::worker::Worker;
 use super::writer::Writer;
-use super::{records, schema, stranded};
+use super::{archive, records, schema, stranded};
 
 /// The most events that may wait for the application. Beyond that, the writer waits. The application takes them in each
 /// turn of its loop.
@@ -290,6 +290,16 @@ impl Store {
     /// Returns the lookups of messages by id and by time.
     pub fn messages(&self) -> Messages<'_> {
         Messages(&self.reader)
+    }
+
+    /// Returns the indexes before the log whose messages the disk lacks.
+    ///
+    /// # Errors
+    ///
+    /// They cannot be read, or too many requests wait.
+    pub fn gaps(&self) -> impl Future<Output = Result<Gaps, HistoryError>> + Send + use<> {
+        let read = |connection: &mut rusqlite::Connection| archive::gaps(&*connection.transaction()?);
+        self.reader.ask(move |reader| reader.damage.note(read(&mut reader.connection)))
     }
 
     /// Returns the decided length on disk, and what had become of the displaced entries by then.

@@ -1,5 +1,6 @@
 //! Tests of the store against a model, and against faults. The shared helpers are at the end.
 
+mod archive;
 mod auditing;
 mod damage;
 mod expiry;
@@ -99,6 +100,11 @@ fn snapshot(index: u64) -> Box<Snapshot<PeerId>> {
         applied,
         state: Bytes::from_static(b"kept"),
     })
+}
+
+/// Creates the change by which the log begins anew after a place, and the entries up to `kept` become the archive.
+fn restart(place: u64, kept: u64) -> Op<PeerId> {
+    Op::Restart { snapshot: snapshot(place), kept }
 }
 
 /// Runs a future, and fails if it takes too long.

@@ -7,7 +7,7 @@ use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::{Incarnation, PeerId};
 
 use super::columns;
-use super::commit::{Chore, Replaced};
+use super::commit::Chore;
 use super::queue::Queue;
 use super::reader::Reader;
 use super::retention::{self, Expired, Keep};
@@ -69,10 +69,9 @@ impl Upkeep<'_> {
         self.write(Chore::Sync)
     }
 
-    /// Of the entries that another member's snapshot of the same history replaces, saves only the messages, until a
-    /// [`review`](Self::review) finds that they have expired.
-    pub fn strand_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
-        self.write(Chore::Replaced(Replaced::Stranded))
+    /// Notes that this run deletes old messages. From then on, the store overwrites whatever it deletes.
+    pub fn note_limit(self) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Limit)
     }
 
     /// Returns the bytes that the database holds, and the oldest part of the log if that need not be kept.

@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::columns::{self, ENTRY, Result, Unread};
-use super::{charter, origin, records, schema, unsigned, upgrade};
+use super::{archive, charter, origin, records, schema, unsigned, upgrade};
 
 /// The weight of the entries that are checked in one step.
 const STEP_BYTES: usize = 1 << 20;
@@ -22,6 +22,7 @@ pub(super) fn all(connection: &Connection) -> Result<()> {
 /// Checks every row with a checksum, except for the log's entries and the member's own rows.
 pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
     let log = columns::log(connection)?;
+    archive::check_gaps(connection)?;
     charter::read(connection)?;
     origin::read(connection)?;
     upgrade::read(connection)?;
@@ -43,6 +44,9 @@ pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
 /// change between two calls, but not during one.
 pub(super) fn entries_after(connection: &Connection, index: u64) -> Result<Option<u64>> {
     let bounds = columns::log(connection)?.bounds;
+    if let Some(last) = archive::rows_after(connection, index, bounds.base, STEP_BYTES)?.last() {
+        return Ok(Some(last.index.number()));
+    }
     let after = index.max(bounds.base);
     if bounds.last <= after {
         return Ok(None);

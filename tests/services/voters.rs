@@ -176,34 +176,6 @@ fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
-fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
-    let trio = Trio::new();
-    let _others = [0, 1].map(|at| trio.start(at, &["--voters", "3", "--keep", "1s"]));
-    let carol = start(&trio, 2, "3");
-    trio.until_leads(0);
-    let is_found = |word: &str| trio.ask(2, &["search", word]).stdout.concat().contains(word);
-    // She stops at once, before the usual write has marked the message as confirmed.
-    trio.connect(2).ask(&json!({ "do": "say", "text": "needle" })).unwrap();
-    eventually("carol has confirmed the message", || {
-        trio.connect(2).ask(&json!({ "do": "history" })).unwrap()["entries"][0]["index"].is_u64()
-    });
-    stop(carol);
-    let missed = trio.status(0)["confirmed"].as_u64().unwrap() + 2;
-    let first = |at| trio.connect(at).ask(&json!({ "do": "history", "from": 1 })).unwrap()["first"].as_u64();
-    eventually_within(RECOVERY, "the others have cut their logs", || {
-        trio.ask(0, &["say", "tick"]);
-        (0..2).all(|at| first(at) > Some(missed))
-    });
-    let _carol = start(&trio, 2, "3");
-    eventually_within(RECOVERY, "the message is stranded", || trio.status(2)["disk"]["stranded"].as_u64() > Some(0));
-    let (status, advice) = (trio.ask(2, &["status"]).stdout.concat(), trio.ask(2, &["export"]).stderr.concat());
-    assert!(status.contains("snapshot") && status.contains("search") && !status.contains("merged"), "{status}");
-    assert!(advice.contains("snapshot") && advice.contains("`folkmoot search`"), "{advice}");
-    assert!(is_found("needle"));
-}
-
-#[test]
-#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_that_lacks_the_promoted_secret_is_not_told_to_open_its_port() {
     let trio = Trio::new();
     let secret = |verb: &str| {

@@ -31,7 +31,7 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(2);
 /// The facts about this host that take a moment to find out. Each is `None` if it is unknown.
 pub(crate) struct Examination {
     free: FreeSpace,
-    /// The index after which the disk has all entries of the log.
+    /// The index after which the disk has all messages.
     log_base: Option<u64>,
     /// The shared files that this member lacks, or that have too few copies.
     missing_files: Option<FileCount>,

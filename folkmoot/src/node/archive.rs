@@ -386,6 +386,21 @@ impl Archive<'_> {
         select(pin!(written), pin!(failed)).await.factor_first().0
     }
 
+    /// Returns the index from which this member has every message, if it lacks some from `from` on.
+    #[doc(hidden)]
+    pub async fn complete_from(self, from: Index) -> Result<Option<Index>, HistoryError> {
+        let look = |cx: Context<'_>| {
+            let on_disk = cx.outputs.storage.as_ref().map(|storage| storage.archive().0.gaps());
+            (on_disk, cx.member.group().history().log().first_in_memory())
+        };
+        let (on_disk, first_in_memory) = self.0.call(look).await?;
+        let first = match on_disk {
+            Some(gaps) => gaps.await?.last() + 1,
+            None => first_in_memory,
+        };
+        Ok(if from.number() < first { Index::new(first) } else { None })
+    }
+
     /// Returns true while the history lacks messages from before this member joined or returned.
     #[doc(hidden)]
     pub async fn is_catching_up(self) -> bool {

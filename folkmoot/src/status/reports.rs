@@ -17,7 +17,7 @@ use super::finding::Finding;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Report {
-    /// This member's history gave way to another or to a snapshot, and the group has taken what it can from its disk.
+    /// This member's history gave way to another, and the group has taken what it can from its disk.
     Merged(Displaced),
     /// This member got a snapshot in place of entries up to this index, and has no events for them. State built from
     /// [`Event::Entry`](crate::Event::Entry) is incomplete.
@@ -28,9 +28,9 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Merged(Displaced { moved, stranded, withheld, .. }) => {
-                // The disk does not record what displaced its entries, but only a merge moves any.
+                // If nothing has moved, the entries may be from an earlier run, or even an earlier version.
                 match moved {
-                    0 => f.write_str("a snapshot or another history replaced part of this member's history")?,
+                    0 => f.write_str("part of this member's history was replaced")?,
                     _ => write!(f, "this member's history was merged into another; messages moved: {moved}")?,
                 }
                 if *stranded > 0 {

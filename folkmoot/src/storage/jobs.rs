@@ -30,7 +30,7 @@ pub(crate) enum Job {
     /// Take a part of the log out of the search index, before it is deleted.
     Unindex(Expired),
     Delete(Expired),
-    StrandReplaced,
+    NoteLimit,
     SaveCharter(Charter),
     SaveOrigin(Origin),
     Sync,
@@ -88,7 +88,7 @@ impl Job {
         matches!(
             self,
             Self::Delete(_)
-                | Self::StrandReplaced
+                | Self::NoteLimit
                 | Self::SaveCharter(_)
                 | Self::SaveOrigin(_)
                 | Self::Sync
@@ -140,7 +140,7 @@ impl Job {
                 then(upkeep.unindex(&expired), |done| done.map_or(Done::Deleted(false), |()| Done::Unindexed(expired)))
             }
             Self::Delete(expired) => then(upkeep.delete(expired), |done| Done::Deleted(done.is_some())),
-            Self::StrandReplaced => then(upkeep.strand_replaced(), |_| Done::Nothing),
+            Self::NoteLimit => then(upkeep.note_limit(), |_| Done::Nothing),
             Self::SaveOrigin(origin) => {
                 then(upkeep.save_origin(origin), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
             }

@@ -23,9 +23,7 @@ use history::Op;
 use member::Output;
 use member::state::Task;
 use overlay::{Incarnation, PeerId};
-use store::{
-    AuditReport, Batch, Continuation, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable,
-};
+use store::{AuditReport, Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
 
 use self::archive::Archive;
@@ -318,10 +316,10 @@ impl Storage {
         Disk { path: self.path.clone(), fit: self.trouble.is_none(), displaced: self.store.displaced().1 }
     }
 
-    /// Returns the index after which the disk has all entries, unless it cannot be read.
+    /// Returns the index after which the disk has all messages, unless it cannot be read.
     pub(crate) fn log_base(&self) -> impl Future<Output = Option<u64>> + Send + use<> {
-        let beginning = self.store.upkeep().continuation(0);
-        async move { Some(if let Continuation::Start(start) = beginning.await.ok()? { start.index } else { 0 }) }
+        let gaps = self.store.gaps();
+        async move { Some(gaps.await.ok()?.last()) }
     }
 
     pub(crate) fn trims_log(&self) -> bool {

@@ -36,7 +36,7 @@ pub(crate) struct Saved {
 
 impl Saved {
     pub(super) async fn read(found: Found, store: &Store) -> Result<Self, Unusable> {
-        let Found { identity, incarnation, durable, first, pool, roster, addresses } = found;
+        let Found { identity, incarnation, durable, first, pool, roster, addresses, .. } = found;
         let recent = recent_messages(store, first, durable.decided).await;
         let authors = store.messages().authors().await.unwrap_or_else(|error| {
             warn!(target: LOG_TARGET, %error, "some people who are away cannot be addressed");

@@ -87,7 +87,7 @@ impl Level {
         match op {
             Op::Append { entries, .. } => entries.pieces().filter_map(of_piece).max().unwrap_or_default(),
             // A snapshot may stand in for the entries that had the note, so it carries a mark of its own.
-            Op::Snapshot(snapshot) | Op::Restart(snapshot) => match snapshot.state.first_chunk() {
+            Op::Snapshot(snapshot) | Op::Restart { snapshot, .. } => match snapshot.state.first_chunk() {
                 Some(&LEVEL_4_MARK) => Self::FOUR,
                 Some(&LEVEL_3_MARK) => Self::THREE,
                 Some(&SNAPSHOT_MARK) => Self::TWO,

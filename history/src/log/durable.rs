@@ -43,8 +43,14 @@ pub enum Op<P> {
     Decided(u64),
     /// A summary of the log at some index, for a quick start. The store keeps all entries.
     Snapshot(Box<Snapshot<P>>),
-    /// The snapshot after which the log begins anew. The store drops all entries.
-    Restart(Box<Snapshot<P>>),
+    /// A new beginning of the log. No earlier entry is part of the log afterwards.
+    Restart {
+        /// The snapshot after which the log begins.
+        snapshot: Box<Snapshot<P>>,
+        /// The index up to which the stored entries are decided in the history of that snapshot. The store keeps those
+        /// as its [archive](crate::Gaps), and drops the others.
+        kept: u64,
+    },
 }
 
 /// The whole state on disk, from which [`Log::restore`](crate::Log::restore) begins.
@@ -122,6 +128,7 @@ impl<P: Clone> Durable<P> {
             Op::Append { after, .. } => *after == self.len(),
             Op::SetAside(index) => (self.base..=self.len()).contains(index),
             Op::Snapshot(snapshot) => (self.base..=self.len()).contains(&snapshot.index),
+            Op::Restart { snapshot, kept } => *kept <= self.len().min(snapshot.index),
             _ => true,
         }
     }
@@ -163,7 +170,7 @@ impl<P: Clone> Durable<P> {
             Op::Decided(decided) if *decided > self.len() => {}
             Op::Decided(decided) => self.decided = *decided,
             Op::Snapshot(snapshot) => self.snapshot = Some(snapshot.clone()),
-            Op::Restart(snapshot) => {
+            Op::Restart { snapshot, .. } => {
                 self.base = snapshot.index;
                 self.entries = Entries::default();
                 self.decided = snapshot.index;

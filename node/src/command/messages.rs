@@ -5,8 +5,8 @@ use std::io;
 use std::path::PathBuf;
 
 use folkmoot::{
-    Delivery, FileError, HistoryError, Index, MessageId, MessageKey, MsgError, Node, PostError, Posts, Query, SentFile,
-    Speaker, Timestamp, User,
+    Delivery, FileError, MessageId, MessageKey, MsgError, Node, PostError, Posts, Query, SentFile, Speaker, Timestamp,
+    User,
 };
 use transport::runtime;
 
@@ -80,7 +80,7 @@ pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since
     let Query::From(mut from, most) = *query.base() else {
         return Ok(Reply::History { posts: paging::keep_last(posts(node, room, query).await?), first: None });
     };
-    let first = if let Err(HistoryError::Gone(first)) = node.entries(from, 0).await { Index::new(first) } else { None };
+    let first = node.archive().complete_from(from).await?;
     if let Some(time) = since {
         from = node.archive().skip_to(time, from).await?;
     }

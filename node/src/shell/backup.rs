@@ -59,7 +59,7 @@ impl NewFile<'_> {
 
 /// A history that has been backed up.
 struct Written {
-    /// The number of entries before its first, if that is known.
+    /// The index after which it has every message, if that is known.
     omitted: Option<u64>,
     /// Its last index.
     confirmed: u64,
@@ -106,7 +106,7 @@ pub(super) fn run(target: &Target, options: &Backup, json: bool) -> Result<(), F
     let path = path.to_string_lossy();
     let start = omitted
         .filter(|omitted| *omitted > 0)
-        .map(|omitted| format!("it begins at #{}, because its member has no earlier entries", omitted + 1));
+        .map(|omitted| format!("it is complete only from #{}, because its member lacks earlier entries", omitted + 1));
     if file.is_none() {
         stderr::write(&format!("the backup holds the history up to #{confirmed}"));
         start.iter().for_each(|start| stderr::write(start));

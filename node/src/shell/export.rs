@@ -61,8 +61,8 @@ pub(super) fn run(
         }
         if let Some(first) = page.first {
             stderr::write(&format!(
-                "this member lacks the history before #{first}: only a member with a --data-dir and no --keep that \
-                 never caught up from a snapshot is sure to have it"
+                "the export is complete only from #{first}, because this member has deleted earlier messages, or never \
+                 had them"
             ));
         }
         for raw in page.entries {
@@ -114,8 +114,8 @@ fn begin(member: &mut Member) -> Result<Status, Failure> {
     }
     if let Some(stranded @ 1..) = status.disk.as_ref().map(|disk| disk.stranded) {
         stderr::write(&format!(
-            "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
-             on this member, and the view former_lines in its history.db lists them"
+            "the export omits messages that are no longer part of the history ({stranded}): `folkmoot search` finds \
+             them on this member, and the view former_lines in its history.db lists them"
         ));
     }
     Ok(status)

@@ -10,7 +10,7 @@ use history::Say;
 use rusqlite::Connection;
 
 use super::{facts, label, voters};
-use crate::{attachments, charter, columns, names, unsigned};
+use crate::{archive, attachments, charter, columns, names, unsigned};
 
 /// What a backup holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,7 +18,7 @@ use crate::{attachments, charter, columns, names, unsigned};
 pub struct Contents {
     /// When it was taken, by the clock of the machine that took it.
     pub taken_at: Timestamp,
-    /// The number of entries before its first, which its member had deleted or never had.
+    /// The index after which it has every message. Its member had deleted some up to there, or never had them.
     pub omitted: u64,
     /// Its last index.
     pub confirmed: u64,
@@ -56,7 +56,7 @@ impl Contents {
         let logged = backup.query_row("SELECT count(*) FROM entries WHERE session IS NOT NULL", [], unsigned::first)?;
         Ok(Self {
             taken_at: label::taken_at(backup)?,
-            omitted: bounds.base,
+            omitted: archive::gaps(backup)?.last(),
             confirmed: bounds.decided,
             messages: logged + pooled as u64,
             voters,

@@ -11,7 +11,20 @@ CREATE TABLE IF NOT EXISTS displaced (
   PRIMARY KEY (lamport, session)
 ) STRICT;
 
--- The parts of a log whose messages went to `former` under `--keep`: the last index and the latest time of each.
+-- The gaps among the rows of `entries` up to the `base` of the log. Without this row, there are no such rows. When an earlier
+-- version moves the base, it deletes them all, together with the snapshot at the base, so a trigger removes this row too.
+CREATE TABLE IF NOT EXISTS archive (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  base INTEGER NOT NULL,
+  gaps BLOB NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;
+DROP TRIGGER IF EXISTS snapshot_deleted;
+CREATE TRIGGER snapshot_deleted AFTER DELETE ON snapshot BEGIN
+  DELETE FROM archive WHERE base = old.idx;
+END;
+
+-- The parts of a log whose messages a version before 0.2.0 moved to `former`: the last index and the latest time of each.
 CREATE TABLE IF NOT EXISTS replaced (
   idx INTEGER PRIMARY KEY,
   sent_at INTEGER NOT NULL

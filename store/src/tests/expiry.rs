@@ -11,7 +11,7 @@ fn expired_messages_leave_all_files_of_a_store_that_stays_open() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     let upkeep = opened.store.upkeep();
-    drop(upkeep.strand_replaced());
+    drop(upkeep.note_limit());
     let text = format!("{SECRET} ").repeat(40);
     let pool_add = (1..=400).map(|number| Say { body: text.clone().into(), ..waiting(number) }).collect();
     write(&opened, Batch { pool_add, ..batch(1, Vec::new()) });

@@ -31,7 +31,8 @@ enum Change {
     DropAside,
     Decided(u64),
     Snapshot(u64),
-    Restart(u64),
+    /// The distance to the snapshot, and the number of decided entries that its history lacks.
+    Restart(u64, u64),
     /// Removes the whole log. This is possible only if its first entry is at place 1.
     Begin,
 }
@@ -63,7 +64,7 @@ fn change() -> impl Strategy<Value = Change> {
         1 => Just(Change::DropAside),
         4 => (0..6u64).prop_map(Change::Decided),
         2 => (0..6u64).prop_map(Change::Snapshot),
-        1 => (1..50u64).prop_map(Change::Restart),
+        1 => (1..50u64, 0..4u64).prop_map(|(by, lost)| Change::Restart(by, lost)),
         1 => Just(Change::Begin),
     ]
 }
@@ -107,7 +108,7 @@ fn op(change: &Change, durable: &Durable<PeerId>) -> Option<Op<PeerId>> {
         Change::DropAside => Op::DropAside,
         Change::Decided(by) => Op::Decided(back(by)),
         Change::Snapshot(by) => Op::Snapshot(snapshot(Some(back(by)).filter(|place| *place > 0)?)),
-        Change::Restart(by) => Op::Restart(snapshot(len + by)),
+        Change::Restart(by, lost) => restart(len + by, durable.decided.saturating_sub(*lost)),
         Change::Begin => Op::Truncate(Some(0).filter(|_| base == 0)?),
     })
 }

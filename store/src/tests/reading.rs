@@ -98,7 +98,7 @@ fn reads_do_not_wait_for_a_writer_that_hangs() {
 fn whoever_reads_from_before_the_beginning_is_told_where_that_is() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
-    write(&opened, batch(1, vec![Op::Restart(snapshot(100)), append(101, &["a", "b"]), Op::Decided(102)]));
+    write(&opened, batch(1, vec![restart(100, 0), append(101, &["a", "b"]), Op::Decided(102)]));
     let places = |after| wait(opened.store.pick(after, 102, 9, |index, _| Some(index.number())));
     assert_eq!(places(0), Err(HistoryError::Gone(101)));
     assert_eq!(places(100), Ok((vec![101, 102], 102)));

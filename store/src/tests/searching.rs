@@ -61,7 +61,7 @@ fn lines_that_lost_their_place_are_not_found_there() {
     write(&opened, batch(2, vec![Op::Truncate(1), append(2, &["blue two", "red three"]), Op::Decided(3)]));
     assert_eq!(found(&opened.store, "red"), ["red one", "red three"]);
     assert_eq!(found(&opened.store, "blue"), ["blue two"]);
-    write(&opened, batch(3, vec![Op::Restart(snapshot(9)), append(10, &["red ten"]), Op::Decided(10)]));
+    write(&opened, batch(3, vec![restart(9, 0), append(10, &["red ten"]), Op::Decided(10)]));
     assert_eq!(found(&opened.store, "red"), ["red ten"]);
 }
 

@@ -24,7 +24,7 @@ fn a_log_begins_anew_after_a_snapshot_from_elsewhere() {
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, batch(1, vec![append(1, &["a", "undecided"]), Op::Decided(1)]));
     // The log may report an old decided length together with later changes.
-    let ops = vec![Op::Restart(snapshot(100)), append(101, &["z"]), Op::Decided(1)];
+    let ops = vec![restart(100, 0), append(101, &["z"]), Op::Decided(1)];
     write(&opened, batch(2, ops));
     assert_eq!(entries(&opened.store, 0), []);
     assert_eq!(entries(&opened.store, 100), [said(101, "z")]);
@@ -41,7 +41,7 @@ fn what_was_confirmed_and_leaves_the_log_stays_to_be_read_unless_it_has_a_place_
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, batch(1, vec![append(1, &["a", "b", "c", "undecided"]), Op::Decided(3)]));
     write(&opened, batch(2, vec![Op::DropAside, Op::Truncate(1), Op::SetAside(1), append(2, &["B"]), Op::Decided(2)]));
-    write(&opened, batch(3, vec![Op::Restart(snapshot(100)), append(101, &["z"]), Op::Decided(101)]));
+    write(&opened, batch(3, vec![restart(100, 0), append(101, &["z"]), Op::Decided(101)]));
     let read = Connection::open(directory.path().join("history.db")).unwrap();
     let former = || -> Vec<(u64, String)> {
         let mut lines = read.prepare("SELECT idx, text FROM former_lines ORDER BY idx").unwrap();
@@ -61,7 +61,7 @@ fn what_was_confirmed_and_leaves_the_log_stays_to_be_read_unless_it_has_a_place_
 fn a_log_that_all_goes_begins_at_its_start_whatever_it_began_after() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
-    write(&opened, batch(1, vec![Op::Restart(snapshot(100)), append(101, &["z"])]));
+    write(&opened, batch(1, vec![restart(100, 0), append(101, &["z"])]));
     write(&opened, batch(2, vec![Op::DropAside, Op::Truncate(0), Op::SetAside(0), append(1, &["a"])]));
     wait(opened.store.close());
     let found = Store::open(directory.path()).unwrap().found;
@@ -270,9 +270,10 @@ fn the_level_note_raises_the_schema_whether_it_is_decided_or_not() {
 fn the_note_or_a_snapshot_of_level_3_raises_the_schema_further() {
     let note = Arc::new(Entry::Note { tag: 7, body: Bytes::new() });
     let state = Bytes::from_static(b"\xff\xff\xff\xff\xff\xff\xff\x03");
-    for op in
-        [Op::Append { after: 1, entries: vec![note].into() }, Op::Restart(Box::new(Snapshot { state, ..*snapshot(2) }))]
-    {
+    for op in [
+        Op::Append { after: 1, entries: vec![note].into() },
+        Op::Restart { snapshot: Box::new(Snapshot { state, ..*snapshot(2) }), kept: 0 },
+    ] {
         let directory = tempfile::tempdir().unwrap();
         let opened = chartered(directory.path());
         write(&opened, batch(2, vec![op, append_level_note(2)]));
@@ -282,7 +283,9 @@ fn the_note_or_a_snapshot_of_level_3_raises_the_schema_further() {
 
 #[test]
 fn a_snapshot_that_covers_the_level_note_raises_the_schema() {
-    for (op, length) in [(Op::Snapshot(level_2_snapshot(1)), 1), (Op::Restart(level_2_snapshot(100)), 100)] {
+    for (op, length) in
+        [(Op::Snapshot(level_2_snapshot(1)), 1), (Op::Restart { snapshot: level_2_snapshot(100), kept: 0 }, 100)]
+    {
         let directory = tempfile::tempdir().unwrap();
         let opened = chartered(directory.path());
         write(&opened, batch(2, vec![op]));
@@ -296,14 +299,14 @@ fn other_notes_and_snapshots_leave_the_schema_as_it_is() {
     let opened = chartered(directory.path());
     let entries = [1, 2, 3, 5].map(|tag| Arc::new(Entry::Note { tag, body: Bytes::new() })).into_iter().collect();
     write(&opened, batch(2, vec![Op::Append { after: 1, entries }, Op::Decided(5), Op::Snapshot(snapshot(5))]));
-    write(&opened, batch(3, vec![Op::Restart(snapshot(100))]));
+    write(&opened, batch(3, vec![restart(100, 0)]));
     assert_eq!(after_a_crash(directory.path()), (5, Level::ONE, 100));
 }
 
 #[test]
 fn the_schema_and_what_raises_it_are_written_together_or_not_at_all() {
     let large = "x".repeat(50_000);
-    for (op, last) in [(append_level_note(1), 2), (Op::Restart(level_2_snapshot(100)), 100)] {
+    for (op, last) in [(append_level_note(1), 2), (Op::Restart { snapshot: level_2_snapshot(100), kept: 0 }, 100)] {
         let directory = tempfile::tempdir().unwrap();
         let opened = chartered(directory.path());
         // The disk has room for the first change, so the transaction fails after it.

@@ -1,5 +1,6 @@
 //! Replies, retractions, waiting messages, files and export, between real members.
 
+mod archive;
 mod calls;
 mod catching_up;
 mod exporting;

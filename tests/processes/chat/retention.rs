@@ -62,11 +62,11 @@ fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
     mesh.output("alice", &["say", "runbook"]);
     write_until_trimmed(&mesh);
     write_until_trimmed(&mesh);
-    assert!(mesh.output("alice", &["backup", "backup.db"]).contains("it begins at #"));
+    assert!(mesh.output("alice", &["backup", "backup.db"]).contains("it is complete only from #"));
     mesh.peer("alice").kill();
 
     let restored = mesh.home().run("restore backup.db --data-dir bob");
-    assert!(restored.stdout.concat().contains("history   from #"), "{restored:?}");
+    assert!(restored.stdout.concat().contains("history   complete from #"), "{restored:?}");
     mesh.start(bob).ready();
     eventually_within(PATIENCE, "bob takes over", || mesh.run("bob", &["takeover", "alice"]).code == 0);
     write_until_trimmed(&mesh);

@@ -166,23 +166,15 @@ fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_the
     });
     let carol = mesh.start(launches[2].clone().with("--keep", "1h"));
     carol.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
-    eventually_within(PATIENCE, "the message is stranded", || {
-        carol.ask(json!({"do": "status"}))["disk"]["stranded"].as_u64() > Some(0)
-    });
-    assert!(mesh.output("carol", &["search", "notes"]).contains("notes"));
+    assert!(mesh.output("carol", &["export"]).contains("notes"));
     assert_eq!(mesh.output("carol", &["fetch", file_of(&sent), "--output", "-"]), "notes");
     assert!(mesh.output("carol", &["backup", "later.db", "--files", "saved"]).contains("1 verified"));
-    let is_told = |name| mesh.run(name, &["doctor"]).stdout.concat().contains("carol has messages outside the log");
-    eventually_within(PATIENCE, "an operator is told at any host", || is_told("alice") && is_told("carol"));
 
     mesh.peer("carol").kill();
     mesh.start(launches[2].clone().with("--keep", "1s")).ready();
     let copy = mesh.path("carol").join("files").join(file_of(&sent));
     eventually_within(3 * PATIENCE, "carol's copy is deleted", || !copy.exists());
-    assert_eq!(mesh.peer("carol").ask(json!({"do": "status"}))["disk"]["stranded"], 0);
-    eventually_within(PATIENCE, "the advice ends", || {
-        !mesh.run("alice", &["doctor"]).stdout.concat().contains("outside the log")
-    });
+    eventually("her message is deleted", || !mesh.output("carol", &["export"]).contains("notes"));
 }
 
 #[test]

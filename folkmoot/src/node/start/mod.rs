@@ -220,7 +220,7 @@ async fn open(held: &mut Held, config: &Config, extras: &Extras) -> Result<(Opti
     let Some(path) = config.data_dir.clone() else { return Ok((None, BlobStore::open(None, quota))) };
     let (mut storage, events, saved) = Storage::open(&path, extras.keep).await?;
     if extras.keep.is_some() {
-        storage.push(Job::StrandReplaced);
+        storage.push(Job::NoteLimit);
     }
     held.storage = Some((storage, events));
     let no_thread = OpenError { path: path.clone(), why: Unusable::Short(Shortage::Threads) };

@@ -354,13 +354,13 @@ impl<P: Peer> Acceptor<P> {
     /// Makes the stored log begin anew at a snapshot whose entries the accepted log does not have.
     ///
     /// Installing a snapshot is learning, not accepting. So the accepted log is set aside and keeps its ballot
-    /// (invariant 2).
-    pub(crate) fn install(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
+    /// (invariant 2). The decided entries up to `kept` stay on the disk.
+    pub(crate) fn install(&mut self, snapshot: &Snapshot<P>, kept: u64, effects: &mut Effects<P>) {
         self.staged = None;
         if self.is_aligned() {
             self.set_aside(self.tail_start, effects);
         }
-        effects.disk.write(Op::Restart(Box::new(snapshot.clone())));
+        effects.disk.write(Op::Restart { snapshot: Box::new(snapshot.clone()), kept });
     }
 
     /// Makes the accepted log the same as the `decided` entries of the prefix, without any ballot.

@@ -42,10 +42,17 @@ impl<P: Peer> Replica<P> {
             self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
         self.installs += 1;
+        let kept = self.shared_with(&snapshot);
         self.prefix = Prefix::from_snapshot(&snapshot);
-        self.acceptor.install(&snapshot, effects);
+        self.acceptor.install(&snapshot, kept, effects);
         self.acceptor.handle_compaction(snapshot.index, effects);
         self.skip_to(snapshot, effects);
+    }
+
+    /// Returns the index up to which the decided entries are among those that a snapshot summarises.
+    pub(super) fn shared_with(&self, snapshot: &Snapshot<P>) -> u64 {
+        let same_history = self.prefix.lineage().shared(&snapshot.lineage);
+        same_history.min(snapshot.index).min(self.prefix.decided())
     }
 
     /// Tells the application that the log has skipped to a snapshot, and keeps that to pass on to other peers.

@@ -166,10 +166,11 @@ impl<P: Peer> Replica<P> {
                 self.decide_to(snapshot.index, effects);
             }
             Anchor::Snapshot(snapshot) => {
+                let kept = self.shared_with(&snapshot);
                 self.reset_prefix(Some(&snapshot), effects);
                 // This write must come first. The stored log may be shorter than the snapshot, or begin after it, and
                 // the store would then refuse the next changes.
-                effects.disk.write(Op::Restart(snapshot.clone()));
+                effects.disk.write(Op::Restart { snapshot: snapshot.clone(), kept });
                 self.acceptor.abandon_history(snapshot.index, leader_ballot, effects);
                 self.acceptor.accept_nothing(snapshot.index, effects);
                 self.skip_to(*snapshot, effects);
@@ -242,7 +243,7 @@ impl<P: Peer> Replica<P> {
         // The entries that both histories share keep their indexes, so no rollback is reported for those in the
         // snapshot.
         let common = match snapshot {
-            Some(snapshot) => self.prefix.lineage().shared(&snapshot.lineage).min(snapshot.index),
+            Some(snapshot) => self.shared_with(snapshot),
             None => 0,
         };
         let mut in_memory = self.prefix.cut(base);

@@ -194,8 +194,8 @@ impl Search {
             if !batch.more || batch.posts.is_empty() {
                 // There are no older messages. If that is because they were trimmed, the reader must be told.
                 let oldest_wanted = Index::new(start + 1).unwrap_or(Index::FIRST);
-                if let Err(HistoryError::Gone(first_kept)) = self.node.entries(oldest_wanted, 0).await {
-                    progress.unsearched_before = Index::new(first_kept);
+                if let Ok(Some(first_kept)) = self.node.archive().complete_from(oldest_wanted).await {
+                    progress.unsearched_before = Some(first_kept);
                 }
                 return Ok(());
             }

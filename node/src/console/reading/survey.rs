@@ -89,8 +89,8 @@ pub(super) async fn back_to(floor: u64, reader: &Reader, node: &Node) -> Result<
 /// Returns the last index that was trimmed from the history, or 0 if nothing after `floor` was.
 async fn last_trimmed_after(floor: u64, node: &Node) -> u64 {
     let oldest_wanted = Index::new(floor.saturating_add(1)).unwrap_or(Index::FIRST);
-    match node.entries(oldest_wanted, 0).await {
-        Err(HistoryError::Gone(first_kept)) => first_kept.saturating_sub(1),
+    match node.archive().complete_from(oldest_wanted).await {
+        Ok(Some(first_kept)) => first_kept.number() - 1,
         _ => 0,
     }
 }

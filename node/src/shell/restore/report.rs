@@ -48,7 +48,7 @@ impl Report<'_> {
         let Contents { taken_at, confirmed, messages, voters, hooks, .. } = &self.contents;
         let start = match self.contents.omitted {
             0 => String::new(),
-            omitted => format!("from #{} ", omitted + 1),
+            omitted => format!("complete from #{} ", omitted + 1),
         };
         let state = if self.contents.has_state { ", with a snapshot of the keys or replicated state" } else { "" };
         let fixed = if self.contents.has_fixed_voters { " (fixed by --voters)" } else { "" };

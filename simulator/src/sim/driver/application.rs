@@ -158,7 +158,7 @@ impl Driver<'_> {
     /// Reports the size of the stored log in entries, and deletes its oldest part if the member agrees.
     pub(super) fn finish_measuring(&mut self) {
         let (now, disk) = (self.now(), self.disk());
-        let (used, oldest, saved) = (disk.log.entries.len(), disk.oldest_part(), disk.saved.index());
+        let (used, oldest, saved) = (disk.stored_entries().count() as u64, disk.oldest_part(), disk.saved.index());
         let expired = oldest.filter(|_| used > KEEP_ENTRIES);
         let report = expired.map(|part| (part.index, disk.has_entries(part)));
         if self.process.member_mut().handle_usage(used, report, now)

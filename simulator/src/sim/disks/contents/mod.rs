@@ -4,6 +4,7 @@ mod backup;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use chat::{FileId, Record};
 use election::Epoch;
@@ -11,8 +12,8 @@ use group::body::Body;
 use group::service::{Charter, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
-    Batch, DisplacedRead, Durable, Entries, Entry, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op,
-    Read, Say, Session, Snapshot, Write,
+    Batch, DisplacedRead, Durable, Entries, Entry, Gaps, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId,
+    Op, Read, Say, Session, Snapshot, Write,
 };
 use member::board::StoredLog;
 use member::state::Outcome;
@@ -72,7 +73,7 @@ impl Job {
     }
 }
 
-/// The part of the log up to a snapshot.
+/// The whole archive, or the part of the log up to a snapshot.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Part {
     pub(crate) index: u64,
@@ -84,6 +85,10 @@ pub(crate) struct Part {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Contents {
     pub(crate) log: Durable<PeerId>,
+    /// The entries up to the base of the log that are kept for people to read.
+    pub(crate) archive: BTreeMap<u64, Arc<Entry<PeerId>>>,
+    /// The indexes whose messages the archive lacks.
+    pub(crate) gaps: Gaps,
     /// The newest epoch that its process had seen.
     epoch: Option<Epoch<PeerId>>,
     /// The decisions about removed peers that it knew.
@@ -152,9 +157,15 @@ impl Contents {
             || self.logged_lines().any(|logged| logged == id)
     }
 
-    /// Returns the ids of the lines in the stored log.
+    /// Returns the entries of the archive and the log, each with its index.
+    pub(crate) fn stored_entries(&self) -> impl Iterator<Item = (u64, Arc<Entry<PeerId>>)> {
+        let archived = self.archive.iter().map(|(index, entry)| (*index, entry.clone()));
+        archived.chain((self.log.base + 1..).zip(self.log.entries.iter()))
+    }
+
+    /// Returns the ids of the lines in the archive and the log.
     pub(crate) fn logged_lines(&self) -> impl Iterator<Item = MessageId> {
-        self.log.entries.iter().filter_map(|entry| if let Entry::Line(say) = &*entry { Some(say.id) } else { None })
+        self.stored_entries().filter_map(|(_, entry)| if let Entry::Line(say) = &*entry { Some(say.id) } else { None })
     }
 
     /// Records the start of a run.
@@ -239,7 +250,9 @@ impl Contents {
     }
 
     pub(crate) fn oldest_part(&self) -> Option<Part> {
-        self.snapshots.range(self.log.base + 1..).next().map(|(index, _)| Part { index: *index, cuts: self.cuts })
+        let first_snapshot = self.snapshots.range(self.log.base + 1..).next().map(|(index, _)| index);
+        let index = self.archive.keys().next_back().or(first_snapshot)?;
+        Some(Part { index: *index, cuts: self.cuts })
     }
 
     /// Returns true if that part has entries of the application.
@@ -271,21 +284,34 @@ impl Contents {
     }
 
     fn delete(&mut self, Part { index, cuts }: Part) {
-        if let Some(snapshot) = (cuts == self.cuts).then(|| self.snapshots.remove(&index)).flatten() {
+        if cuts != self.cuts {
+            return;
+        }
+        if index > self.log.base {
+            let Some(snapshot) = self.snapshots.remove(&index) else { return };
             self.log.entries = self.log.entries.iter().skip((index - self.log.base) as usize).collect();
             (self.log.base, self.log.start, self.log.decided) = (index, Some(snapshot), self.log.decided.max(index));
         }
+        self.archive.retain(|archived, _| *archived > index);
+        self.gaps.insert_through(index);
     }
 
     fn apply(&mut self, op: &Op<PeerId>) {
         let before = self.log.decided;
         match op {
-            Op::Truncate(kept) if *kept < before => self.displaced.extend(self.decided_after(*kept)),
-            Op::Restart(_) => self.displaced.extend(self.decided_after(0)),
+            Op::Truncate(kept) if *kept < before => {
+                self.displaced.extend(self.decided_after(*kept));
+                self.archive.retain(|index, _| index <= kept);
+            }
+            Op::Restart { kept, .. } => {
+                self.displaced.extend(self.decided_after(*kept));
+                self.archive = self.stored_entries().take_while(|(index, _)| index <= kept).collect();
+            }
             _ => {}
         }
+        self.gaps.apply(op);
         self.log.apply(&Write { ticket: 0, ops: vec![op.clone()] });
-        if let Op::Truncate(_) | Op::Restart(_) = op {
+        if let Op::Truncate(_) | Op::Restart { .. } = op {
             self.cuts += 1;
             self.snapshots.retain(|index, _| (self.log.base..=self.log.len()).contains(index));
         }
@@ -300,7 +326,8 @@ impl Contents {
     fn decided_after(&self, index: u64) -> Vec<((u64, Session), Say)> {
         let base = self.log.base;
         let entries = (index.max(base)..self.log.decided).filter_map(|at| self.log.entries.get(at - base));
-        let lines = entries.filter_map(|entry| match &*entry {
+        let archived = self.archive.range(index + 1..).map(|(_, entry)| entry.clone());
+        let lines = archived.chain(entries).filter_map(|entry| match &*entry {
             Entry::Line(say) => Some(((say.lamport, say.id.session), say.clone())),
             _ => None,
         });
@@ -312,7 +339,7 @@ impl Contents {
         let Some(from) = index.checked_sub(self.log.base) else { return Entries::default() };
         let from = usize::try_from(from).unwrap_or(usize::MAX);
         let mut bytes = 0;
-        let fits = |entry: &std::sync::Arc<Entry<PeerId>>| {
+        let fits = |entry: &Arc<Entry<PeerId>>| {
             bytes += OVERHEAD + if let Entry::Line(say) = &**entry { say.body.len() } else { 0 };
             bytes <= MAX_MESSAGE_BYTES
         };
