@@ -23,7 +23,8 @@
 //! - **Facts:** `fact` has their kinds, `facts` the two sets and what follows from them, and `gossip` the comparison by
 //!   which they spread.
 //! - **Public messages:** `feed` gives each its `annotation` and drops repeats. `hidden` knows what is retracted, and
-//!   `edits` orders the versions of a message. `rooms` and `topic` have the chat's rooms and its topic.
+//!   `edits` orders the versions of a message. `rooms` and `topic` have the chat's rooms and its topic. `archive` has the
+//!   pages in which old messages reach a member that lacks them.
 //! - **What a text says:** `syntax` reads its room, its reaction and its alerts. `mention` finds whom it calls, and
 //!   `markup` its code and colours.
 //! - **Private messages:** they wait in the sender's `mailbox` and arrive in an `inbox`. `repeats` recognises one that
@@ -39,6 +40,7 @@ mod alerts;
 mod alignment;
 mod ambiguity;
 mod annotation;
+mod archive;
 mod authors;
 mod chat;
 mod disk;
@@ -79,6 +81,7 @@ pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
 pub use crate::ambiguity::AmbiguousName;
 pub use crate::annotation::Annotation;
+pub use crate::archive::{ArchivePage, PageDraft};
 pub use crate::authors::StoredAuthor;
 pub use crate::chat::Chat;
 pub use crate::chat::links::Confirmation;

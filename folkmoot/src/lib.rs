@@ -206,7 +206,7 @@ pub mod fuzz {
     pub use crate::gateway::fuzz::gateway;
 
     /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, as a
-    /// request for a takeover, as a presence file, as a host's report, and as a tag.
+    /// request for a takeover, as a message of a backfill, as a presence file, as a host's report, and as a tag.
     ///
     /// # Panics
     ///
@@ -217,6 +217,7 @@ pub mod fuzz {
         member::work::fuzz(bytes);
         member::reports::fuzz(bytes);
         member::fuzz_miss(bytes);
+        member::fuzz_backfill(bytes);
         member::takeovers::fuzz(bytes);
         member::healing::fuzz(bytes);
         let mut tags = crate::Tags::default();

@@ -56,3 +56,6 @@ pub const TAG_ROLL_CALL: u16 = 272;
 
 /// The voters that a leader has given up by itself.
 pub const TAG_HEALED: u16 = 273;
+
+/// A request for the old messages that the sender's disk lacks.
+pub const TAG_BACKFILL: u16 = 276;

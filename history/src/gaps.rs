@@ -75,6 +75,20 @@ impl Gaps {
         self.0 = left;
     }
 
+    /// Returns the indexes that are not among the others.
+    #[must_use]
+    pub fn without(mut self, others: &Self) -> Self {
+        for other in &others.0 {
+            self.remove(other.clone());
+        }
+        self
+    }
+
+    /// Returns the number of indexes.
+    pub fn count(&self) -> u64 {
+        self.0.iter().map(|gap| gap.end - gap.start).sum()
+    }
+
     /// Returns the gaps in ascending order.
     pub fn ranges(&self) -> &[Range<u64>] {
         &self.0

@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use group::{Group, Now};
 
+use crate::backfill::Backfill;
+
 #[derive(Clone, Debug)]
 pub(crate) struct CatchUp {
     barrier: u64,
@@ -23,5 +25,14 @@ impl CatchUp {
         self.index = self.index.or(passed.map(|(_, index)| index));
         let reached = self.index.filter(|index| *index <= group.confirmed());
         (reached.is_some() || self.deadline <= now).then_some(reached)
+    }
+
+    /// Does the same, but the member must also have the older messages that the others offer.
+    pub(crate) fn poll_whole(&mut self, backfill: &Backfill, group: &Group, now: Instant) -> Option<Option<u64>> {
+        let verdict = self.poll(group, now)?;
+        if backfill.expected(group).is_empty() {
+            return Some(verdict);
+        }
+        if self.deadline <= now { Some(None) } else { None }
     }
 }

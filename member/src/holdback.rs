@@ -130,6 +130,11 @@ pub(crate) fn has_facts(chat: &Chat, group: &Group) -> bool {
     }
 }
 
+/// Returns true if this member [has the facts](has_facts), and those of this peer too.
+pub(crate) fn has_facts_with(peer: PeerId, chat: &Chat, group: &Group) -> bool {
+    has_facts(chat, group) && chat.contacts().any(|(contact, is_known)| contact == peer && is_known)
+}
+
 /// Returns the peers whose facts are still to come. Those of the `source` of the messages suffice, if it has any.
 fn awaited(chat: &Chat, source: Option<PeerId>) -> Vec<PeerId> {
     let source = source.filter(|source| chat.contacts().any(|(peer, _)| peer == *source));

@@ -1,10 +1,13 @@
 //! What a member asks of its driver.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Alert, AlertError, Annotation, EditError, FileId, Guests, Notice, Person, Receipt, Record, RoomList};
+use chat::{
+    Alert, AlertError, Annotation, ArchivePage, EditError, FileId, Guests, Notice, Person, Receipt, Record, RoomList,
+};
 use group::extension::Extension;
 use group::service::{Duty, Level, Machine, StepDownError, Unready, UpgradeError, VotersError};
 use group::{Event, Leader, Lease, Message, Name};
@@ -161,6 +164,12 @@ pub enum Output {
     /// A read of the entries after this index, to serve after all writes so far: see
     /// [`Member::handle_stored_log`](crate::Member::handle_stored_log).
     ReadLog(u64),
+    /// A read of the newest page within these indexes for a peer, to serve after all writes so far: see
+    /// [`Member::handle_archive_read`](crate::Member::handle_archive_read).
+    ReadArchive(PeerId, Range<u64>),
+    /// Old messages to write after all writes so far, and before any later one. Then call
+    /// [`Member::handle_archive_stored`](crate::Member::handle_archive_stored).
+    StoreArchive(Box<ArchivePage>),
     /// A message to look up on the disk: see [`Member::handle_found`](crate::Member::handle_found).
     FindMessage(MessageId),
     /// News of a call for the person who runs the member.

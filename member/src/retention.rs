@@ -45,6 +45,13 @@ impl Retention {
         self.measure_at = Some(if at_once { now } else { now + MEASURE_INTERVAL });
     }
 
+    /// Makes the next measurement due at once, unless one is under way.
+    pub(crate) fn hasten(&mut self, now: Instant) {
+        if self.measure_at.is_some() {
+            self.measure_at = Some(now);
+        }
+    }
+
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.measure_at
     }

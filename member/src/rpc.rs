@@ -178,7 +178,7 @@ impl Requester {
 }
 
 fn numbered(to: PeerId, tag: u16, number: u64, message: &impl Serialize) -> Output {
-    let message = overlay::encode(message).expect("it has at most one checked text, or a bounded list of files");
+    let message = overlay::encode(message).expect("it has one checked text, one page, or a bounded list of files");
     Output::Send(vec![to], tag, [&number.to_be_bytes()[..], &message].concat())
 }
 

@@ -3,6 +3,7 @@
 use chat::{FileLimits, Record, StoredAuthor};
 use group::Recovered;
 use group::service::{Machine, Service};
+use history::Gaps;
 
 use crate::call::PagingSetup;
 use crate::chat_layer::Reading;
@@ -24,6 +25,8 @@ pub struct Setup {
     pub authors: Vec<StoredAuthor>,
     /// The index after which the disk has all entries.
     pub log_base: u64,
+    /// The indexes up to there whose messages it lacks.
+    pub gaps: Gaps,
     /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.
     pub snapshot: Option<Snapshot>,
     /// The content of that snapshot, if the state machine is the keyspace.

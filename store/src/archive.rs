@@ -3,13 +3,22 @@
 //! When a member gets a snapshot in place of entries, its log begins anew there. The entries that it had before stay
 //! where they are, so `history`, searches and backups still have them. They have checksums like all rows. But no peer's
 //! log and no state machine is served from them, so they may have [`Gaps`], which the table `archive` records.
+//!
+//! Other members fill those gaps with [pages](ArchivePage). The rows of a page and the smaller gap are written in one
+//! transaction, so a crash leaves either both or neither.
 
-use history::Gaps;
+use std::ops::Range;
+
+use chat::{ArchivePage, PageDraft};
+use history::{Entry, Gaps};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
-use super::columns::{self, ENTRY, Sum, Unread};
+use super::columns::{self, ENTRY, Insert, Sum, Unread};
+use super::displaced::Ledger;
+use super::log_bounds::LogBounds;
+use super::messages;
 use super::row::Row;
-use super::unsigned::Unsigned;
+use super::unsigned::{self, Unsigned};
 
 /// Returns the indexes that the disk lacks. The caller provides a transaction.
 pub(super) fn gaps(connection: &Connection) -> columns::Result<Gaps> {
@@ -35,6 +44,62 @@ pub(super) fn write_gaps(connection: &Connection, base: u64, gaps: &Gaps) -> rus
     let sum = Sum::new().bytes(&bytes).finish();
     let mut insert = connection.prepare_cached("INSERT INTO archive VALUES (1, ?, ?, ?)")?;
     insert.execute(params![Unsigned(base), bytes, sum]).map(drop)
+}
+
+/// Writes those lines of a page that lie in the gaps, and closes the gaps there.
+pub(super) fn fill(
+    connection: &Connection,
+    page: &ArchivePage,
+    base: u64,
+    gaps: &mut Gaps,
+    displaced: &mut Ledger,
+) -> rusqlite::Result<()> {
+    let mut insert = Insert::new(connection)?;
+    for (index, say) in page.lines().iter().rev() {
+        if gaps.contains(index.number()) {
+            insert.entry(*index, &Entry::Line(say.clone()))?;
+        }
+    }
+    gaps.remove(page.indexes());
+    if let (Some((newest, _)), Some((oldest, _))) = (page.lines().first(), page.lines().last()) {
+        let count = "INSERT INTO backfill VALUES (1, 1) ON CONFLICT DO UPDATE SET pages = pages + 1";
+        connection.prepare_cached(count)?.execute([])?;
+        // A merge, or an earlier version's snapshot, may have left copies of these messages outside the history.
+        displaced.release_between(connection, oldest.number() - 1, newest.number().min(base))?;
+    }
+    Ok(())
+}
+
+/// Returns a number that rises whenever the decided rows change in any way but at their two ends: by a cut, or by a page.
+///
+/// The search index only grows at its end, so it is good for one edition. So is a deletion, which must take the rows out
+/// of that index first.
+pub(super) fn edition(connection: &Connection, bounds: LogBounds) -> rusqlite::Result<u64> {
+    let mut pages = connection.prepare_cached("SELECT coalesce(max(pages), 0) FROM backfill")?;
+    Ok(bounds.cuts + pages.query_row([], unsigned::first)?)
+}
+
+/// Reads the newest page within some decided indexes, from the archive or the log. Returns `None` if the last is missing.
+pub(super) fn read_page(connection: &mut Connection, wanted: Range<u64>) -> columns::Result<Option<ArchivePage>> {
+    let connection = connection.transaction()?;
+    let mut lacking = gaps(&connection)?;
+    lacking.insert(columns::log(&connection)?.bounds.last + 1..u64::MAX);
+    let Some(mut draft) = PageDraft::begin(wanted, &lacking) else { return Ok(None) };
+
+    let sql = format!("SELECT {ENTRY} FROM entries WHERE idx >= ? AND idx < ? AND kind = 'line' ORDER BY idx DESC");
+    let mut statement = connection.prepare_cached(&sql)?;
+    let mut rows = statement.query([draft.indexes().start, draft.indexes().end].map(Unsigned))?;
+    while let Some(row) = rows.next()? {
+        let row = columns::entry(row)?;
+        let entry = row.decode().map_err(|error| Unread::Damaged(format!("entry {}: {error}", row.index)))?;
+        if let Entry::Line(say) = &*entry
+            && !draft.add(row.index, say)
+        {
+            break;
+        }
+    }
+    let annotations = messages::annotations(&connection, draft.messages().collect())?;
+    Ok(Some(draft.finish(&annotations)))
 }
 
 /// Checks that the recorded gaps are really empty.

@@ -1,6 +1,7 @@
 //! Batches of changes for the disk (pure).
 
 use bytes::Bytes;
+use chat::ArchivePage;
 use history::{Entry, MessageId, Op, Say, Snapshot, Write};
 use overlay::{Address, MAX_MESSAGE_BYTES, PeerId};
 use thiserror::Error;
@@ -17,7 +18,7 @@ const SESSION_BYTES: usize = 40;
 /// Changes that become durable together or not at all.
 ///
 /// The writer applies them in the order of the fields. Some batches promise nothing to other members: the decided
-/// length, a snapshot, the pool, the roster and addresses. The writer does not wait for the disk with these. They
+/// length, a snapshot, the archive, the pool, the roster and addresses. The writer does not wait for the disk with these. They
 /// survive the end of the process at once. They survive a loss of power as soon as a later batch with a promise has its
 /// answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Batch {
     pub ticket: u64,
     /// Changes of the log. [`history::Durable`] defines each of them.
     pub ops: Vec<Op<PeerId>>,
+    /// Old messages from another member. Only those that lie in the gaps of the archive are written.
+    pub archive: Option<Box<ArchivePage>>,
     /// Unconfirmed lines to keep.
     pub pool_add: Vec<Say>,
     /// Lines that the store no longer needs to keep.
@@ -88,11 +91,13 @@ impl Batch {
     /// Returns the approximate size of the batch, in memory and on disk.
     pub fn weight(&self) -> usize {
         let ops = self.ops.iter().map(op_weight).sum::<usize>();
+        // The text of a line also has a column of its own.
+        let archive = self.archive.as_ref().map_or(0, |page| 2 * page.weight());
         let pool = self.pool_add.iter().map(say_weight).sum::<usize>();
         let gone = self.pool_remove.len() * size_of::<MessageId>();
         let roster = self.roster.as_ref().map_or(0, Bytes::len);
         let addresses = self.addresses.iter().flatten().map(|(_, address)| ROW_OVERHEAD + address.as_str().len());
-        ROW_OVERHEAD + ops + pool + gone + roster + addresses.sum::<usize>()
+        ROW_OVERHEAD + ops + archive + pool + gone + roster + addresses.sum::<usize>()
     }
 
     /// Returns true if the batch promises something to other members. It must then be on disk before its ticket is

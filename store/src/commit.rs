@@ -233,6 +233,9 @@ fn apply(
         }
         displaced.release(transaction, before.decided, log.bounds.decided)?;
     }
+    if let Some(page) = &batch.archive {
+        archive::fill(transaction, page, log.bounds.base, gaps, displaced)?;
+    }
     apply_pool(transaction, batch)?;
     if let Some(roster) = &batch.roster {
         columns::write_roster(transaction, roster)?;

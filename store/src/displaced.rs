@@ -82,14 +82,19 @@ impl Ledger {
 
     /// Drops the entries that are in the log again, now that it is decided from after `before` up to `decided`.
     pub(super) fn release(&mut self, connection: &Connection, before: u64, decided: u64) -> Result<()> {
-        if self.sessions.is_empty() || self.watched.min(decided) <= before {
+        self.release_between(connection, before, self.watched.min(decided))
+    }
+
+    /// Drops the entries that are among the decided rows after one index up to another.
+    pub(super) fn release_between(&mut self, connection: &Connection, after: u64, last: u64) -> Result<()> {
+        if self.sessions.is_empty() || last <= after {
             return Ok(());
         }
         let mut whole = connection.prepare_cached("DELETE FROM displaced WHERE lamport = ? AND session = ?")?;
         let mut text =
             connection.prepare_cached("DELETE FROM former WHERE session = ? AND number = ? RETURNING idx")?;
         let counts = &mut self.counts;
-        each_line(connection, before, self.watched.min(decided), |row, say| {
+        each_line(connection, after, last, |row, say| {
             let deleted = whole.execute(params![say.lamport.cast_signed(), key(say.id).0])?;
             match text.query_row(key(say.id), unsigned::first).optional()? {
                 Some(was) => {

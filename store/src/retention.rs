@@ -13,7 +13,7 @@ use super::batch::ROW_OVERHEAD;
 use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::unsigned::{self, Unsigned};
-use super::{attachments, replaced};
+use super::{archive, attachments, replaced};
 
 /// A cut that leaves this many entries is never postponed, so no more have to be weighed.
 const AMPLE_ENTRIES: u64 = 10_000;
@@ -44,8 +44,8 @@ pub struct Expired {
     pub has_entries: bool,
     /// The files that no later message brings.
     pub files: BTreeSet<FileId>,
-    /// The number of times that the log had been cut. After another cut, the index means something else.
-    cuts: u64,
+    /// The [edition](archive::edition) of the rows. In another, the index may stand for other messages.
+    edition: u64,
     part: Part,
 }
 
@@ -74,7 +74,8 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     if !files.is_empty() {
         files = &files - &self::files(&connection, index + 1..=bounds.last)?;
     }
-    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts, part })))
+    let edition = archive::edition(&connection, bounds)?;
+    Ok((used, Some(Expired { index, has_entries, files, edition, part })))
 }
 
 /// Returns the oldest part with its last index, if it has expired.
@@ -172,7 +173,7 @@ fn leaves_enough(connection: &Connection, index: u64, bytes: u64) -> rusqlite::R
     connection.prepare_cached(sql)?.query_row(values.map(Unsigned), |row| row.get(0))
 }
 
-/// Deletes an expired part, unless the log has been cut or replaced since.
+/// Deletes an expired part, unless the log has been cut or replaced since, or the archive has grown.
 pub(super) fn delete(
     connection: &Connection,
     expired: &Expired,
@@ -180,7 +181,7 @@ pub(super) fn delete(
     gaps: &mut Gaps,
     ledger: &mut Ledger,
 ) -> rusqlite::Result<()> {
-    if expired.cuts != log.bounds.cuts {
+    if expired.edition != archive::edition(connection, log.bounds)? {
         return Ok(());
     }
     let index = expired.index;

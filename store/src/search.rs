@@ -19,11 +19,11 @@ use group::{HistoryError, Page, Pattern, Words};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
+use super::archive;
 use super::columns::{self, ENTRY, Unread};
 use super::damage::Damage;
 use super::error::closed;
 use super::footing::Footing;
-use super::log_bounds::LogBounds;
 use super::reader::Answer;
 use super::schema;
 use super::unsigned::{self, Unsigned};
@@ -188,9 +188,10 @@ fn cover(connection: &Connection, peer: PeerId, cuts: u64, upto: u64) -> rusqlit
 }
 
 /// Indexes the lines confirmed since the last time. Starts again from the first line if confirmed lines have left the
-/// history since.
+/// history since, or older ones have joined it.
 fn update(index: &mut Connection, history: &Connection, peer: PeerId, ending: &AtomicBool) -> Result<(), Failure> {
-    let LogBounds { decided, cuts, .. } = columns::log(history).map_err(Failure::History)?.bounds;
+    let decided = columns::log(history).map_err(Failure::History)?.bounds.decided;
+    let cuts = edition(history).map_err(Failure::History)?;
     let mut upto = covered(index, peer, cuts).map_err(Failure::Index)?;
     while upto < decided {
         if ending.load(Ordering::Relaxed) {
@@ -257,7 +258,7 @@ fn update_chunk(
 
 /// Removes the words of the lines up to an index. The table keeps no text, so it must be told each line's words.
 fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u64) -> columns::Result<()> {
-    let cuts = columns::log(history)?.bounds.cuts;
+    let cuts = edition(history)?;
     let mut upto = covered(index, peer, cuts)?;
     let transaction = index.transaction()?;
     // By default, a deletion only adds a marker, which repeats the word.
@@ -286,6 +287,11 @@ fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u
     transaction.commit()?;
     schema::empty_write_ahead_log(index)?;
     Ok(())
+}
+
+/// Returns the [edition](archive::edition) of the history, which the index stores as `cuts`.
+fn edition(history: &Connection) -> columns::Result<u64> {
+    Ok(archive::edition(history, columns::log(history)?.bounds)?)
 }
 
 fn tokens(text: &str) -> String {

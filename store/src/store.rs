@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use async_channel::Receiver;
-use chat::{Annotation, Record};
+use chat::{Annotation, ArchivePage, Record};
 use futures::FutureExt as _;
 use group::fitness::DiskSample;
 use group::service::{Charter, Level};
@@ -300,6 +301,18 @@ impl Store {
     pub fn gaps(&self) -> impl Future<Output = Result<Gaps, HistoryError>> + Send + use<> {
         let read = |connection: &mut rusqlite::Connection| archive::gaps(&*connection.transaction()?);
         self.reader.ask(move |reader| reader.damage.note(read(&mut reader.connection)))
+    }
+
+    /// Returns the newest page within some decided indexes, unless the disk lacks the last of them.
+    ///
+    /// # Errors
+    ///
+    /// The entries cannot be read, or too many requests wait.
+    pub fn archive_page(
+        &self,
+        wanted: Range<u64>,
+    ) -> impl Future<Output = Result<Option<ArchivePage>, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.damage.note(archive::read_page(&mut reader.connection, wanted)))
     }
 
     /// Returns the decided length on disk, and what had become of the displaced entries by then.

@@ -103,6 +103,7 @@ impl Examination {
         let intact = outputs.storage.as_ref().filter(|storage| storage.damage().is_none());
         let mut findings = outputs.layers.concerns.map(|concerns| concerns(me)).unwrap_or_default();
         findings.extend(intact.and_then(|storage| defects::diagnose_pending(group, &storage.audit_report())));
+        findings.extend(defects::diagnose_backfill(me, member.holes().holders()));
         findings.extend(files::diagnose_missing(me, self.missing_files.map(|count| count.missing)));
         findings.extend(self.missing_files.and_then(|count| files::diagnose_at_risk(me, count.at_risk)));
         findings.extend(self.missing_files.and_then(|count| files::diagnose_refused(me, count.refused)));

@@ -392,6 +392,8 @@ impl Driver {
             Done::ReadForPeer(read, Continuation::Start(start)) => member.handle_trimmed(read, &start, now),
             Done::ReadDisplaced(read, page) => member.group_mut().handle_displaced(read, page, now),
             Done::ReadLog(stored) => member.handle_stored_log(stored, now),
+            Done::ReadArchive(peer, page) => member.handle_archive_read(peer, page),
+            Done::ArchiveStored => member.handle_archive_stored(now),
             Done::StanceSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),
             // Trimming the log takes three jobs: measure what has expired, take it out of the search index, delete it.

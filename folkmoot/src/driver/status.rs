@@ -69,6 +69,7 @@ fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Deta
     Details {
         versions,
         disk: storage.map(Storage::details),
+        backfill: member.holes().backfill().count().try_into().ok(),
         fixed_voters: log.fixed_voters(),
         voter_goal,
         // Programs of 0.1.6 expect no level without fixed voters, so there it appears only once the group has risen.

@@ -165,14 +165,13 @@ impl Archive<'_> {
         let mut posts = Vec::new();
         let mut asked = self.prefer_index(query.clone()).await?;
         let direction = asked.direction();
-        let mut hole = None;
+        let mut holes = Vec::new();
         loop {
             let room = room.clone();
-            let step = |cx: Context<'_>| (cx.lines(asked, room), cx.member.group().hole(cx.now.instant));
-            let (page, hole_at_step) = self.0.call(step).await?;
+            let step = |cx: Context<'_>| (cx.lines(asked, room), cx.member.holes().all(cx.now.instant));
+            let (page, holes_at_step) = self.0.call(step).await?;
             let page = page.await?;
-            // A hole only shrinks, so the first one includes all that any step has lacked.
-            hole = hole.or(hole_at_step);
+            holes.extend(holes_at_step);
             let beyond = query.beyond(&page, most.max(MAX_STRIDE.min(2 * page.lines.len())));
             let unfiltered = posts.len() + page.lines.len();
             let shown = self.reveal(page.lines).await?.into_iter().filter(|(_, hidden)| hidden.is_none());
@@ -188,9 +187,9 @@ impl Archive<'_> {
                     let surplus = posts.len().saturating_sub(most);
                     posts.drain(if goes_forward { posts.len() - surplus..posts.len() } else { 0..surplus });
                     let mut filled = Posts::new(posts, page.more || surplus > 0);
-                    if let Some(hole) = hole {
+                    if !holes.is_empty() {
                         let indexes: Vec<_> = filled.posts.iter().map(|post| post.line.index).collect();
-                        filled.incomplete = hole.affects(direction, &indexes, filled.more);
+                        filled.incomplete = holes.iter().any(|hole| hole.affects(direction, &indexes, filled.more));
                     }
                     return Ok(filled);
                 }
@@ -232,7 +231,7 @@ impl Archive<'_> {
     /// Those of [`posts`](Self::posts).
     pub async fn find_at(self, index: Index) -> Result<Option<Post>, HistoryError> {
         let is_missing =
-            move |cx: Context<'_>| cx.member.group().hole(cx.now.instant).is_some_and(|hole| hole.contains(index));
+            move |cx: Context<'_>| cx.member.holes().all(cx.now.instant).iter().any(|hole| hole.contains(index));
         if self.0.call(is_missing).await? {
             let is_over = self.await_filling().await?;
             if !is_over && self.0.call(is_missing).await? {
@@ -259,9 +258,18 @@ impl Archive<'_> {
     ///
     /// The disk cannot be read, or the member has left.
     pub async fn skip_to(self, time: Timestamp, from: Index) -> Result<Index, HistoryError> {
-        let stored =
-            self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().skip_to(time, from, cx.member.group())));
-        Ok(OptionFuture::from(stored.await?).await.transpose()?.unwrap_or(from))
+        let look = move |cx: Context<'_>| {
+            let stored = cx.outputs.storage.as_ref()?.archive().skip_to(time, from, cx.member.group());
+            Some((stored, cx.member.holes().backfill()))
+        };
+        let Some((stored, expected)) = self.0.call(look).await? else { return Ok(from) };
+        let found = stored.await?;
+        // The messages that are yet to be fetched may be of any time.
+        let next_gap = expected.ranges().iter().find(|gap| from.number() < gap.end);
+        Ok(match next_gap.and_then(|gap| Index::new(gap.start)) {
+            Some(gap_start) => found.min(gap_start.max(from)),
+            None => found,
+        })
     }
 
     /// Returns what takes this member's space for files: at most so many of them, each with its messages.
@@ -386,16 +394,16 @@ impl Archive<'_> {
         select(pin!(written), pin!(failed)).await.factor_first().0
     }
 
-    /// Returns the index from which this member has every message, if it lacks some from `from` on.
+    /// Returns the index from which this member has every message or is fetching it, if that is after `from`.
     #[doc(hidden)]
     pub async fn complete_from(self, from: Index) -> Result<Option<Index>, HistoryError> {
         let look = |cx: Context<'_>| {
             let on_disk = cx.outputs.storage.as_ref().map(|storage| storage.archive().0.gaps());
-            (on_disk, cx.member.group().history().log().first_in_memory())
+            (on_disk, cx.member.holes().backfill(), cx.member.group().history().log().first_in_memory())
         };
-        let (on_disk, first_in_memory) = self.0.call(look).await?;
+        let (on_disk, expected, first_in_memory) = self.0.call(look).await?;
         let first = match on_disk {
-            Some(gaps) => gaps.await?.last() + 1,
+            Some(gaps) => gaps.await?.without(&expected).last() + 1,
             None => first_in_memory,
         };
         Ok(if from.number() < first { Index::new(first) } else { None })
@@ -404,7 +412,8 @@ impl Archive<'_> {
     /// Returns true while the history lacks messages from before this member joined or returned.
     #[doc(hidden)]
     pub async fn is_catching_up(self) -> bool {
-        self.0.call(|cx| cx.member.group().is_catching_up()).await.unwrap_or(false)
+        let look = |cx: Context<'_>| cx.member.group().is_catching_up() || !cx.member.holes().backfill().is_empty();
+        self.0.call(look).await.unwrap_or(false)
     }
 
     pub(super) async fn find_any(self, id: MessageId) -> Result<Option<Found>, HistoryError> {
@@ -438,9 +447,9 @@ impl Archive<'_> {
         }
     }
 
-    /// Waits until the hole in the history is filled, or nobody in reach can fill it. Returns false if that takes too long.
+    /// Waits until the holes in the history are filled, or nobody in reach can fill them. Returns false if that takes too long.
     async fn await_filling(self) -> Result<bool, Ended> {
-        self.await_state(|member| !member.group().is_filling_hole(), FILL_TIMEOUT).await
+        self.await_state(|member| !member.holes().are_filling(), FILL_TIMEOUT).await
     }
 
     /// Returns true once the member is in some state, or false if it does not get there in time.

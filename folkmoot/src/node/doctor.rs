@@ -9,7 +9,7 @@ use transport::runtime;
 
 use super::Node;
 use crate::driver::{Caller, Examination, StateAudit};
-use crate::status::cluster::{self, Diagnosis};
+use crate::status::cluster::Diagnosis;
 use crate::status::finding::Finding;
 use crate::status::{coverage, disks, files, foreigners, laptops, overview, setup};
 use crate::storage::{Job, Storage};
@@ -127,10 +127,9 @@ impl Doctor<'_> {
         Ok(Diagnosis { overview, ..Diagnosis::new(&me, findings, locked_out, &answers) })
     }
 
-    /// Returns the members that have older messages than this one, although it is meant to keep all.
+    /// Returns the members from which this one is still fetching older messages.
     pub async fn holders_of_older_messages(self) -> Result<Vec<Name>, Ended> {
-        let (me, answers) = self.node.ask_hosts().await?;
-        Ok(cluster::with_older_entries(&me, &answers))
+        self.node.call(|cx| cx.member.holes().holders()).await
     }
 
     /// Starts a sync, so that a member with nothing to write finds out whether its disk hangs.

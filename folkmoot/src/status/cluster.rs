@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use group::Name;
-use member::reports::{HostAnswer, HostFinding, HostReport};
+use member::reports::{HostAnswer, HostFinding};
 use serde::Serialize;
 
-use super::finding::{Finding, FindingKind, list};
+use super::finding::{Finding, FindingKind};
 
 /// The kind of the finding about a member that a restore has locked out.
 pub(super) const LOCKED_OUT: &str = "locked_out";
@@ -36,15 +36,14 @@ pub struct Elsewhere {
 }
 
 impl Diagnosis {
-    /// `answers` includes that of the member `me`, whose `findings` are complete except for a gap in its history.
+    /// `answers` includes that of the member `me`, whose `findings` are complete.
     /// `locked_out` has its findings about the members that a restore has locked out.
     pub(crate) fn new(
         me: &Name,
-        mut findings: Vec<Finding>,
+        findings: Vec<Finding>,
         locked_out: Vec<Elsewhere>,
         answers: &BTreeMap<Name, HostAnswer>,
     ) -> Self {
-        findings.extend(gap(me, answers));
         let has_quorum = findings.iter().all(|found| found.kind != FindingKind::NoQuorum);
         let mut diagnosis = Self { findings, elsewhere: locked_out, ..Self::default() };
         for (host, answer) in answers.iter().filter(|(host, _)| *host != me) {
@@ -55,7 +54,6 @@ impl Diagnosis {
                 }
                 HostAnswer::Silent => vec![silent(host, has_quorum)],
             };
-            theirs.extend(gap(host, answers).map(Finding::into_text));
             theirs.retain(|finding| !diagnosis.has_already(host, finding));
             diagnosis.elsewhere.extend(theirs.into_iter().map(|finding| Elsewhere { host: host.clone(), finding }));
         }
@@ -76,24 +74,6 @@ impl Diagnosis {
     }
 }
 
-/// Returns the hosts with entries from before the first that `host` has, unless it deletes old ones on purpose.
-pub(crate) fn with_older_entries(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Vec<Name> {
-    let Some(HostAnswer::Report(HostReport { log_base: Some(base), trims_log: false, .. })) = answers.get(host) else {
-        return Vec::new();
-    };
-    let has_older = |answer: &HostAnswer| match answer {
-        HostAnswer::Report(report) => report.log_base.is_some_and(|theirs| theirs < *base),
-        HostAnswer::Silent => false,
-    };
-    answers.iter().filter(|(_, answer)| has_older(answer)).map(|(name, _)| name.clone()).collect()
-}
-
-fn gap(host: &Name, answers: &BTreeMap<Name, HostAnswer>) -> Option<Finding> {
-    let holders = Some(with_older_entries(host, answers)).filter(|holders| !holders.is_empty())?;
-    let problem = format!("{host} lacks older messages, which are still at {}", list(&holders));
-    Some(Finding::new(FindingKind::HistoryGap, [vec![host.clone()], holders].concat(), problem))
-}
-
 fn silent(host: &Name, has_quorum: bool) -> HostFinding {
     // Without a quorum, the silent hosts may be the group that still works.
     let remedy = if has_quorum {
@@ -112,21 +92,9 @@ fn silent(host: &Name, has_quorum: bool) -> HostFinding {
 
 #[cfg(test)]
 mod tests {
+    use member::reports::HostReport;
+
     use super::*;
-
-    fn host(name: &str, log_base: u64, trims_log: bool) -> (Name, HostAnswer) {
-        let report = HostReport { log_base: Some(log_base), trims_log, ..HostReport::default() };
-        (name.parse().unwrap(), HostAnswer::Report(report))
-    }
-
-    #[test]
-    fn every_host_reports_a_gap_unless_keep_has_made_it() {
-        let answers = [host("archive", 0, false), host("new", 50, false), host("voter", 90, true)].into();
-        let at = |name: &str| Diagnosis::new(&name.parse().unwrap(), Vec::new(), Vec::new(), &answers);
-        assert_eq!(at("new").findings[0].problem, "new lacks older messages, which are still at archive");
-        assert!(at("new").elsewhere.is_empty() && at("voter").findings.is_empty());
-        assert_eq!(at("voter").elsewhere[0].finding.kind, "history_gap");
-    }
 
     #[test]
     fn an_old_member_that_only_other_hosts_have_refused_is_reported_once() {

@@ -54,6 +54,15 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     found
 }
 
+/// Keeps an operator from retiring a host whose messages this member has not copied yet.
+pub(crate) fn diagnose_backfill(me: &Name, holders: Vec<Name>) -> Option<Finding> {
+    if holders.is_empty() {
+        return None;
+    }
+    let problem = format!("{me} is still fetching older messages from {}", list(&holders));
+    Some(Finding::new(FindingKind::HistoryGap, [vec![me.clone()], holders].concat(), problem))
+}
+
 pub(crate) fn diagnose_withheld(group: &Group) -> Option<Finding> {
     let withheld = Some(group.history().withholding().count()).filter(|count| *count > 0)?;
     let name = group.name().clone();

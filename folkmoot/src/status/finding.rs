@@ -121,7 +121,7 @@ pub enum FindingKind {
     UnknownCallee,
     /// The list of open alerts has had no room for some.
     AlertsFull,
-    /// A member without `--keep` lacks the beginning of the history, of which another member has more.
+    /// A member is still fetching older messages from others.
     HistoryGap,
     /// A member accepts more than one secret, as it should only during a rotation.
     UnfinishedRotation,

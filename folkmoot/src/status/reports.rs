@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::num::NonZeroU64;
 use std::path::PathBuf;
 
 use group::Name;
@@ -42,7 +43,7 @@ impl fmt::Display for Report {
                 Ok(())
             }
             Self::Missed(index) => {
-                write!(f, "the history up to #{index} is incomplete here: only a snapshot of it was available")
+                write!(f, "this member has skipped to #{index}, because only a snapshot of that history was available")
             }
         }
     }
@@ -56,6 +57,9 @@ pub struct Details {
     pub versions: BTreeMap<Name, String>,
     /// The state of the data directory, if there is one.
     pub disk: Option<Disk>,
+    /// The number of older indexes that this member is yet to fetch from others, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<NonZeroU64>,
     /// The number of voters, if the group was founded with a fixed one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fixed_voters: Option<usize>,

@@ -1,10 +1,12 @@
 //! The reads and maintenance writes whose results go back to the member.
 
+use std::ops::Range;
 use std::time::Instant;
 
+use chat::ArchivePage;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, ready};
 use group::service::{Charter, Origin, Progress};
 use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
 use member::board::StoredLog;
@@ -22,6 +24,12 @@ pub(crate) enum Job {
     ReadDisplaced(DisplacedRead),
     /// Read the entries after this index for the list of alerts.
     ReadLog(u64),
+    /// Read the newest page within these indexes for a peer that lacks them.
+    ReadArchive(PeerId, Range<u64>),
+    /// Report once the page of old messages that was submitted by then is written.
+    AwaitArchive {
+        submitted: Instant,
+    },
     /// Read the entries after this index for the state machine.
     ReadForState(u64),
     /// Read the log's latest snapshot before this index for the keyspace.
@@ -60,6 +68,8 @@ pub(crate) enum Done {
     ReadForPeer(Read<PeerId>, Continuation),
     ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
     ReadLog(StoredLog),
+    ReadArchive(PeerId, Option<ArchivePage>),
+    ArchiveStored,
     State(Outcome),
     /// The bytes in use, and the part of the log that has expired.
     Measured(u64, Option<Expired>),
@@ -80,7 +90,10 @@ pub(crate) enum Done {
 impl Job {
     /// Returns true if the job must wait for the log's writes so far, which may contain what it needs.
     pub(super) fn follows_writes(&self) -> bool {
-        matches!(self, Self::ReadForPeer(_) | Self::ReadDisplaced(_) | Self::ReadLog(_) | Self::Sync)
+        matches!(
+            self,
+            Self::ReadForPeer(_) | Self::ReadDisplaced(_) | Self::ReadLog(_) | Self::ReadArchive(..) | Self::Sync
+        )
     }
 
     /// Returns true if the job is a write that goes with the store's next batch.
@@ -123,6 +136,13 @@ impl Job {
                     Err(_) => StoredLog::Entries(Entries::default()),
                 })
             }),
+            Self::ReadArchive(peer, wanted) => then(store.archive_page(wanted), move |page| {
+                let page = page.inspect_err(
+                    |error| warn!(target: LOG_TARGET, %error, "cannot read the messages that another member lacks"),
+                );
+                Done::ReadArchive(peer, page.unwrap_or_default())
+            }),
+            Self::AwaitArchive { .. } => ready(Done::ArchiveStored).boxed(),
             Self::ReadForState(index) => {
                 then(store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), |entries| {
                     Done::State(entries.map_or_else(|error| Outcome::Failed(error.to_string()), Outcome::Read))

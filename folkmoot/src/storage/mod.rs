@@ -120,6 +120,11 @@ impl Storage {
             Output::Group(group::Output::Forget(session, numbers)) => self.pending.remove(session, numbers),
             Output::Group(group::Output::Read(read)) => self.push(Job::ReadForPeer(read)),
             Output::ReadLog(after) => self.push(Job::ReadLog(after)),
+            Output::ReadArchive(peer, wanted) => self.push(Job::ReadArchive(peer, wanted)),
+            Output::StoreArchive(page) => {
+                self.submit(Batch { archive: Some(page), ..Batch::default() });
+                self.push(Job::AwaitArchive { submitted: Instant::now() });
+            }
             Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
             Output::Duty(Duty::StoreOrigin(origin)) => self.push(Job::SaveOrigin(origin)),
@@ -194,6 +199,7 @@ impl Storage {
         let position = self.jobs.iter().position(|(ticket, job)| match job {
             // Batches of unconfirmed messages have no tickets of their own, and a sync could overtake them.
             Job::SyncMessages { flushed, .. } | Job::AwaitMessages { flushed, .. } => self.has_written(*flushed),
+            Job::AwaitArchive { submitted } => self.has_written(*submitted),
             _ => *ticket <= self.written,
         });
         let (_, job) = self.jobs.remove(position?)?;

@@ -3,7 +3,7 @@
 use chat::{Record, StoredAuthor};
 use group::service::{Charter, Level};
 use group::{Recovered, Restored, extension};
-use history::{Entry, Index, MAX_MESSAGE_BYTES, Say};
+use history::{Entry, Gaps, Index, MAX_MESSAGE_BYTES, Say};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
 use store::{Found, Store, Unusable};
@@ -32,11 +32,13 @@ pub(crate) struct Saved {
     pub(crate) level: Level,
     /// The index after which the disk has all entries.
     pub(crate) log_base: u64,
+    /// The indexes up to there whose messages it lacks.
+    pub(crate) gaps: Gaps,
 }
 
 impl Saved {
     pub(super) async fn read(found: Found, store: &Store) -> Result<Self, Unusable> {
-        let Found { identity, incarnation, durable, first, pool, roster, addresses, .. } = found;
+        let Found { identity, incarnation, durable, first, gaps, pool, roster, addresses } = found;
         let recent = recent_messages(store, first, durable.decided).await;
         let authors = store.messages().authors().await.unwrap_or_else(|error| {
             warn!(target: LOG_TARGET, %error, "some people who are away cannot be addressed");
@@ -63,6 +65,7 @@ impl Saved {
             charter,
             level,
             log_base: first,
+            gaps,
         })
     }
 

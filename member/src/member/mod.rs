@@ -3,6 +3,7 @@
 mod alerts;
 mod commands;
 mod files;
+mod holes;
 mod parts;
 mod people;
 mod polling;
@@ -25,6 +26,7 @@ use overlay::PeerId;
 use crate::alerts::Alerts;
 use crate::audits::Audits;
 use crate::authors;
+use crate::backfill::Backfill;
 use crate::board::Board;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
@@ -77,6 +79,7 @@ pub struct Member {
     alerts: Alerts,
     board: Board,
     edits: Edits,
+    backfill: Backfill,
     operations: Operations,
     takeovers: Takeovers,
     healing: Healing,
@@ -137,6 +140,7 @@ impl Member {
             alerts: Alerts::new(seed),
             board,
             edits: Edits::default(),
+            backfill: Backfill::new(has_disk.then_some(setup.gaps), setup.keep, seed),
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
             healing: Healing::new(setup.presence, seed),

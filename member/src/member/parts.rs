@@ -18,6 +18,7 @@ use history::Earliest as _;
 
 use super::Member;
 use crate::alerts::Alerts;
+use crate::backfill::Backfill;
 use crate::board::Board;
 use crate::chat_layer::ChatLayer;
 use crate::claims::Claims;
@@ -56,6 +57,8 @@ macro_rules! for_each_part {
             crate::incidents::Incidents,
             crate::alerts::Alerts,
             crate::edits::Edits,
+            // The operations ask it whether this member is current, so it comes before them.
+            crate::backfill::Backfill,
             crate::operations::Operations,
             crate::takeovers::Takeovers,
             crate::healing::Healing,
@@ -273,6 +276,25 @@ impl Part for Edits {
     }
 }
 
+/// The old messages that the disk lacks come from other members.
+impl Part for Backfill {
+    fn is_idle(member: &Member) -> bool {
+        member.backfill.is_idle()
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        member.backfill.poll(member.chat.get(), &member.group, &mut member.outbox, now)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.backfill.poll_timeout()
+    }
+
+    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+        member.backfill.handle_extension(extension)
+    }
+}
+
 /// An operator's handovers, upgrades and changes of the voters get their verdicts.
 impl Part for Operations {
     fn is_idle(member: &Member) -> bool {
@@ -280,7 +302,7 @@ impl Part for Operations {
     }
 
     fn poll(member: &mut Member, now: Now) -> bool {
-        member.operations.poll(&member.work, &mut member.group, &mut member.outbox, now)
+        member.operations.poll(&member.work, &member.backfill, &mut member.group, &mut member.outbox, now)
     }
 
     fn poll_timeout(member: &Member) -> Option<Instant> {

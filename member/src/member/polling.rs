@@ -107,6 +107,7 @@ impl Member {
     fn handle_group_output(&mut self, output: group::Output, now: Now) {
         match &output {
             group::Output::Write(write) => {
+                self.backfill.handle_write(&write.ops);
                 if let Some(replica) = &mut self.replica {
                     replica.handle_write(write.ticket);
                 }

@@ -39,7 +39,7 @@ impl Member {
 }
 
 impl Reports<'_> {
-    /// Waits until this member has all that is confirmed anywhere. [`Output::CaughtUp`] follows.
+    /// Waits until this member has all that is confirmed anywhere, old messages included. [`Output::CaughtUp`] follows.
     pub fn catch_up(&mut self, request: u64, now: Now) {
         // With the voters in reach, a quorum is only an election away.
         if !self.group.has_quorum() && !self.group.missing_voters().is_empty() && self.group.leader().is_some() {

@@ -83,7 +83,10 @@ impl Member {
         // A saved keyspace holds nothing of the application's entries, so it cannot replace them.
         let is_covered = locks.is_none() || expired.is_none_or(|(_, has_entries)| !has_entries);
         let covering_replica = if is_covered { replica.as_mut() } else { None };
-        retention.handle_usage(used, expired, group, covering_replica, now)
+        let may_delete = retention.handle_usage(used, expired, group, covering_replica, now);
+        let deleted = if may_delete { expired.map(|(index, _)| index) } else { None };
+        self.backfill.handle_usage(used, deleted);
+        may_delete
     }
 
     /// Notes that the expired part of the log is deleted, or that this has failed.

@@ -11,6 +11,7 @@ use group::{Group, Now};
 pub(crate) use self::handover::Handover;
 pub(crate) use self::upgrade::Upgrade;
 pub(crate) use self::voters::{VoterChange, has_passed};
+use crate::backfill::Backfill;
 use crate::catch_up::CatchUp;
 use crate::output::{Outbox, Output};
 use crate::work::Work;
@@ -37,12 +38,19 @@ impl Operations {
     }
 
     /// Advances the operations, and reports the verdicts. Returns true if there was any work.
-    pub(crate) fn poll(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn poll(
+        &mut self,
+        work: &Work,
+        backfill: &Backfill,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
         let mut has_worked = false;
         self.0.retain_mut(|(request, operation)| {
             let verdict = match operation {
                 Operation::CatchUp(wait) => {
-                    wait.poll(group, now.instant).map(|index| Output::CaughtUp(*request, index))
+                    wait.poll_whole(backfill, group, now.instant).map(|index| Output::CaughtUp(*request, index))
                 }
                 Operation::Handover(handover) => {
                     handover.poll(work, group, now.instant).map(|verdict| Output::HandedOver(*request, verdict))

@@ -77,18 +77,22 @@ pub(super) async fn files(node: &Node, room: Option<&str>) -> Outcome {
 }
 
 pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since: Option<Timestamp>) -> Outcome {
-    let Query::From(mut from, most) = *query.base() else {
+    let Query::From(from, most) = *query.base() else {
         return Ok(Reply::History { posts: paging::keep_last(posts(node, room, query).await?), first: None });
     };
-    let first = node.archive().complete_from(from).await?;
-    if let Some(time) = since {
-        from = node.archive().skip_to(time, from).await?;
-    }
-    let query = match query {
-        Query::Beyond(id, _) => Query::Beyond(id, Query::From(from, most).into()),
-        _ => Query::From(from, most),
+    let first_before = node.archive().complete_from(from).await?;
+    let start = match since {
+        Some(time) => node.archive().skip_to(time, from).await?,
+        None => from,
     };
-    Ok(Reply::History { posts: paging::keep_first(posts(node, room, query).await?), first })
+    let query = match query {
+        Query::Beyond(id, _) => Query::Beyond(id, Query::From(start, most).into()),
+        _ => Query::From(start, most),
+    };
+    let found = posts(node, room, query).await?;
+    // The member that could fill a gap may have come or gone during the read, and neither must hide that gap.
+    let first = first_before.max(node.archive().complete_from(from).await?);
+    Ok(Reply::History { posts: paging::keep_first(found), first })
 }
 
 pub(super) async fn search(node: &Node, room: Option<&str>, query: Query) -> Outcome {

@@ -32,8 +32,8 @@ pub(super) async fn status(node: &Node, wholeness: Option<Wholeness>) -> Outcome
 
 /// The status comes last, so that its `confirmed` covers what the quorum has vouched for.
 pub(super) async fn current_status(node: &Node) -> Outcome {
-    let (reached, lacks_older) =
-        futures::try_join!(node.doctor().catch_up(), node.doctor().holders_of_older_messages())?;
+    let reached = node.doctor().catch_up().await?;
+    let lacks_older = node.doctor().holders_of_older_messages().await?;
     status(node, Some(Wholeness { current: reached.is_some(), lacks_older })).await
 }
 

@@ -145,14 +145,19 @@ pub(crate) struct Status {
     pub(crate) disk: Option<Disk>,
     /// Whether the member has caught up with a quorum since the request. It says so only if asked.
     pub(crate) current: Option<bool>,
-    /// The members that have older messages which this one lacks. It comes with `current`.
-    pub(crate) lacks_older: Vec<String>,
+    /// The number of older indexes that it is yet to fetch.
+    pub(crate) backfill: u64,
 }
 
 impl Status {
     /// Returns false if the member may lack confirmed messages.
     pub(crate) fn is_current(&self) -> bool {
         self.current != Some(false)
+    }
+
+    /// Returns true if the member has fetched anything since an earlier status, at either end of its history.
+    pub(crate) fn has_advanced_since(&self, earlier: &Self) -> bool {
+        self.confirmed > earlier.confirmed || self.backfill != earlier.backfill
     }
 }
 

@@ -200,7 +200,7 @@ fn of_member(member: &mut Member, file: Option<NewFile<'_>>, scratch: &Path) -> 
     } else if lacks_quorum || is_unready {
         Some("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`")
     } else {
-        Some("the member has not caught up with a quorum, so the backup may lack the latest changes: try again")
+        Some("the member has not caught up yet, so the backup may lack the latest changes or older messages: try again")
     };
     if let Some(warning) = warning {
         stderr::write(warning);

@@ -102,9 +102,9 @@ impl Cursor {
     }
 }
 
-/// Repeats a question until the member is no longer busy. Returns `None` if its log has stopped growing before that.
+/// Repeats a question until the member is no longer busy. Returns `None` if it has stopped fetching before that.
 fn ask_while_advancing(member: &mut Member, question: &Value) -> Result<Option<Answer>, Failure> {
-    let mut confirmed = 0;
+    let mut earlier = Status::default();
     let mut advanced_at = Instant::now();
     loop {
         let answer = member.ask(question)?;
@@ -112,8 +112,8 @@ fn ask_while_advancing(member: &mut Member, question: &Value) -> Result<Option<A
             return Ok(Some(answer));
         }
         let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
-        if status.confirmed > confirmed {
-            confirmed = status.confirmed;
+        if status.has_advanced_since(&earlier) {
+            earlier = status;
             advanced_at = Instant::now();
         } else if advanced_at.elapsed() > STALL_TIMEOUT {
             return Ok(None);

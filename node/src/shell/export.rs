@@ -6,7 +6,6 @@ mod entry;
 mod markdown_tests;
 mod render;
 
-use folkmoot::text::escape;
 use serde_json::json;
 
 use self::attachments::Attachments;
@@ -45,6 +44,7 @@ pub(super) fn run(
     let mut is_current = status.is_current();
     let mut has_asked_again = false;
     let mut has_hole = false;
+    let mut complete_from = None;
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
     let mut cursor = Cursor::new(question);
     let mut has_more = true;
@@ -59,7 +59,11 @@ pub(super) fn run(
             is_current = has_caught_up_since(&status, &mut member)?;
             has_more = is_current;
         }
-        if let Some(first) = page.first {
+        // Every page up to the end of a gap reports it.
+        if let Some(first) = page.first
+            && complete_from < Some(first)
+        {
+            complete_from = Some(first);
             stderr::write(&format!(
                 "the export is complete only from #{first}, because this member has deleted earlier messages, or never \
                  had them"
@@ -106,12 +110,6 @@ pub(super) fn run(
 /// Returns the member's status, after warning of the messages that it will never have.
 fn begin(member: &mut Member) -> Result<Status, Failure> {
     let status = current_status(member)?;
-    if !status.lacks_older.is_empty() {
-        stderr::write(&format!(
-            "this member lacks older messages, so the export omits them: export at {} instead",
-            escape(&status.lacks_older.join(" or "))
-        ));
-    }
     if let Some(stranded @ 1..) = status.disk.as_ref().map(|disk| disk.stranded) {
         stderr::write(&format!(
             "the export omits messages that are no longer part of the history ({stranded}): `folkmoot search` finds \
@@ -129,7 +127,7 @@ fn current_status(member: &mut Member) -> Result<Status, Failure> {
 fn has_caught_up_since(earlier: &Status, member: &mut Member) -> Result<bool, Failure> {
     // A member that has not advanced is probably alone, and would only wait for a quorum again.
     let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
-    Ok(status.confirmed > earlier.confirmed && current_status(member)?.is_current())
+    Ok(status.has_advanced_since(earlier) && current_status(member)?.is_current())
 }
 
 /// Returns the headline of a message, if it is an alert that the member still has. It may lie outside the export.

@@ -71,6 +71,9 @@ pub(crate) enum Input {
     /// A page of the messages that a rollback cut from the log.
     Displaced(DisplacedRead, Vec<Say>),
     Log(member::board::StoredLog),
+    /// A page of old messages that the disk has read for a peer.
+    Archive(PeerId, Option<Box<chat::ArchivePage>>),
+    ArchiveStored,
     /// The disk has finished a commit, with the time that it took if it synced.
     DiskProgress(Option<Duration>),
     /// The initial configuration is durable.

@@ -24,6 +24,12 @@ CREATE TRIGGER snapshot_deleted AFTER DELETE ON snapshot BEGIN
   DELETE FROM archive WHERE base = old.idx;
 END;
 
+-- The number of pages with which other members have filled those gaps. It only tells the search index that it is out of date.
+CREATE TABLE IF NOT EXISTS backfill (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  pages INTEGER NOT NULL
+) STRICT;
+
 -- The parts of a log whose messages a version before 0.2.0 moved to `former`: the last index and the latest time of each.
 CREATE TABLE IF NOT EXISTS replaced (
   idx INTEGER PRIMARY KEY,

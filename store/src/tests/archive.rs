@@ -1,7 +1,9 @@
 //! The rows before the base of the log.
 
+use std::ops::Range;
 use std::time::SystemTime;
 
+use chat::ArchivePage;
 use history::Gaps;
 use rusqlite::Connection;
 
@@ -170,4 +172,122 @@ fn messages_that_an_earlier_version_stranded_expire_before_the_archive_and_leave
     assert_eq!(expire(&opened, Keep::Bytes(1), 1), Some(0));
     assert_eq!(opened.store.displaced().1.stranded, 0);
     assert_eq!(texts(&search(&opened.store, "red", 9).unwrap()), KEPT);
+}
+
+/// Returns a store with 100 decided entries, of which every tenth is no message. It takes several pages to copy them.
+fn source(directory: &Path) -> Opened {
+    let opened = Store::open(directory).unwrap();
+    let text = |place| format!("red {place} {}", "x".repeat(3000));
+    let entry = |place| if place % 10 == 0 { note(b"") } else { said(place, &text(place)) };
+    write(&opened, batch(1, vec![Op::Append { after: 0, entries: (1..=100).map(entry).collect() }, Op::Decided(100)]));
+    opened
+}
+
+fn page_of(source: &Opened, wanted: Range<u64>) -> Option<Box<ArchivePage>> {
+    wait(source.store.archive_page(wanted)).unwrap().map(Box::new)
+}
+
+/// Returns the batch with the next page for a store, unless that has no gap left.
+fn next_page(source: &Opened, store: &Store, ticket: u64) -> Option<Batch> {
+    let newest_gap = wait(store.gaps()).unwrap().ranges().last()?.clone();
+    Some(Batch { archive: page_of(source, newest_gap), ..batch(ticket, Vec::new()) })
+}
+
+#[test]
+fn a_page_ends_at_a_gap_and_at_the_end_of_the_log() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = returned_by_snapshot(directory.path());
+    let indexes = |wanted| page_of(&opened, wanted).map(|page| page.indexes());
+    assert_eq!([indexes(1..102), indexes(2..4)], [Some(101..102), Some(2..4)]);
+    assert_eq!([indexes(1..5), indexes(1..103), indexes(0..u64::MAX)], [None, None, None]);
+}
+
+#[test]
+fn a_kill_at_any_point_of_a_backfill_leaves_a_sound_store_that_finishes_it() {
+    let [theirs, own] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let source = source(theirs.path());
+    let mut opened = returned_by_snapshot(own.path());
+    assert_eq!(texts(&search(&opened.store, "red", 999).unwrap()), KEPT);
+
+    let mut kills = 0;
+    while let Some(page) = next_page(&source, &opened.store, 2) {
+        opened.store.submit(page).unwrap();
+        // Every other kill comes while the writer is at work, and the rest come just after it.
+        if kills % 2 == 1 {
+            wait_written(&opened.events, 2);
+        }
+        opened.store.queue.abandon();
+        wait(opened.store.close());
+        kills += 1;
+
+        opened = Store::open(own.path()).unwrap();
+        assert!(passes_audit(&opened.store));
+        let filled = (4..=100).filter(|place| place % 10 != 0 && !opened.found.gaps.contains(*place)).count();
+        assert_eq!(history_of(&opened.store).len(), KEPT.len() + filled);
+        assert_eq!(search(&opened.store, "red", 999).unwrap().lines.len(), KEPT.len() + filled);
+    }
+    assert!(kills >= 4, "{kills}");
+    assert_eq!(history_of(&opened.store)[3..90], history_of(&source.store)[3..]);
+}
+
+#[test]
+fn a_write_ahead_log_that_is_cut_anywhere_in_a_backfill_has_whole_pages() {
+    let [theirs, own] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let source = source(theirs.path());
+    let opened = returned_by_snapshot(own.path());
+    let log_size = || fs::metadata(own.path().join("history.db-wal")).unwrap().len();
+    let before = log_size();
+    while let Some(page) = next_page(&source, &opened.store, 2) {
+        write(&opened, page);
+    }
+
+    let mut progress = std::collections::BTreeSet::new();
+    for step in 0..=24 {
+        let crashed = tempfile::tempdir().unwrap();
+        copy(own.path(), crashed.path());
+        let log = fs::File::options().write(true).open(crashed.path().join("history.db-wal")).unwrap();
+        log.set_len(before + (log_size() - before) * step / 24).unwrap();
+        let Opened { store, found, .. } = Store::open(crashed.path()).unwrap();
+        assert!(passes_audit(&store));
+        let filled = (4..=100).filter(|place| place % 10 != 0 && !found.gaps.contains(*place)).count();
+        assert_eq!(history_of(&store).len(), KEPT.len() + filled);
+        progress.insert(filled);
+    }
+    assert!(progress.len() >= 4, "{progress:?}");
+}
+
+#[test]
+fn a_page_changes_no_row_outside_the_gaps() {
+    let [theirs, own] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let opened = returned_by_snapshot(own.path());
+    write(&opened, Batch { archive: page_of(&source(theirs.path()), 1..5), ..batch(3, Vec::new()) });
+    assert_eq!(history_of(&opened.store)[..3], KEPT[..3]);
+    assert_eq!(gaps_of(&opened.store), [(5, 100)]);
+}
+
+#[test]
+fn a_stranded_message_that_a_page_brings_is_no_longer_stranded() {
+    let [theirs, own] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let opened = Store::open(own.path()).unwrap();
+    write(&opened, lines(1, 1, &["one", "two", "three"]));
+    write(&opened, batch(2, vec![restart(100, 0)]));
+    assert_eq!(opened.store.displaced().1.stranded, 3);
+    write(&opened, Batch { archive: page_of(&source(theirs.path()), 2..5), ..batch(3, Vec::new()) });
+    assert_eq!(opened.store.displaced().1, Displaced { stranded: 1, ..Displaced::default() });
+}
+
+#[test]
+fn a_deletion_that_a_page_has_overtaken_is_left_to_the_next_review() {
+    let [theirs, own] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let source = source(theirs.path());
+    let opened = Store::open(own.path()).unwrap();
+    write(&opened, Batch { archive: page_of(&source, 99..101), ..batch(1, vec![restart(100, 0)]) });
+    let upkeep = opened.store.upkeep();
+    let expired = wait(upkeep.review(Keep::Bytes(1))).unwrap().1.unwrap();
+    wait(upkeep.unindex(&expired)).unwrap();
+    write(&opened, Batch { archive: page_of(&source, 98..99), ..batch(2, Vec::new()) });
+    drop(upkeep.delete(expired));
+    write(&opened, batch(3, Vec::new()));
+    // Deleting them now would leave their words in the search index.
+    assert_eq!(search(&opened.store, "red", 9).unwrap().lines.len(), 2);
 }

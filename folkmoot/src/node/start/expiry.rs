@@ -20,12 +20,18 @@ const INTERVAL: Duration = Duration::from_secs(5);
 struct Gap {
     missed_through: Option<Index>,
     stranded: u64,
+    /// True while older messages are on their way, which may bring any of the files.
+    is_filling: bool,
 }
 
 impl Gap {
     fn of(cx: Context<'_>) -> Self {
         let stranded = cx.outputs.storage.as_ref().map_or(0, |storage| storage.details().displaced.stranded);
-        Self { missed_through: cx.member.group().missed_through(), stranded }
+        Self {
+            missed_through: cx.member.group().missed_through(),
+            stranded,
+            is_filling: cx.member.holes().are_filling(),
+        }
     }
 }
 
@@ -46,9 +52,10 @@ async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: W
         let gap = driver.call(Gap::of).await.ok()?;
         let files = files.upgrade()?;
         expiry.into_iter().for_each(|age| files.expire_older_than(age));
-        // Trimming the log deletes the files of what it trims. A snapshot from a peer drops old entries too, and after one
+        // Trimming the log deletes the files of what it trims. A snapshot from a peer skips old entries too, and after one
         // interval the disk has it.
-        if trims_log && gap == seen && Some(gap) != swept && sweep(&driver, &files).await.is_ok() {
+        let is_settled = gap == seen && !gap.is_filling;
+        if trims_log && is_settled && Some(gap) != swept && sweep(&driver, &files).await.is_ok() {
             swept = Some(gap);
         }
         seen = gap;

@@ -253,7 +253,7 @@ fn new_member(
 ) -> Member {
     let mut disk = None;
     let mut remembered = Vec::new();
-    if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, .. }) = saved {
+    if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, gaps, .. }) = saved {
         setup.service.member_addresses = peers.iter().map(|(_, address)| address.clone()).collect();
         disk = Some(restored);
         remembered = [recovered.absent.clone(), peers].concat();
@@ -261,6 +261,7 @@ fn new_member(
         setup.records = records;
         setup.service.charter = charter;
         setup.log_base = log_base;
+        setup.gaps = gaps;
         setup.service.level = level;
         setup.service.remembered.clone_from(&remembered);
         setup.authors = authors;

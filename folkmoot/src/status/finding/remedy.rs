@@ -178,8 +178,7 @@ mod histories {
         decide which group should go on, stop the members of the other, and start them with empty data directories \
         and a member of the remaining group in --leader; if both groups should go on, give each its own secret";
     pub(super) const HISTORY_GAP: &str = "\
-        back up a member that has the older messages before you retire it; to fetch them, start the member that \
-        lacks them with an empty data directory while all others run; if it does not need them, give it --keep";
+        keep those members running until it has finished; if it does not need the messages, give it --keep";
 }
 
 /// The remedies for shared files.

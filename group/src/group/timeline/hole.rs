@@ -10,7 +10,8 @@
 //!
 //! A member that was only cut off gets no welcome. It lacks everything behind its log, so its hole has no end.
 //!
-//! Old messages that a member has deleted, or has skipped with a snapshot, are no hole, because they will never come.
+//! Old messages that a member has deleted are no hole, because they will never come. Those that it has skipped with a
+//! snapshot are one only while another member offers them, which the crate `member` finds out.
 
 use history::Index;
 

@@ -23,7 +23,7 @@ pub(crate) struct Inquired {
 #[derive(Debug, Serialize)]
 pub(crate) struct Wholeness {
     pub(crate) current: bool,
-    /// The members that have older messages.
+    /// The members from which it is still fetching older messages.
     pub(crate) lacks_older: Vec<Name>,
 }
 

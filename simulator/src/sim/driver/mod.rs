@@ -108,6 +108,10 @@ impl Driver<'_> {
             Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
             Input::Flushed(ticket) => self.step_member(|member, _| member.changes().handle_flushed(ticket, true)),
             Input::Log(stored) => self.step_member(|member, now| member.handle_stored_log(stored, now)),
+            Input::Archive(peer, page) => {
+                self.step_member(|member, _| member.handle_archive_read(peer, page.map(|page| *page)))
+            }
+            Input::ArchiveStored => self.step_member(Member::handle_archive_stored),
             Input::Paged(call, is_done) => self.step_member(|member, now| member.handle_paged(call, is_done, now)),
             Input::Copied(file, size) => self.finish_copy(file, size),
             Input::CopiedExtra(file, size) => self.finish_extra_copy(file, size),

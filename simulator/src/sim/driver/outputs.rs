@@ -68,6 +68,8 @@ impl Driver<'_> {
             // Other plans never ask for the open alerts, so these reads would only slow them down.
             Output::ReadLog(_) if self.others.paging.is_none() => return,
             Output::ReadLog(after) => return self.submit(Job::ReadLog(after)),
+            Output::ReadArchive(peer, wanted) => return self.submit(Job::ReadArchive(peer, wanted)),
+            Output::StoreArchive(page) => return self.submit(Job::StoreArchive(page)),
             Output::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
             Output::ExtendGuards(until) => return self.extend_guards(until),
             Output::MeasureLog => return self.begin_measuring(),

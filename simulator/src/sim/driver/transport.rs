@@ -60,6 +60,7 @@ impl Driver<'_> {
             group::tags::TAG_ROLL_CALL => "RollCall",
             group::tags::TAG_HEALED => "Healed",
             group::tags::TAG_INQUIRY | group::tags::TAG_FLUSH => "Inquiry",
+            group::tags::TAG_BACKFILL => "Backfill",
             chat::TAG_ALERT => "Alert",
             chat::TAG_FILE_REQUEST => "FileRequest",
             chat::TAG_ANSWER => "Response",

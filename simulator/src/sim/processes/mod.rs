@@ -280,6 +280,7 @@ impl Processes {
         setup.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
+            setup.gaps = disk.gaps.clone();
         }
         if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {
             if workload.has_state_machine {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chat::{Bearer, Token};
 use group::{Group, Name};
+use history::MessageId;
 use overlay::PeerId;
 
 use super::World;
@@ -223,6 +224,25 @@ impl World {
     /// Returns the index after which the log on a process's disk begins.
     pub fn stored_base(&self, host: HostId) -> Option<u64> {
         Some(self.disk(host)?.contents().log.base)
+    }
+
+    /// Returns the messages in the archive and the log on a process's disk, by their indexes.
+    pub fn stored_messages(&self, host: HostId) -> BTreeMap<u64, MessageId> {
+        let mut messages = BTreeMap::new();
+        for (index, entry) in self.disk(host).into_iter().flat_map(|disk| disk.contents().stored_entries()) {
+            if let history::Entry::Line(say) = &*entry
+                && group::body::Body::is_line(&say.body)
+            {
+                messages.insert(index, say.id);
+            }
+        }
+        messages
+    }
+
+    /// Returns true if a process knows that a message is retracted.
+    pub fn knows_as_retracted(&self, host: HostId, id: MessageId) -> bool {
+        let process = self.processes.get(host);
+        process.is_some_and(|process| process.member().chat().is_retracted(id, &chat::Annotation::default()))
     }
 
     /// Returns true if a process has a disk with no pending jobs.

@@ -4,6 +4,7 @@
 
 mod access;
 mod alerts;
+mod backfill;
 mod bounds;
 mod deaths;
 mod history;

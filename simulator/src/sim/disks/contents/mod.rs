@@ -1,12 +1,13 @@
 //! What a disk stores, and the jobs that read and change it.
 
+mod archive;
 mod backup;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use chat::{FileId, Record};
+use chat::{ArchivePage, FileId, Record};
 use election::Epoch;
 use group::body::Body;
 use group::service::{Charter, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
@@ -38,6 +39,8 @@ pub(crate) enum Job {
     Read(Read<PeerId>),
     ReadDisplaced(DisplacedRead),
     ReadLog(u64),
+    ReadArchive(PeerId, Range<u64>),
+    StoreArchive(Box<ArchivePage>),
     Keep(Batch),
     Forget(Session, Range<u64>),
     Charter(Charter),
@@ -62,6 +65,8 @@ impl Job {
         match self {
             Self::Read(_)
             | Self::ReadLog(_)
+            | Self::ReadArchive(..)
+            | Self::StoreArchive(_)
             | Self::ReadDisplaced(_)
             | Self::Keep(_)
             | Self::Forget(..)
@@ -195,6 +200,11 @@ impl Contents {
                 return Some(Input::Log(StoredLog::StartsAfter(self.log.base)));
             }
             Job::ReadLog(after) => return Some(Input::Log(StoredLog::Entries(self.read_after(after)))),
+            Job::ReadArchive(peer, wanted) => return Some(Input::Archive(peer, self.read_page(wanted).map(Box::new))),
+            Job::StoreArchive(page) => {
+                self.fill(&page);
+                return Some(Input::ArchiveStored);
+            }
             Job::ReadDisplaced(read) => return Some(Input::Displaced(read, self.read_displaced(read))),
             Job::Charter(charter) => {
                 self.charter = Some(charter);

@@ -1,0 +1,47 @@
+//! The pages with which one disk fills the gaps of another. This mirrors `store::archive`.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use chat::{ArchivePage, PageDraft};
+use history::{Entry, Index, Say};
+
+use super::Contents;
+
+/// The most indexes in one page: few, so that faults can strike in the middle of a backfill.
+const PAGE_INDEXES: u64 = 8;
+
+impl Contents {
+    /// Returns the newest page within some indexes, unless the disk lacks the last of them.
+    pub(super) fn read_page(&self, wanted: Range<u64>) -> Option<ArchivePage> {
+        let mut lacking = self.gaps.clone();
+        lacking.insert(self.log.len() + 1..u64::MAX);
+        let start = wanted.start.max(wanted.end.saturating_sub(PAGE_INDEXES));
+        let mut draft = PageDraft::begin(start..wanted.end, &lacking)?;
+
+        let mut lines: Vec<(Index, Say)> = Vec::new();
+        for (index, entry) in self.stored_entries() {
+            if let Entry::Line(say) = &*entry {
+                lines.push((Index::new(index)?, say.clone()));
+            }
+        }
+        for (index, say) in lines.iter().rev() {
+            if draft.indexes().contains(&index.number()) && !draft.add(*index, say) {
+                break;
+            }
+        }
+        Some(draft.finish_among(lines.iter().map(|(_, say)| (say.id, &say.body[..]))))
+    }
+
+    /// Stores those lines of a page that lie in the gaps.
+    pub(super) fn fill(&mut self, page: &ArchivePage) {
+        for (index, say) in page.lines() {
+            if self.gaps.contains(index.number()) {
+                self.archive.insert(index.number(), Arc::new(Entry::Line(say.clone())));
+                self.displaced.remove(&(say.lamport, say.id.session));
+            }
+        }
+        self.gaps.remove(page.indexes());
+        self.cuts += u64::from(!page.lines().is_empty());
+    }
+}
