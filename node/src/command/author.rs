@@ -6,11 +6,12 @@ use super::ack::Taker;
 use super::arguments::Target;
 use super::error::CommandError;
 use super::handles;
-use super::level_notice::{LevelWatch, TakenBack};
+use super::level_watch::LevelWatch;
 use super::messages::posts;
 use super::paging::MAX_LINES;
 use super::reply::{Outcome, Reply};
 use super::text::alerts::AlertReply;
+use super::text::level::TakenBack;
 use super::text::rooms::RoomReply;
 
 /// What a retraction cannot do.

@@ -5,9 +5,10 @@ use group::AwaitedVoter;
 use member::takeovers::GiveUpError;
 
 use super::error::CommandError;
-use super::level_notice::{LevelWatch, TakenBack};
+use super::level_watch::LevelWatch;
 use super::removal;
 use super::reply::{Outcome, Reply};
+use super::text::level::TakenBack;
 use super::text::phrases::list;
 
 /// Carries out `remove NAME --lost`.

@@ -23,7 +23,7 @@ mod handles;
 mod held;
 mod hooks;
 pub(crate) mod json;
-pub(crate) mod level_notice;
+pub(crate) mod level_watch;
 mod lost;
 mod messages;
 pub(crate) mod paging;

@@ -9,8 +9,9 @@ use member::Removable;
 
 use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::error::CommandError;
-use super::level_notice::{LevelWatch, TakenBack};
+use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
+use super::text::level::TakenBack;
 use super::text::phrases::list;
 
 /// The notice about a removed guest.

@@ -5,8 +5,9 @@ use std::cmp::Reverse;
 use folkmoot::{Name, Node, Room, RoomChange};
 
 use super::arguments::RoomCommand;
-use super::level_notice::{LevelNotice, LevelWatch, TakenBack};
+use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
+use super::text::level::{LevelNotice, TakenBack};
 use super::text::rooms::RoomReply;
 
 /// The most archived rooms in a list. Those archived before them can still be read by name.

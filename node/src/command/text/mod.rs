@@ -9,6 +9,7 @@ pub(crate) mod hooks;
 mod ids;
 pub(crate) mod inquired;
 pub(crate) mod layout;
+pub(crate) mod level;
 pub(crate) mod locks;
 pub(crate) mod message;
 pub(crate) mod notices;

@@ -5,10 +5,10 @@ use folkmoot::{ConfirmedAccounts, Name, Spread};
 use serde::Serialize;
 
 use super::format::table;
+use super::level::LevelNotice;
 use super::notices;
 use super::phrases::list;
 use super::shown::Shown;
-use crate::command::level_notice::LevelNotice;
 use crate::command::wire::Closed;
 use crate::display::qr;
 

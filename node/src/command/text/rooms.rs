@@ -4,8 +4,8 @@ use folkmoot::text::{self, escape};
 use folkmoot::{MessageId, Name, Room};
 use serde::{Serialize, Serializer};
 
+use super::level::LevelNotice;
 use super::notices;
-use crate::command::level_notice::LevelNotice;
 
 #[derive(Debug, Serialize)]
 #[serde(untagged)]

@@ -1,13 +1,12 @@
 //! What a reply says about the group's level, after a command that takes its full effect only at level 4.
 //!
 //! Suppose that Ana retracts a password. If that raises her group to level 4, she must learn that there is no way back.
-//! If the group cannot rise yet, she must learn that the text is still on the disks, and what she can do about that. So
-//! such a command begins a [`LevelWatch`], which compares the level before and after it.
+//! If the group cannot rise yet, she must learn that the text is still on the disks, and what she can do about that.
 
-use folkmoot::{Ended, LevelObstacles, Node};
+use folkmoot::LevelObstacles;
 use serde::Serialize;
 
-use super::text::phrases::list;
+use super::phrases::list;
 
 const NO_WAY_BACK: &str = "there is no way back to version 0.1.6";
 
@@ -31,21 +30,6 @@ pub(crate) enum TakenBack {
     Access,
 }
 
-/// The obstacles to level 4 before a command, or `None` if the group was there already.
-pub(crate) struct LevelWatch(Option<LevelObstacles>);
-
-impl LevelWatch {
-    pub(crate) async fn begin(node: &Node) -> Result<Self, Ended> {
-        Ok(Self(node.level_obstacles().await?))
-    }
-
-    /// Returns the notice for the command's reply.
-    pub(crate) async fn end(self, taken_back: TakenBack, node: &Node) -> Result<LevelNotice, Ended> {
-        let Some(before) = self.0 else { return Ok(LevelNotice::default()) };
-        Ok(notice(&before, node.level_obstacles().await?.as_ref(), taken_back))
-    }
-}
-
 impl LevelNotice {
     /// Returns the notice as a further line of a reply, or nothing.
     pub(crate) fn line(&self) -> String {
@@ -53,7 +37,8 @@ impl LevelNotice {
     }
 }
 
-fn notice(before: &LevelObstacles, after: Option<&LevelObstacles>, taken_back: TakenBack) -> LevelNotice {
+/// Returns the notice for a command that began below level 4. `after` is `None` if the group has reached that since.
+pub(crate) fn notice(before: &LevelObstacles, after: Option<&LevelObstacles>, taken_back: TakenBack) -> LevelNotice {
     let Some(after) = after else {
         let text = format!("the group has risen to level 4, at which it erases retracted text, and {NO_WAY_BACK}");
         return LevelNotice { text: Some(text), only_hidden: false };
