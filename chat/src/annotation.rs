@@ -65,6 +65,12 @@ impl Annotation {
         overlay::encode(self).expect("an annotation has a few hundred bytes")
     }
 
+    /// Reads the body of an entry in the history, if it is an annotation.
+    pub(crate) fn in_body(body: &[u8]) -> Option<Self> {
+        let (tag, content) = group::extension::annotation(body)?;
+        Self::decode(tag, content)
+    }
+
     /// Reads the content of an envelope in the history. Returns `None` for other tags and for invalid bytes.
     pub fn decode(tag: u16, content: &[u8]) -> Option<Self> {
         (tag == Self::TAG).then(|| overlay::decode(content).ok())?

@@ -3,6 +3,7 @@
 mod accounts;
 mod commands;
 mod edits;
+mod erasure;
 mod hooks;
 mod inspect;
 pub(crate) mod links;
@@ -18,6 +19,7 @@ use history::{Earliest as _, MessageId};
 use overlay::{PeerId, decode};
 use tracing::{debug, warn};
 
+use self::erasure::Erasing;
 use crate::action::{Action, Actions, Notice};
 use crate::alerts::Alerts;
 use crate::annotation::Annotation;
@@ -51,6 +53,8 @@ pub struct Chat {
     inbox: Inbox,
     uploads: Uploads,
     alerts: Alerts,
+    /// `None` until the group is at level 4.
+    erasing: Option<Erasing>,
     /// True if a waiting message may have become due.
     has_mail: bool,
     /// True if somebody has taken a text or an access back through this member since the last poll.
@@ -73,6 +77,7 @@ impl Chat {
             inbox: Inbox::default(),
             uploads: Uploads::default(),
             alerts: Alerts::default(),
+            erasing: None,
             has_mail: false,
             needs_level_4: false,
             pages: BTreeMap::new(),
@@ -152,6 +157,7 @@ impl Chat {
 
     /// Takes the annotation of a message, before any event about that message.
     pub fn handle_annotation(&mut self, message: MessageId, annotation: &Annotation) {
+        self.note_repeat(message, annotation);
         self.feed.handle_annotation(message, annotation);
     }
 
@@ -256,6 +262,9 @@ impl Chat {
         for change in changes {
             match change {
                 Change::Retracted((id, key), by) => {
+                    if let Some(erasing) = &mut self.erasing {
+                        erasing.handle_retraction((id, key));
+                    }
                     let ids: BTreeSet<_> = key.into_iter().flat_map(|key| self.feed.aliases(key)).chain([id]).collect();
                     for id in ids {
                         by.iter().for_each(|by| self.actions.notify(Notice::TakenDown(id, by.clone())));

@@ -85,8 +85,8 @@ pub(crate) enum Later {
     Closed(u64),
     /// The closing with this number is undone.
     Reopened(u64),
-    /// The greatest of a name counts. The lesser ones stay, because members that do not know this kind never drop one,
-    /// and would compare digests for ever.
+    /// The greatest of a name counts. Below level 4 the lesser ones stay, because older members never drop one, and
+    /// would compare digests for ever.
     Room(Room),
     /// A hook posts to this room, or to the main one. The greatest counts, and the lesser ones stay for the same reason.
     HookRoom(HookId, Binding),

@@ -72,6 +72,9 @@ pub(crate) struct Facts {
     alignment: Alignment,
     hooks: Hooks,
     rooms: Arc<RoomList>,
+    /// The changes of rooms that later ones have replaced. This is `None` from level 4 on, where they are dropped.
+    /// Until then they stay, because version 0.1.6 never drops one, and would compare digests for ever.
+    superseded_rooms: Option<Vec<Room>>,
     edits: Edits,
     secret_order: SecretOrder,
     topic: Option<Topic>,
@@ -94,6 +97,7 @@ impl Facts {
             alignment: Alignment::default(),
             hooks: Hooks::default(),
             rooms: Arc::default(),
+            superseded_rooms: Some(Vec::new()),
             edits: Edits::default(),
             secret_order: SecretOrder::default(),
             topic: None,
@@ -179,7 +183,11 @@ impl Facts {
     /// Takes a later fact from anywhere. Returns true if it is news.
     pub(crate) fn learn_later(&mut self, fact: &LaterFact, actions: &mut Actions, now: Instant) -> bool {
         let later = fact.read();
-        let is_superseded = matches!(&later, Some(Later::Topic(topic)) if Some(topic) < self.topic.as_ref());
+        let is_superseded = match &later {
+            Some(Later::Topic(topic)) => Some(topic) < self.topic.as_ref(),
+            Some(Later::Room(room)) => self.superseded_rooms.is_none() && self.rooms.supersedes(room),
+            _ => false,
+        };
         let is_news = fact.is_within_limit() && !is_superseded && self.later.insert(fact, now);
         if is_news {
             let obsolete = later.and_then(|later| self.index_later(later)).as_ref().map(LaterFact::new);
@@ -268,6 +276,15 @@ impl Facts {
             }
         }
         std::mem::take(&mut self.changes)
+    }
+
+    /// Drops the changes of rooms that later ones have replaced, now and from now on.
+    pub(crate) fn drop_superseded_rooms(&mut self, actions: &mut Actions) {
+        for room in self.superseded_rooms.take().unwrap_or_default() {
+            let fact = LaterFact::new(&Later::Room(room));
+            self.later.remove(&fact);
+            actions.store([fact.record(false)]);
+        }
     }
 
     pub(crate) fn end_replay(&mut self) {
@@ -385,11 +402,7 @@ impl Facts {
                 return self.topic.replace(topic).map(Later::Topic);
             }
             Later::Hook(id, hook) => self.hooks.add(id, hook),
-            Later::Room(room) => {
-                if Arc::make_mut(&mut self.rooms).apply(&room) {
-                    self.changes.push(Change::Room(room));
-                }
-            }
+            Later::Room(room) => return self.index_room(room).map(Later::Room),
             Later::Edited(version, id) => {
                 self.edits.add(version, id);
                 // A later version that was known first replaces this one too.
@@ -438,6 +451,20 @@ impl Facts {
                 self.note_file(file, None);
             }
         }
+        None
+    }
+
+    /// Applies a change of a room. Returns the one that is to be dropped for it.
+    fn index_room(&mut self, room: Room) -> Option<Room> {
+        let current = self.rooms.get(&room).cloned();
+        let superseded = if Arc::make_mut(&mut self.rooms).apply(&room) {
+            self.changes.push(Change::Room(room));
+            current
+        } else {
+            Some(room)
+        };
+        let Some(kept) = &mut self.superseded_rooms else { return superseded };
+        kept.extend(superseded);
         None
     }
 

@@ -7,7 +7,8 @@ use overlay::PeerId;
 
 use crate::file::{Manifest, Request};
 use crate::label;
-use crate::syntax::{Headline, Reaction, Report, RoomName};
+use crate::remains;
+use crate::syntax::{Headline, RETRACTED, Reaction, Report, RoomName, erased};
 use crate::{AlertRequest, Annotation, Chat, FileId, Token};
 
 /// Reads the input as everything that a peer or a client can send.
@@ -30,6 +31,29 @@ pub fn chat(input: &[u8], now: Instant) {
     let _ = (crate::mention::calling_words(&text), group::Pattern::parse(&text));
     let _ = text.parse::<Token>();
     syntax(&text);
+    erasure(input, &text);
+}
+
+/// Reads the input as a tombstone and as the alerts in one, and checks that remains can be read and need no erasing.
+fn erasure(input: &[u8], text: &str) {
+    assert!(input.ends_with(history::readable(input)));
+    let encoded = secure::base32::encode(input);
+    let _ = erased::read(&format!("{RETRACTED}{}{encoded}", erased::ALERTS_MARK));
+
+    let remains_of = |text: &str| {
+        let message = group::Message {
+            id: MessageId { session: Session::new(Default::default()), number: 1 },
+            from: "prom".parse().expect("it is a name"),
+            from_id: crate::Person::HOOK.user_id(PeerId::new(Default::default()), 0),
+            text: text.into(),
+            sent_at: group::Timestamp::from_millis(0),
+            earlier: false,
+        };
+        remains::of(&message, None, &Default::default(), &Default::default())
+    };
+    let remains = remains_of(&text.replace(erased::ALERTS_MARK, ""));
+    assert!(erased::read(&remains).is_some());
+    assert_eq!(remains_of(&remains), remains);
 }
 
 /// Checks that readers understand the labels and reactions that a member writes.

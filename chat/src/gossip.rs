@@ -44,7 +44,7 @@ struct Peer {
     awaited: Option<Vec<usize>>,
 }
 
-impl<T: Clone + Serialize + DeserializeOwned> Gossip<T> {
+impl<T: Clone + PartialEq + Serialize + DeserializeOwned> Gossip<T> {
     pub(crate) fn new(tag: u16, buckets: usize) -> Self {
         Self {
             tag,
@@ -77,6 +77,8 @@ impl<T: Clone + Serialize + DeserializeOwned> Gossip<T> {
         let (bucket, hash) = self.locate(&encoded);
         if self.buckets[bucket].remove(encoded.as_slice()) {
             self.digest[bucket] ^= hash;
+            // A greeting would otherwise still tell a newcomer a topic that has been replaced.
+            self.latest.retain(|other| other != fact);
         }
     }
 

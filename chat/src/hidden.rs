@@ -8,12 +8,12 @@ use history::MessageId;
 use crate::annotation::{Key, Keyed};
 use crate::fact::Sent;
 use crate::id::{FileId, MessageKey, Person};
+use crate::retractions::Retractions;
 
 /// An index of the facts about messages. No lookup scans it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Hidden {
-    retracted: BTreeSet<MessageId>,
-    retracted_keys: BTreeSet<Key>,
+    retractions: Retractions,
     /// The message that stays of those with the same key. Histories that merge may name several, and the least wins.
     originals: BTreeMap<Key, MessageId>,
     /// The messages that bring each file. A file whose upload has failed may have none.
@@ -26,8 +26,7 @@ pub(crate) struct Hidden {
 impl Hidden {
     /// Notes a retraction. Returns the files that the message or one of its repeats brought.
     pub(crate) fn retract(&mut self, (id, key): Keyed) -> BTreeSet<FileId> {
-        self.retracted.insert(id);
-        self.retracted_keys.extend(key);
+        self.retractions.insert((id, key));
         let of_repeats = key.and_then(|key| self.files_by_key.get(&key)).into_iter().flatten().map(|(file, _)| file);
         self.files_by_id.get(&id).into_iter().flatten().chain(of_repeats).copied().collect()
     }
@@ -54,13 +53,17 @@ impl Hidden {
         self.attached.entry(file).or_default();
     }
 
-    pub(crate) fn is_retracted(&self, (id, key): Keyed) -> bool {
-        self.retracted.contains(&id) || key.is_some_and(|key| self.retracted_keys.contains(&key))
+    pub(crate) fn retractions(&self) -> &Retractions {
+        &self.retractions
+    }
+
+    pub(crate) fn is_retracted(&self, message: Keyed) -> bool {
+        self.retractions.covers(message)
     }
 
     /// Returns true if a retraction of this message would change nothing.
     pub(crate) fn has_retraction(&self, (id, key): Keyed) -> bool {
-        self.retracted.contains(&id) && key.is_none_or(|key| self.retracted_keys.contains(&key))
+        self.retractions.messages.find(id).is_some() && key.is_none_or(|key| self.retractions.keys.contains(&key))
     }
 
     /// Returns true if a message is retracted or a repeat.
@@ -69,7 +72,7 @@ impl Hidden {
     }
 
     pub(crate) fn retracts_any(&self, ids: Range<MessageId>) -> bool {
-        self.retracted.range(ids).next().is_some()
+        self.retractions.messages.has_any(ids)
     }
 
     pub(crate) fn files(&self) -> impl Iterator<Item = FileId> {

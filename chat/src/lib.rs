@@ -25,6 +25,7 @@
 //! - **Public messages:** `feed` gives each its `annotation` and drops repeats. `hidden` knows what is retracted, and
 //!   `edits` orders the versions of a message. `rooms` and `topic` have the chat's rooms and its topic. `archive` has the
 //!   pages in which old messages reach a member that lacks them.
+//! - **Erasing:** `erasure` finds the entries of the messages in `retractions`, and `remains` says what is left of them.
 //! - **What a text says:** `syntax` reads its room, its reaction and its alerts. `mention` finds whom it calls, and
 //!   `markup` its code and colours.
 //! - **Private messages:** they wait in the sender's `mailbox` and arrive in an `inbox`. `repeats` recognises one that
@@ -45,6 +46,7 @@ mod authors;
 mod chat;
 mod disk;
 mod edits;
+mod erasure;
 mod fact;
 mod facts;
 mod feed;
@@ -67,8 +69,10 @@ mod mentioned;
 mod message;
 mod people;
 mod record;
+mod remains;
 mod repeats;
 pub mod retention;
+mod retractions;
 mod revocations;
 mod rooms;
 mod secret_order;
@@ -87,6 +91,7 @@ pub use crate::chat::Chat;
 pub use crate::chat::links::Confirmation;
 pub use crate::disk::DiskError;
 pub use crate::edits::EditError;
+pub use crate::erasure::Eraser;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;
 pub use crate::guests::EndedLink;
@@ -117,7 +122,7 @@ pub mod alerting {
     pub use crate::id::AlertId;
     pub use crate::label::strip as strip_label;
     pub use crate::syntax::{
-        Calls, Description, Gist, Identity, Neighbours, Report, Reported, ShownAlert, Source, Urgency, layout,
-        spell_out_ok,
+        Calls, Description, Gist, Identity, Neighbours, Report, Reported, ShownAlert, Source, TAKEN, Urgency,
+        alert_named, layout, spell_out_ok,
     };
 }

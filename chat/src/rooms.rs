@@ -9,8 +9,9 @@ use thiserror::Error;
 
 use crate::annotation::Annotation;
 use crate::disk::DiskError;
+use crate::id::Person;
 use crate::label;
-use crate::syntax::{Parts, Report, RoomName, RoomNameError};
+use crate::syntax::{Parts, Report, RoomName, RoomNameError, erased};
 use crate::topic::Topic;
 
 /// The most open rooms that a member lets the group have. Members that are apart may create more between them.
@@ -129,6 +130,11 @@ impl RoomList {
     /// Returns the alerts in a message, if a hook has posted it.
     #[doc(hidden)]
     pub fn report(&self, message: &Message, annotation: &Annotation) -> Option<Report> {
+        if Person::of(message.from_id) == Person::HOOK
+            && let Some(report) = erased::read(&message.text)
+        {
+            return Some(report);
+        }
         Report::of(message, annotation, self.room_of(&message.text).is_some())
     }
 
@@ -159,6 +165,8 @@ impl RoomList {
     /// Returns the text of an alert from a hook that may be bound to a room. No alert is refused for its room: if that is
     /// archived, or the label does not fit, it goes to the main room.
     pub(crate) fn place_alert(&self, body: &str, bound: Option<&RoomName>) -> String {
+        // A sender that could post the remains of an erased message could end the alerts of other hooks.
+        let body = &body.replace(erased::ALERTS_MARK, "\nalerts ");
         let is_open = |name: &&RoomName| self.by_key.get(&name.key()).is_none_or(|room| !room.is_archived);
         let labelled = bound.filter(is_open).map(|name| name.label(body));
         match labelled {
@@ -190,6 +198,16 @@ impl RoomList {
         };
         let earliest = Timestamp::from_millis(changed.at.as_millis().saturating_add(1));
         Ok(Room { at: now.max(earliest), by, ..changed })
+    }
+
+    /// Returns true if a later change of a room is known.
+    pub(crate) fn supersedes(&self, room: &Room) -> bool {
+        self.get(room) > Some(room)
+    }
+
+    /// Returns the present state of a room.
+    pub(crate) fn get(&self, room: &Room) -> Option<&Room> {
+        self.by_key.get(&room.name.key())
     }
 
     /// Takes a change from any member. Returns true if it is the latest.

@@ -43,14 +43,16 @@ pub enum Body {
 }
 
 impl Body {
-    /// Reads the body of a line, along with its author. Returns `None` if this version cannot read it.
+    /// Reads the body of a line, along with its author. Returns `None` if this version cannot read it. Of an erased
+    /// line, it reads what remains.
     pub fn read(say: &Say) -> Option<(PeerId, Self)> {
+        let body = history::readable(&say.body);
         if let Some(author) = say.author {
-            return Some((PeerId::new(author.id()), overlay::decode(&say.body).ok()?));
+            return Some((PeerId::new(author.id()), overlay::decode(body).ok()?));
         }
         // Earlier versions have the author in the body: first of all, or behind the proposal of a vote.
-        let at = if say.body.starts_with(&[0, 0, 0, 3]) { 28 } else { 4 };
-        let (start, rest) = say.body.split_at_checked(at)?;
+        let at = if body.starts_with(&[0, 0, 0, 3]) { 28 } else { 4 };
+        let (start, rest) = body.split_at_checked(at)?;
         let (author, rest) = rest.split_first_chunk()?;
         let author = Uuid::from_bytes(*author);
         // Nobody had an id of this version then.
@@ -65,7 +67,7 @@ impl Body {
 
     /// Returns an encoded [`Line`], if the encoded body is one: the number of the variant comes first.
     pub(crate) fn line(body: &[u8]) -> Option<&[u8]> {
-        body.strip_prefix(&[0; 4])
+        history::readable(body).strip_prefix(&[0; 4])
     }
 
     /// Returns true if the encoded body is a proposal or a vote.

@@ -53,7 +53,7 @@ pub const fn header(tag: u16) -> [u8; 3] {
 
 /// Returns the tag and content of a body in the history, if it is an annotation.
 pub fn annotation(body: &[u8]) -> Option<(u16, &[u8])> {
-    let (tag, content) = body.strip_prefix(&IN_HISTORY)?.split_first_chunk()?;
+    let (tag, content) = history::readable(body).strip_prefix(&IN_HISTORY)?.split_first_chunk()?;
     Some((u16::from_be_bytes(*tag), content))
 }
 
@@ -62,7 +62,8 @@ pub fn is_chat(body: &[u8]) -> bool {
     crate::body::Body::is_line(body) || annotation(body).is_some_and(|(tag, _)| !matches!(tag, TAG_LABEL | TAG_MISS))
 }
 
-pub(crate) fn annotation_body(tag: u16, content: &[u8]) -> Bytes {
+/// Returns the body in the history of an annotation with this tag and content.
+pub fn annotation_body(tag: u16, content: &[u8]) -> Bytes {
     [&IN_HISTORY[..], &tag.to_be_bytes(), content].concat().into()
 }
 

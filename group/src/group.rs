@@ -51,6 +51,7 @@ mod backlog;
 mod context;
 mod direct;
 mod engine;
+mod erasure;
 mod features;
 mod forgers;
 mod gate;

@@ -1,6 +1,7 @@
 //! The way of a line from said to confirmed: a pool and a log, joined.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -19,7 +20,9 @@ use crate::pulls;
 use crate::queue::Queue;
 use crate::stranded::Stranded;
 use crate::withholding::Withholding;
-use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
+use crate::{
+    Author, Batch, CompactAccept, DiskState, Eraser, Holes, Index, LogTransmit, MessageId, Offer, Say, Session,
+};
 
 /// One member's history. It shows each line as soon as a peer has said it, and then confirms all lines in one order.
 ///
@@ -210,6 +213,12 @@ impl<P: Peer> History<P> {
     /// Gives the application's state to the log: see [`Log::keep_state`].
     pub fn keep_state(&mut self, index: Index, state: Bytes) -> bool {
         self.log.keep_state(index, state)
+    }
+
+    /// Erases the `news` among the lines in memory, and from now on `all` of them in the lines that arrive.
+    pub fn erase(&mut self, news: &dyn Eraser, all: Arc<dyn Eraser>, now: Instant) {
+        self.log.erase(news, all);
+        self.pump(now);
     }
 
     /// Starts to propose lines. The application calls this after its notes, as [`HistoryEvent::Leads`] asks.

@@ -28,6 +28,7 @@
 //!   and `merge` decides which history goes on when two meet.
 //! - **After two histories have met:** `salvage` offers again the lines of the one that lost. `withholding` and
 //!   `placeholder` keep a service's writes out of another history.
+//! - **Erasing:** `erasure` replaces a line by a tombstone, and `hash` lets that change no running hash.
 //! - **Saving traffic:** `compact` names the lines that a follower has instead of sending them again, and `flow` pushes
 //!   less to a peer that has fallen behind.
 //! - **Old messages:** `gaps` has the indexes that a disk lacks before its log.
@@ -78,9 +79,11 @@ mod compact;
 mod confirmation;
 mod earliest;
 mod early;
+mod erasure;
 mod event;
 mod flow;
 mod gaps;
+mod hash;
 mod history;
 mod id;
 mod log;
@@ -100,9 +103,11 @@ pub use bodies::Bodies;
 pub use compact::CompactAccept;
 pub use compact::CompactLesson;
 pub use earliest::Earliest;
+pub use erasure::Eraser;
 pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use gaps::Gaps;
+pub use hash::{is_tombstone, readable};
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
 pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};

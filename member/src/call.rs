@@ -163,6 +163,17 @@ impl Call {
         }
     }
 
+    /// Erases the message's text if it is retracted. Returns true if that has changed the call.
+    pub(crate) fn erase(&mut self, chat: &Chat) -> bool {
+        let Some((mut message, mut annotation)) = self.message() else { return false };
+        let is_erased = chat.erase(&mut message, &mut annotation);
+        if is_erased && let Some(content) = &mut self.content {
+            content.text = message.text;
+            content.annotation = annotation;
+        }
+        is_erased
+    }
+
     /// Returns the message, unless it is private.
     pub fn message(&self) -> Option<(Message, Annotation)> {
         let Content { from_id, text, sent_at, annotation } = self.content.clone()?;

@@ -18,6 +18,7 @@
 //!   `locks` has the keys and named locks, with their `response`. `group_commit` gathers writes into batches.
 //! - **The chat:** `chat_layer` joins the crate `chat` to the group, with `holdback` and `authors`. `alerts` posts a
 //!   webhook's alerts and `edits` corrects messages, and both wait for `durability`. `board` lists the open alerts.
+//!   `erasure` erases what is retracted.
 //! - **People:** `people` delivers private messages to all of a guest's devices and pages them, with the types in
 //!   `personal` and `call`. `identity` decides who may take a name. `removals` removes guests, and `embargo` holds
 //!   content back until its receiver knows of every removal.
@@ -44,6 +45,7 @@ mod durability;
 mod edits;
 mod embargo;
 mod envelope;
+mod erasure;
 mod file_description;
 mod files;
 mod fixed_voters;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use chat::{
-    Alert, AlertError, Annotation, ArchivePage, EditError, FileId, Guests, Notice, Person, Receipt, Record, RoomList,
+    Alert, AlertError, Annotation, ArchivePage, EditError, Eraser, FileId, Guests, Notice, Person, Receipt, Record,
+    RoomList,
 };
 use group::extension::Extension;
 use group::service::{Duty, Level, Machine, StepDownError, Unready, UpgradeError, VotersError};
@@ -42,6 +43,9 @@ pub enum Output {
     Extension(Extension),
     /// Records of the chat to put on the disk, if there is one.
     Store(Vec<Record>),
+    /// Messages to erase on the disk, after all writes and records so far. Its files must then lose every earlier
+    /// version of the records too. [`Member::handle_erased`](crate::Member::handle_erased) takes the outcome.
+    Erase(Eraser),
     /// A file that no message refers to any longer.
     DeleteFile(FileId),
     /// The guests, by which the driver must judge tokens from now on.

@@ -227,8 +227,8 @@ function remember({ text: line, to }) {
  * @param {string} yes
  */
 async function retract({ id, hook }, question, yes) {
-  const what = 'It leaves the page, the history, search and export at every member. Phones, terminals, log files ' +
-    'and the disks of present and later members can still have the text, so change any password in it.';
+  const what = 'It leaves the page, the history, search and export at every member. Phones, screens, log files, ' +
+    'earlier backups and absent members can still have the text, so change any password in it.';
   const content = [quote(make('p', { className: 'quote' }), id), make('p', {}, what)];
   if (hook) content.push(make('p', {}, 'A firing alert stays open without its text, and keeps paging until it is taken or closed in Alerts.'));
   if (!(await ask(question, content, yes))) return;

@@ -17,6 +17,7 @@ MODULES = [
     "--alerts",
     "--chat",
     "--consul",
+    "--erasure",
     "--hall",
     "--https",
     "--instructions",

@@ -98,5 +98,10 @@ pub use crate::secrets::{MAX_SECRET_FILE_BYTES, Secrets, SecretsError};
 pub use crate::seen::SeenFlights;
 pub use crate::text::{TextError, is_confidential};
 pub use crate::words::WordsError;
+/// Bytes as letters and digits, for other texts that must hold some.
+pub mod base32 {
+    pub use crate::text::{decode, encode};
+}
+
 /// A value that disappears from memory when it drops: for texts that hold keys.
 pub use zeroize::Zeroizing;

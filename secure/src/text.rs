@@ -17,12 +17,12 @@ static BASE32: LazyLock<Encoding> = LazyLock::new(|| {
 });
 
 /// Returns bytes that are no secret as base32.
-pub(crate) fn encode(bytes: &[u8]) -> String {
+pub fn encode(bytes: &[u8]) -> String {
     BASE32.encode(bytes)
 }
 
 /// Reads what [`encode`] wrote.
-pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
+pub fn decode(text: &str) -> Option<Vec<u8>> {
     BASE32.decode(text.as_bytes()).ok()
 }
 

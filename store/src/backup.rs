@@ -17,7 +17,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use group::service::{Charter, Machine};
+use group::service::{Charter, Level, Machine};
 use history::RunningHash;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
@@ -34,7 +34,7 @@ use super::columns::{self, ENTRY, Insert, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{archive, charter, names, origin, schema, unsigned, upgrade, verify};
+use super::{archive, charter, erasure, names, origin, schema, unsigned, upgrade, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -109,7 +109,8 @@ pub fn fill(
     reading(directory, |source| {
         let mut target = schema::connect(partial)?;
         target.pragma_update(None, "journal_mode", "MEMORY")?;
-        schema::migrate(&mut target, schema::STEPS, |target| {
+        let mut has_erased = false;
+        let last = schema::migrate(&mut target, schema::STEPS, |target| -> columns::Result<u64> {
             match state {
                 Some(state) => copy_state(state, source, target)?,
                 None => check_needs_no_state(source)?,
@@ -117,10 +118,18 @@ pub fn fill(
             let last = copy(source, target, progress)?;
             pool::copy(source, target)?;
             let has_all_facts = facts::copy(directory, source, target)?;
+            // The member may have been stopped, or may be slower than this, before it has erased what is retracted.
+            if charter::level(target)? >= Level::FOUR {
+                has_erased = erasure::erase_at_once(target, facts::chat(target)?.eraser())?;
+            }
             verify::beside_entries(target)?;
             label::write(target, !has_all_facts, vouched.is_some_and(|index| index <= last))?;
             Ok(last)
-        })
+        })?;
+        if has_erased {
+            target.execute_batch("VACUUM")?;
+        }
+        Ok(last)
     })
 }
 

@@ -159,19 +159,36 @@ fn unstorable(error: DecodeError) -> rusqlite::Error {
 
 /// Writes entries that follow the place `after`.
 pub(super) fn write_entries(connection: &Connection, after: u64, entries: &Entries<PeerId>) -> rusqlite::Result<()> {
-    let mut insert = Insert::new(connection)?;
+    write_rows(Insert::new(connection)?, after, entries)
+}
+
+/// Replaces the entries of a table that follow the place `after`.
+pub(super) fn replace_entries(
+    connection: &Connection,
+    table: &str,
+    after: u64,
+    entries: &Entries<PeerId>,
+) -> rusqlite::Result<()> {
+    write_rows(Insert::prepare(connection, &format!("INSERT OR REPLACE INTO {table}"))?, after, entries)
+}
+
+fn write_rows(mut insert: Insert<'_>, after: u64, entries: &Entries<PeerId>) -> rusqlite::Result<()> {
     for (index, entry) in (after + 1..).filter_map(Index::new).zip(entries.iter()) {
         insert.entry(index, &entry)?;
     }
     Ok(())
 }
 
-/// The statement that adds rows to `entries`.
+/// The statement that writes the rows of entries.
 pub(super) struct Insert<'a>(CachedStatement<'a>);
 
 impl<'a> Insert<'a> {
     pub(super) fn new(connection: &'a Connection) -> rusqlite::Result<Self> {
-        connection.prepare_cached(&format!("INSERT INTO entries ({ENTRY}) VALUES (?,?,?,?,?,?,?,?,?,?)")).map(Self)
+        Self::prepare(connection, "INSERT INTO entries")
+    }
+
+    fn prepare(connection: &'a Connection, insert: &str) -> rusqlite::Result<Self> {
+        connection.prepare_cached(&format!("{insert} ({ENTRY}) VALUES (?,?,?,?,?,?,?,?,?,?)")).map(Self)
     }
 
     pub(super) fn entry(&mut self, index: Index, entry: &Entry<PeerId>) -> rusqlite::Result<()> {

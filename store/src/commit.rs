@@ -12,9 +12,10 @@ use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, 
 use super::batch::Batch;
 use super::columns::{self, Log};
 use super::displaced::Ledger;
+use super::erasure::{self, Plan};
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{archive, charter, lineage, names, observers, origin, records, schema, upgrade, witness};
+use super::{archive, charter, lineage, names, observers, origin, records, schema, upgrade, vacuum, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -24,6 +25,7 @@ const MAX_REMEMBERED: u32 = 256;
 pub(super) enum Chore {
     Charter(Charter),
     Delete(Expired),
+    Erase(Plan),
     /// The news that this run deletes old messages.
     Limit,
     Observers(Vec<PeerId>),
@@ -34,11 +36,10 @@ pub(super) enum Chore {
     Witness(WitnessRecord),
 }
 
-/// What becomes of old snapshots and entries.
+/// What becomes of old snapshots.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
     pub(super) keeps_snapshots: bool,
-    has_limit: bool,
 }
 
 /// The database, as its only writer uses it.
@@ -75,21 +76,21 @@ impl Database {
             chores: Vec::new(),
             policy: Policy::default(),
             synchronous: true,
-            overwrites: false,
+            overwrites: true,
         }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
     /// there.
     pub(super) fn commit(&mut self, batches: &[Batch]) -> Result<bool> {
-        // Under a limit, a message's copies in the pool and among the displaced entries must not outlast it either.
-        let overwrites = self.policy.has_limit || self.needs_scrub();
         let is_private = self.records.iter().any(Record::erases_private_text);
-        match self.transact(batches, overwrites) {
+        match self.transact(batches, true) {
             // Overwriting takes as much room in the write-ahead log as it frees, and must not keep a full disk full.
-            Err(error) if overwrites && !is_private && error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
+            Err(error) if !is_private && error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
                 let is_synced = self.transact(batches, false)?;
-                tracing::warn!("the disk is too full to overwrite deleted messages, so history.db may keep their text");
+                tracing::warn!(
+                    "the disk is too full to overwrite deleted messages, so history.db may keep their text until the next start"
+                );
                 Ok(is_synced)
             }
             outcome => outcome,
@@ -117,6 +118,9 @@ impl Database {
         let mut policy = self.policy;
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        if !overwrites {
+            vacuum::note_unclean(&transaction)?;
+        }
         for batch in batches {
             apply(&transaction, batch, &mut log, &mut gaps, &mut displaced, policy)?;
         }
@@ -129,7 +133,8 @@ impl Database {
                 Chore::Delete(expired) => {
                     retention::delete(&transaction, expired, &mut log, &mut gaps, &mut displaced)?
                 }
-                Chore::Limit => policy.has_limit = true,
+                Chore::Limit => {}
+                Chore::Erase(plan) => erasure::carry_out(&transaction, plan, log.bounds)?,
                 Chore::Observers(peers) => observers::write(&transaction, peers)?,
                 Chore::Origin(adopted) => origin::write(&transaction, adopted)?,
                 Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,
@@ -198,6 +203,12 @@ impl Database {
         self.connection.busy_timeout(Duration::ZERO)?;
         let is_done = self.rewrite();
         self.connection.busy_timeout(schema::BUSY).and(is_done)
+    }
+
+    /// Returns true if the next commit erases text, so that a scrub and a [sweep](crate::slack) must follow.
+    pub(super) fn needs_sweep(&self) -> bool {
+        self.records.iter().any(Record::erases_topic)
+            || self.chores.iter().any(|chore| matches!(chore, Chore::Erase(_)))
     }
 
     /// Returns true if a [scrub](Self::scrub) must follow the next commit. One also follows the start of a run with a

@@ -181,7 +181,8 @@ fn each_line(
     Ok(())
 }
 
-fn key(id: MessageId) -> ([u8; 16], i64) {
+/// Returns the columns `session` and `number` of a message.
+pub(super) fn key(id: MessageId) -> ([u8; 16], i64) {
     (id.session.uuid().into_bytes(), id.number.cast_signed())
 }
 

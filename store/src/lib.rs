@@ -37,6 +37,8 @@
 //!   of their words.
 //! - **Entries that leave the log:** `archive` keeps those before another member's snapshot, and `displaced` those
 //!   whose history gave way to another. `retention` deletes old ones, with `replaced` for those of earlier versions.
+//! - **Erasing:** `erasure` replaces the rows of retracted messages, in the steps of `erasing`. `scrub`, `slack` and
+//!   `vacuum` remove the copies that SQLite leaves in its files.
 //! - **Finding damage:** `high_water` finds the loss of commits that were already on disk, `lineage` an old copy of the
 //!   directory, and `footing` files that were deleted while in use. `audit` runs the checks of `verify` in the
 //!   background.
@@ -56,6 +58,8 @@ mod columns;
 mod commit;
 mod damage;
 mod displaced;
+mod erasing;
+mod erasure;
 mod error;
 mod event;
 pub mod file_id;
@@ -84,8 +88,10 @@ mod rooms;
 mod row;
 mod salvage;
 mod schema;
+mod scrub;
 mod search;
 mod shortage;
+mod slack;
 mod snapshot;
 pub mod state;
 mod store;
@@ -94,6 +100,7 @@ mod syncs;
 mod unsigned;
 mod upgrade;
 mod upkeep;
+mod vacuum;
 mod verify;
 mod witness;
 mod worker;
@@ -105,6 +112,7 @@ mod tests;
 pub use self::audit::AuditReport;
 pub use self::batch::{Batch, Refusal};
 pub use self::displaced::Displaced;
+pub use self::erasing::Erasure;
 pub use self::error::{Aside, OpenError, Unusable};
 pub use self::event::Event;
 pub use self::messages::Messages;

@@ -101,8 +101,7 @@ fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line,
         let is_by_user = is_by_user(&row);
         return Ok(row.line.map(|message| (Line { index: Some(row.index), message }, is_by_user)));
     }
-    let sql = format!("SELECT {} FROM former WHERE session = ? AND number = ?", stranded::COLUMNS);
-    Ok(connection.query_row(&sql, key, stranded::line).optional()?.map(|line| (line, false)))
+    Ok(stranded::find(connection, id)?.map(|line| (line, false)))
 }
 
 /// Returns true if the log has a message or an envelope with this id.

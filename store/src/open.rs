@@ -26,7 +26,7 @@ use super::quarantine;
 use super::schema;
 use super::{
     archive, backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, upgrade,
-    witness,
+    vacuum, witness,
 };
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
@@ -216,6 +216,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     if !schema::use_write_ahead_log(&connection)? {
         return Err(Trouble::Unusable(Unusable::Unsuitable));
     }
+    let mut is_clean = false;
     // The migration commits only after the checks, so that the earlier version can still read what they reject.
     let (log, displaced, mut durable, (pool, roster), (id, incarnation), key) = schema::migrate(
         &mut connection,
@@ -250,10 +251,17 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
             // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the
             // later one.
             let incarnation = lineage::begin_run(connection, run.0, run.1, log.commits)?;
+            is_clean = is_new || vacuum::was_clean(connection, run.1)?;
+            if is_clean {
+                vacuum::note_clean(connection, incarnation)?;
+            }
             Ok::<_, Trouble>((log, displaced, durable, kept, (run.0, incarnation), key))
         },
     )?;
     schema::stop_automatic_checkpoints(&connection)?;
+    if !is_clean {
+        vacuum::clean(&connection, incarnation);
+    }
     let mut database = Database::new(connection, log);
     database.gaps = archive::gaps(&database.connection)?;
     database.displaced = displaced;

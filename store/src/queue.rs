@@ -168,6 +168,12 @@ impl Queue {
         deadline <= Instant::now()
     }
 
+    /// Returns true if the writer has nothing to take, and need not end.
+    pub(super) fn is_idle(&self) -> bool {
+        let state = self.lock();
+        state.waiting.is_empty() && !state.closed
+    }
+
     /// Removes the oldest `count` batches after the writer has written them, and notes how long that took.
     pub(super) fn done(&self, count: usize, took: Duration) {
         let mut state = self.lock();

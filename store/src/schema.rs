@@ -78,7 +78,7 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
     connection.pragma_update(None, "cell_size_check", true)?;
     // On macOS a plain fsync leaves the data in the drive's cache. This covers checkpoints too, and other systems ignore it.
     connection.pragma_update(None, "fullfsync", true)?;
-    set_secure_delete(&connection, false)?;
+    set_secure_delete(&connection, true)?;
     Ok(connection)
 }
 
@@ -101,8 +101,8 @@ pub(super) fn set_synchronous(connection: &Connection, full: bool) -> Result<()>
     connection.pragma_update(None, "synchronous", if full { "FULL" } else { "NORMAL" })
 }
 
-/// Sets whether freed pages are overwritten, which costs a write for each. Pages that are written anyway are always
-/// cleared of deleted and moved rows.
+/// Sets whether freed pages are overwritten, which costs a write for each. They are from the start, because any text may
+/// be retracted later. Pages that are written anyway are always cleared of deleted rows.
 pub(super) fn set_secure_delete(connection: &Connection, full: bool) -> Result<()> {
     connection.pragma_update(None, "secure_delete", if full { "ON" } else { "FAST" })
 }

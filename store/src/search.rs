@@ -9,27 +9,32 @@
 //! searches in memory. SQLite gets only letters and digits of a person's input, each word in quotes. It cannot mistake
 //! them for operators.
 
-use std::fs;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use chat::Eraser;
 use group::{HistoryError, Page, Pattern, Words};
+use history::MessageId;
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::archive;
 use super::columns::{self, ENTRY, Unread};
 use super::damage::Damage;
+use super::erasure::{Hashes, Plan};
 use super::error::closed;
 use super::footing::Footing;
 use super::reader::Answer;
-use super::schema;
+use super::slack::Sweep;
 use super::unsigned::{self, Unsigned};
+use super::{displaced, schema};
 
 /// The version of the index. A change of the indexed data raises it, and the store then rebuilds older indexes.
-const VERSION: i64 = 2;
+const VERSION: i64 = 3;
 
 /// The most lines that one transaction indexes: enough for speed, and few enough not to delay the closing of the store.
 const CHUNK: usize = 5_000;
@@ -40,6 +45,11 @@ const MAX_ERASED: u64 = 20_000;
 const TABLES: &str = "
     -- Which lines have which words; no text, and nothing about where in a line.
     CREATE VIRTUAL TABLE words USING fts5 (said, content = '', detail = none, columnsize = 0, tokenize = 'ascii');
+    -- By default, a deletion only adds a marker, which repeats the word.
+    INSERT INTO words (words, rank) VALUES ('secure-delete', 1);
+    -- No line may be removed twice, so these tables say which are gone: all up to an index, and single ones.
+    CREATE TABLE forgotten (cuts INTEGER PRIMARY KEY, upto INTEGER) STRICT;
+    CREATE TABLE erased (idx INTEGER PRIMARY KEY) STRICT;
     CREATE TABLE covered (one INTEGER PRIMARY KEY CHECK (one = 1), peer BLOB NOT NULL, cuts INTEGER NOT NULL, upto INTEGER NOT NULL) STRICT;
 ";
 
@@ -55,6 +65,9 @@ pub(super) struct Searcher {
     pub(super) damage: Damage,
     /// The index, which the first search opens.
     pub(super) index: Option<Connection>,
+    /// The messages that the writer is about to erase, and that must not be indexed meanwhile.
+    pub(super) erasing: BTreeSet<MessageId>,
+    pub(super) hashes: Hashes,
     /// True once the store is closing. A long indexing run then stops early.
     pub(super) ending: Arc<AtomicBool>,
 }
@@ -74,14 +87,58 @@ impl Searcher {
     /// Takes the lines up to an index out of the index, before the history deletes them. An index that cannot do that
     /// is removed.
     pub(super) fn forget(&mut self, through: u64) {
-        if self.index.is_none() && self.path.exists() && self.footing.check().is_ok() {
-            self.index = open(&self.path, self.peer).ok();
-        }
+        self.open_existing();
         let Some(index) = &mut self.index else { return };
         if forget(index, &self.history, self.peer, through).is_err() {
-            self.index = None;
-            let _ = self.footing.check().map(|()| remove(&self.path));
+            self.discard();
         }
+    }
+
+    /// Finds the rows to erase, and takes their words out of the index while the history still has them.
+    pub(super) fn plan_erasure(&mut self, eraser: Eraser) -> Result<Plan, HistoryError> {
+        self.open_existing();
+        let history = self.damage.note(self.history.transaction().map_err(Unread::from))?;
+        let plan = self.damage.note(Plan::new(&history, eraser, &mut self.hashes))?;
+        self.erasing = plan.entries().map(|(_, id)| id).collect();
+        let Some(index) = &mut self.index else { return Ok(plan) };
+        let is_erased = erase(index, &history, self.peer, &plan).is_ok();
+        drop(history);
+        // The last plan of an erasure is an empty one, so the file is swept once.
+        let is_clean = is_erased && (!plan.is_empty() || self.sweep());
+        if !is_clean {
+            self.discard();
+        }
+        Ok(plan)
+    }
+
+    /// Closes the index, which removes its write-ahead log, and sweeps its file. Returns false if that has failed.
+    fn sweep(&mut self) -> bool {
+        let is_in_file = |index: &mut Connection| index.path().is_some_and(|path| !path.is_empty());
+        let Some(index) = self.index.take_if(is_in_file) else { return true };
+        let sweep = Sweep::begin(&index);
+        drop(index);
+        // The log stays if another program has the index open, and that may then write to the file at any time.
+        let is_closed = !self.path.with_extension("db-wal").exists() && self.footing.check().is_ok();
+        match (sweep, File::options().read(true).write(true).open(&self.path)) {
+            (Ok(Some(sweep)), Ok(file)) if is_closed => sweep.finish(&file).is_ok(),
+            _ => false,
+        }
+    }
+
+    /// Opens the index if an earlier search has made one. One that cannot be opened is removed.
+    fn open_existing(&mut self) {
+        if self.index.is_none() && self.path.exists() && self.footing.check().is_ok() {
+            match open(&self.path, self.peer) {
+                Ok(index) => self.index = Some(index),
+                Err(_) => self.discard(),
+            }
+        }
+    }
+
+    /// Removes the index, so that the next search builds another.
+    fn discard(&mut self) {
+        self.index = None;
+        let _ = self.footing.check().map(|()| remove(&self.path));
     }
 
     /// Searches once more with a new index if the old one fails.
@@ -127,7 +184,7 @@ impl Searcher {
         let Some(index) = &mut self.index else { return Err(Failure::Ended) };
         // One transaction covers both steps, so the search finds exactly the lines that were indexed.
         let history = self.history.transaction().map_err(|error| Failure::History(error.into()))?;
-        update(index, &history, self.peer, &self.ending)?;
+        update(index, &history, self.peer, &self.erasing, &self.ending)?;
         if query.pattern.terms().is_empty() {
             scan(&history, query).map_err(Failure::History)
         } else {
@@ -163,7 +220,6 @@ fn open(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
     schema::use_write_ahead_log(&connection)?;
     // After a loss of power, the next search indexes the lost lines again.
     schema::set_synchronous(&connection, false)?;
-    schema::set_secure_delete(&connection, true)?;
     Ok(connection)
 }
 
@@ -171,7 +227,6 @@ fn create(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
     let mut connection = schema::connect(path)?;
     schema::use_write_ahead_log(&connection)?;
     schema::set_synchronous(&connection, false)?;
-    schema::set_secure_delete(&connection, true)?;
     let transaction = connection.transaction()?;
     transaction.execute_batch(TABLES)?;
     transaction.pragma_update(None, "user_version", VERSION)?;
@@ -189,7 +244,13 @@ fn cover(connection: &Connection, peer: PeerId, cuts: u64, upto: u64) -> rusqlit
 
 /// Indexes the lines confirmed since the last time. Starts again from the first line if confirmed lines have left the
 /// history since, or older ones have joined it.
-fn update(index: &mut Connection, history: &Connection, peer: PeerId, ending: &AtomicBool) -> Result<(), Failure> {
+fn update(
+    index: &mut Connection,
+    history: &Connection,
+    peer: PeerId,
+    erasing: &BTreeSet<MessageId>,
+    ending: &AtomicBool,
+) -> Result<(), Failure> {
     let decided = columns::log(history).map_err(Failure::History)?.bounds.decided;
     let cuts = edition(history).map_err(Failure::History)?;
     let mut upto = covered(index, peer, cuts).map_err(Failure::Index)?;
@@ -197,7 +258,7 @@ fn update(index: &mut Connection, history: &Connection, peer: PeerId, ending: &A
         if ending.load(Ordering::Relaxed) {
             return Err(Failure::Ended);
         }
-        upto = update_chunk(index, history, peer, cuts, upto..decided)?;
+        upto = update_chunk(index, history, peer, cuts, upto..decided, erasing)?;
     }
     Ok(())
 }
@@ -218,7 +279,7 @@ fn covered(index: &Connection, peer: PeerId, cuts: u64) -> rusqlite::Result<u64>
         Some((of, then, upto)) if of == *peer.uuid().as_bytes() && then == cuts => Ok(upto),
         _ => {
             let transaction = index.unchecked_transaction()?;
-            transaction.execute("INSERT INTO words (words) VALUES ('delete-all')", [])?;
+            clear(&transaction)?;
             cover(&transaction, peer, cuts, 0)?;
             transaction.commit()?;
             Ok(0)
@@ -232,9 +293,11 @@ fn update_chunk(
     peer: PeerId,
     cuts: u64,
     places: std::ops::Range<u64>,
+    erasing: &BTreeSet<MessageId>,
 ) -> Result<u64, Failure> {
     let unread = |error: rusqlite::Error| Failure::History(error.into());
-    let sql = "SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL ORDER BY idx LIMIT ?";
+    let sql = "SELECT idx, text, session, number FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL
+               ORDER BY idx LIMIT ?";
     let mut statement = history.prepare_cached(sql).map_err(unread)?;
     let mut rows = statement.query([places.start, places.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
     let transaction = index.transaction().map_err(Failure::Index)?;
@@ -243,9 +306,15 @@ fn update_chunk(
     while let Some(row) = rows.next().map_err(unread)? {
         let place = columns::index(row).map_err(Failure::History)?.number();
         let text: String = row.get(1).map_err(unread)?;
-        let mut add =
-            transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
-        add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
+        let session = displaced::session(row.get(2).map_err(unread)?);
+        let id = MessageId { session, number: unsigned::column(row, 3).map_err(unread)? };
+        if erasing.contains(&id) {
+            note_erased(&transaction, place).map_err(Failure::Index)?;
+        } else {
+            let mut add =
+                transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
+            add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
+        }
         taken += 1;
         if taken == CHUNK {
             upto = place;
@@ -256,37 +325,71 @@ fn update_chunk(
     Ok(upto)
 }
 
-/// Removes the words of the lines up to an index. The table keeps no text, so it must be told each line's words.
+/// Removes the words of the lines up to an index.
 fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u64) -> columns::Result<()> {
     let cuts = edition(history)?;
     let mut upto = covered(index, peer, cuts)?;
     let transaction = index.transaction()?;
-    // By default, a deletion only adds a marker, which repeats the word.
-    transaction.execute("INSERT INTO words (words, rank) VALUES ('secure-delete', 1)", [])?;
-    // A line must not be removed twice, which could happen if the history's deletion was interrupted.
-    transaction
-        .execute_batch("CREATE TABLE IF NOT EXISTS forgotten (cuts INTEGER PRIMARY KEY, upto INTEGER) STRICT")?;
-    let before = "SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?";
-    let before = transaction.query_row(before, [Unsigned(cuts)], unsigned::first)?;
+    // Some are gone already if the history's deletion was interrupted.
+    let before = forgotten(&transaction, cuts)?;
     if through.min(upto).saturating_sub(before) > MAX_ERASED {
-        transaction.execute("INSERT INTO words (words) VALUES ('delete-all')", [])?;
+        clear(&transaction)?;
         upto = 0;
     }
-    let mut lines =
-        history.prepare("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
-    for line in lines.query_map([before, through.min(upto)].map(Unsigned), |row| {
-        Ok((row.get::<_, i64>(0)?, row.get::<_, String>(1)?))
-    })? {
-        let (place, text) = line?;
-        let mut remove =
-            transaction.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
-        remove.execute(params![place, tokens(&text)])?;
-    }
+    remove_lines(&transaction, history, before, through.min(upto))?;
+    transaction.execute("DELETE FROM erased WHERE idx <= ?", [Unsigned(through)])?;
     transaction.execute("INSERT OR REPLACE INTO forgotten VALUES (?, ?)", [cuts, through.max(before)].map(Unsigned))?;
     cover(&transaction, peer, cuts, upto.max(through))?;
     transaction.commit()?;
     schema::empty_write_ahead_log(index)?;
     Ok(())
+}
+
+/// Removes the words of the lines that a plan erases.
+fn erase(index: &mut Connection, history: &Connection, peer: PeerId, plan: &Plan) -> columns::Result<()> {
+    let cuts = edition(history)?;
+    // This also empties an index of another history, which may have the words under another number.
+    let upto = covered(index, peer, cuts)?;
+    let transaction = index.transaction()?;
+    let indexed = forgotten(&transaction, cuts)? + 1..=upto;
+    for (place, _) in plan.entries().filter(|(place, _)| indexed.contains(place)) {
+        remove_lines(&transaction, history, place - 1, place)?;
+        note_erased(&transaction, place)?;
+    }
+    transaction.commit()?;
+    // The removal must be on the disk before the history loses the words, which nothing could name afterwards.
+    if schema::empty_write_ahead_log(index)? { Ok(()) } else { Err(Unread::Damaged("the index is in use".into())) }
+}
+
+/// Removes the words of the lines after one index up to another. The table keeps no text, so it must be told each
+/// line's words.
+fn remove_lines(index: &Connection, history: &Connection, after: u64, last: u64) -> rusqlite::Result<()> {
+    let mut lines =
+        history.prepare_cached("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
+    let mut is_erased = index.prepare_cached("SELECT 1 FROM erased WHERE idx = ?")?;
+    let mut remove = index.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
+    let mut rows = lines.query([after, last].map(Unsigned))?;
+    while let Some(row) = rows.next()? {
+        let place: i64 = row.get(0)?;
+        if !is_erased.exists([place])? {
+            remove.execute(params![place, tokens(&row.get::<_, String>(1)?)])?;
+        }
+    }
+    Ok(())
+}
+
+fn note_erased(index: &Connection, place: u64) -> rusqlite::Result<()> {
+    index.prepare_cached("INSERT OR IGNORE INTO erased VALUES (?)")?.execute([Unsigned(place)]).map(drop)
+}
+
+/// Returns the index up to which all lines have been removed.
+fn forgotten(index: &Connection, cuts: u64) -> rusqlite::Result<u64> {
+    index.query_row("SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?", [Unsigned(cuts)], unsigned::first)
+}
+
+/// Removes all words.
+fn clear(index: &Connection) -> rusqlite::Result<()> {
+    index.execute_batch("INSERT INTO words (words) VALUES ('delete-all'); DELETE FROM erased")
 }
 
 /// Returns the [edition](archive::edition) of the history, which the index stores as `cuts`.

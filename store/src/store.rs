@@ -1,6 +1,6 @@
 //! The handle of an open data directory, which starts its threads and passes requests to them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::ops::Range;
 use std::path::Path;
@@ -21,6 +21,7 @@ use super::audit::{AuditReport, Audits, Subject};
 use super::batch::Batch;
 use super::damage::{Damage, Findings};
 use super::displaced::{self, Displaced};
+use super::erasure::Hashes;
 use super::error::{OpenError, Unusable};
 use super::event::Event;
 use super::footing::Footing;
@@ -114,11 +115,13 @@ impl Store {
             history: connect()?,
             damage: damage.clone(),
             index: None,
+            erasing: BTreeSet::new(),
+            hashes: Hashes::default(),
             ending: ending.clone(),
         };
         let write_ahead_log = std::path::absolute(files.write_ahead_log())?;
         let subject = Subject {
-            history: Arc::new(File::open(files.history())?),
+            history: Arc::new(File::options().read(true).write(true).open(files.history())?),
             files,
             footing: footing.clone(),
             identity: found.identity.clone(),

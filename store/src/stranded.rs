@@ -3,10 +3,10 @@
 use group::{HistoryError, Line, Message, Name, Page, Pattern, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, OptionalExtension as _, Result};
 use uuid::Uuid;
 
-use super::displaced::session;
+use super::displaced::{key, session};
 use super::reader::{MAX_ANSWER_BYTES, MAX_ROWS};
 use super::unsigned;
 
@@ -34,6 +34,12 @@ pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -
         Ok(page)
     };
     scan().map_err(|error| HistoryError::Disk(error.to_string()))
+}
+
+/// Returns a stranded message.
+pub(super) fn find(connection: &Connection, id: MessageId) -> Result<Option<Line>> {
+    let sql = format!("SELECT {COLUMNS} FROM former WHERE session = ? AND number = ?");
+    connection.prepare_cached(&sql)?.query_row(key(id), line).optional()
 }
 
 /// Reads a row of [`COLUMNS`].

@@ -3,6 +3,7 @@
 mod archive;
 mod auditing;
 mod damage;
+mod erasing;
 mod expiry;
 mod facts;
 mod losing;

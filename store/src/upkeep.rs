@@ -69,7 +69,7 @@ impl Upkeep<'_> {
         self.write(Chore::Sync)
     }
 
-    /// Notes that this run deletes old messages. From then on, the store overwrites whatever it deletes.
+    /// Notes that this run deletes old messages. The run before may have been killed before it had cleared its files of some.
     pub fn note_limit(self) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Limit)
     }
@@ -133,7 +133,7 @@ impl Upkeep<'_> {
         self.write(Chore::Delete(expired))
     }
 
-    fn write(self, chore: Chore) -> impl Future<Output = Option<u64>> + Send + use<> {
+    pub(super) fn write(self, chore: Chore) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.queue.put_extras(Vec::new(), Some(chore)).map(Result::ok)
     }
 }

@@ -17,6 +17,7 @@ use super::footing::Footing;
 use super::high_water::HighWaterFile;
 use super::queue::Queue;
 use super::schema::WAL_BYTES;
+use super::scrub::{Scrubbing, Target};
 use crate::lock::DirectoryLock;
 
 /// The pause before the first retry of a failed write. It is short, so that a person sees at once when the disk has
@@ -29,13 +30,10 @@ const LAST_RETRY: Duration = Duration::from_secs(5);
 /// The bytes that a reader may keep in the write-ahead log before the operator is warned.
 const MAX_HELD_BYTES: u64 = 6 << 20;
 
-/// How long deleted text may stay in the files. One checkpoint serves all deletions within that time.
-const SCRUB_DELAY: Duration = Duration::from_secs(5);
-
 /// The state of the thread.
 pub(super) struct Writer {
     pub(super) database: Database,
-    /// The audit's handle of the database, which must not be closed before the last connection.
+    /// The handle of the database for the audit and the sweep, which must not be closed before the last connection.
     pub(super) history: Arc<File>,
     /// The absolute path of the write-ahead log.
     pub(super) write_ahead_log: PathBuf,
@@ -86,16 +84,14 @@ impl Writer {
     fn run(mut self) {
         let _unless_ended = Panicked(self.events.clone());
         let mut is_held = false;
-        let mut scrub_at = None;
-        while let Some(batches) = self.next_batches(&mut scrub_at) {
+        let mut scrubbing = Scrubbing::default();
+        while let Some(batches) = self.next_batches(&mut scrubbing) {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
             let began = Instant::now();
             self.database.names = self.queue.take_names();
             let waiting;
             (self.database.records, self.database.chores, waiting) = self.queue.take_extras();
-            if self.database.needs_scrub() {
-                scrub_at.get_or_insert(began + SCRUB_DELAY);
-            }
+            scrubbing.schedule(&self.database, began);
             let tried = self.attempt(&batches);
             if !self.persist(&batches, tried) {
                 break;
@@ -137,16 +133,22 @@ impl Writer {
 
     /// Waits for batches, and meanwhile removes deleted text from the files when that is due. Returns `None` if the
     /// writer should end.
-    fn next_batches(&mut self, scrub_at: &mut Option<Instant>) -> Option<Vec<Batch>> {
-        while scrub_at.is_some_and(|at| self.queue.wait_until(at)) {
-            self.queue.note_checkpoint();
-            let scrubbed = self.database.scrub();
-            // A long read, such as a backup, still needs the old pages.
-            *scrub_at = (scrubbed != Ok(true)).then(|| Instant::now() + SCRUB_DELAY);
-            if let Err(error) = scrubbed
+    fn next_batches(&mut self, scrubbing: &mut Scrubbing) -> Option<Vec<Batch>> {
+        while scrubbing.due().is_some_and(|at| self.queue.wait_until(at)) {
+            let now = Instant::now();
+            if !scrubbing.is_searching(now) {
+                self.queue.note_checkpoint();
+            }
+            let target =
+                Target { database: &self.database, file: &self.history, write_ahead_log: &self.write_ahead_log };
+            if let Err(error) = scrubbing.step(target, now)
                 && !self.persist(&[], Err(error))
             {
                 return None;
+            }
+            // A sweep has many steps, and a batch waits for only one of them.
+            if !self.queue.is_idle() {
+                break;
             }
         }
         self.queue.take()

@@ -49,6 +49,7 @@ pub mod program;
 pub mod script;
 mod seed;
 mod thin_link;
+pub mod traces;
 pub mod vectors;
 mod view;
 pub mod votes;

@@ -23,6 +23,16 @@ pub struct Mention {
     pub ranges: Vec<Range<usize>>,
 }
 
+impl Mention {
+    /// Returns a word that mentions the same person, or everyone.
+    pub(crate) fn word(&self) -> String {
+        match &self.name {
+            Some(name) => format!("@{name}"),
+            None => "@all".into(),
+        }
+    }
+}
+
 /// What counts as a mention in one author's text.
 pub(super) struct Search<'a> {
     /// The names, by their keys.

@@ -19,9 +19,12 @@
 //! 3. `headline` sums up the whole message for the chat, and `report` describes each alert for the list of open alerts
 //!    and for paging. Both use `gist` to pick out the labels that matter to a person.
 //!
+//! `erased` writes and reads the same alerts without their words, for a message that is erased.
+//!
 //! Every member parses stored messages for itself, so the result for a given text must never change. `golden` tests that.
 
 mod callees;
+pub(crate) mod erased;
 mod gist;
 #[cfg(test)]
 mod golden;
@@ -32,6 +35,7 @@ pub mod layout;
 mod mark;
 mod outline;
 mod reaction;
+mod reply;
 mod report;
 mod shorten;
 
@@ -43,6 +47,8 @@ pub use self::headline::{Headline, ShownAlert};
 pub use self::identity::{Identity, Source};
 pub use self::mark::{AlertState, spell_out_ok};
 pub use self::reaction::{Reaction, ReactionError};
+pub use self::reply::{TAKEN, alert_named};
+pub(crate) use self::report::RETRACTED;
 pub use self::report::{Calls, Description, Report, Reported};
 use crate::annotation::Annotation;
 use crate::id::Person;

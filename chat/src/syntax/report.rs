@@ -32,6 +32,9 @@ use crate::id::Person;
 use crate::label;
 use crate::mention::{Audience, Mention, calling_words, may_mention};
 
+/// What stands in place of an erased text.
+pub(crate) const RETRACTED: &str = "(retracted)";
+
 /// The longest detail of an alert, in characters.
 const MAX_DETAIL_CHARS: usize = 400;
 
@@ -164,9 +167,9 @@ fn describe_each_alert(outline: &Outline<'_>) -> Vec<Reported> {
 impl Description {
     /// Returns what is shown of an alert whose text is retracted.
     pub fn retracted() -> &'static Self {
-        static RETRACTED: LazyLock<Description> =
-            LazyLock::new(|| Description { headline: "(retracted)".into(), ..Description::default() });
-        &RETRACTED
+        static DESCRIPTION: LazyLock<Description> =
+            LazyLock::new(|| Description { headline: RETRACTED.into(), ..Description::default() });
+        &DESCRIPTION
     }
 
     fn new(headline: String, lines: &[Line<'_>], calls: Calls, gist: Option<Gist>) -> Self {
@@ -248,6 +251,21 @@ impl Calls {
             }
         }
         self.0.extend(added);
+    }
+
+    /// Returns the mentions that remain if the alert is erased. A word that calls nobody may be a secret, so another
+    /// takes its place, and the alert goes to the fallback as before.
+    #[must_use]
+    pub fn erased(&self, audience: &Audience) -> Self {
+        let mut words = BTreeSet::new();
+        for word in &self.0 {
+            let mentions = mentions_in(word, audience);
+            if mentions.is_empty() {
+                words.insert(format!("@{RETRACTED}"));
+            }
+            words.extend(mentions.iter().map(Mention::word));
+        }
+        Self(words)
     }
 
     /// Returns true if there is no mention.

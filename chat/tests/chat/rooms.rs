@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::RoomChange::{Archive, Create, Reopen};
+use chat::RoomChange::{Archive, Create, Reopen, SetTopic};
 use chat::{Alert, Annotation, EditError, Person, RoomChange, RoomError, Token};
 use group::Message;
 
@@ -18,6 +18,27 @@ fn the_largest_room_fits_a_fact_and_a_slow_clock_can_change_it() {
     change(&mut ben, &name, Archive).unwrap();
     ana.meet(&mut ben);
     assert!(matches!(ana.restart().chat.rooms().find_open(&name), Err(RoomError::Archived(_))));
+}
+
+#[test]
+fn a_replaced_topic_is_dropped_once_the_chat_erases_and_is_never_taken_back() {
+    let has_secret =
+        |member: &Stored| member.disk.iter().any(|it| String::from_utf8_lossy(&it.key).contains("hunter2"));
+    let [mut ana, mut ben] = pair();
+    change(&mut ana, "db", Create("hunter2".into())).unwrap();
+    change(&mut ana, "db", SetTopic("see the vault".into())).unwrap();
+    ana.meet(&mut ben);
+    let mut ana = ana.restart();
+    assert!(has_secret(&ana), "version 0.1.6 needs every change");
+
+    ana.chat.begin_erasing();
+    ana.meet(&mut ben);
+    let mut newcomer = Stored::start(2, Vec::new());
+    ana.meet(&mut newcomer);
+    for member in [ana.restart(), newcomer.restart()] {
+        assert!(!has_secret(&member));
+        assert_eq!(member.chat.rooms().find_open("db").unwrap().unwrap().topic, "see the vault");
+    }
 }
 
 #[test]

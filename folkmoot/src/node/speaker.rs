@@ -194,8 +194,9 @@ impl<'a> Speaker<'a> {
         }
     }
 
-    /// Retracts one of the author's messages, so that no member shows it any more. Its text stays on their disks and
-    /// in log files. Returns the members that have not been reached yet.
+    /// Retracts one of the author's messages, so that no member shows it any more. At level 4 they also erase its
+    /// text from their disks, but not from log files or earlier backups. Returns the members that have not been reached
+    /// yet.
     ///
     /// A member can also take down any message of a guest, a gateway's client, a hook or a removed member.
     ///

@@ -12,7 +12,7 @@ use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Me
 use member::board::StoredLog;
 use member::state::Outcome;
 use overlay::PeerId;
-use store::{Continuation, Expired, Keep, Store};
+use store::{Continuation, Erasure, Expired, Keep, Store};
 use tracing::warn;
 
 const LOG_TARGET: &str = "node::storage::jobs";
@@ -38,6 +38,11 @@ pub(crate) enum Job {
     /// Take a part of the log out of the search index, before it is deleted.
     Unindex(Expired),
     Delete(Expired),
+    /// Take the next step of an erasure, once the batches that were submitted until `flushed` are written.
+    Erase {
+        erasure: Erasure,
+        flushed: Instant,
+    },
     NoteLimit,
     SaveCharter(Charter),
     SaveOrigin(Origin),
@@ -76,6 +81,10 @@ pub(crate) enum Done {
     Unindexed(Expired),
     /// False if nothing was deleted.
     Deleted(bool),
+    /// An erasure has further steps.
+    Erasing(Erasure),
+    /// It has ended, with false if it has failed.
+    Erased(bool),
     StanceSaved,
     MessagesSynced(u64),
     /// A private message from a member, with true if it is on the disk.
@@ -98,6 +107,9 @@ impl Job {
 
     /// Returns true if the job is a write that goes with the store's next batch.
     pub(super) fn needs_batch(&self) -> bool {
+        if let Self::Erase { erasure, .. } = self {
+            return erasure.needs_batch();
+        }
         matches!(
             self,
             Self::Delete(_)
@@ -161,6 +173,14 @@ impl Job {
             }
             Self::Delete(expired) => then(upkeep.delete(expired), |done| Done::Deleted(done.is_some())),
             Self::NoteLimit => then(upkeep.note_limit(), |_| Done::Nothing),
+            Self::Erase { erasure, .. } => then(erasure.advance(upkeep), |rest| match rest {
+                Ok(Some(erasure)) => Done::Erasing(erasure),
+                Ok(None) => Done::Erased(true),
+                Err(error) => {
+                    warn!(target: LOG_TARGET, %error, "cannot erase retracted messages yet");
+                    Done::Erased(false)
+                }
+            }),
             Self::SaveOrigin(origin) => {
                 then(upkeep.save_origin(origin), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
             }

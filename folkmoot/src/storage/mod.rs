@@ -23,7 +23,7 @@ use history::Op;
 use member::Output;
 use member::state::Task;
 use overlay::{Incarnation, PeerId};
-use store::{AuditReport, Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
+use store::{AuditReport, Batch, Displaced, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
 
 use self::archive::Archive;
@@ -165,6 +165,11 @@ impl Storage {
                 let flushed = self.flush();
                 self.push(Job::SyncMessages { ticket, flushed });
             }
+            Output::Erase(eraser) => {
+                // A confirmed message may still be in the stored pool, until its removal there is flushed.
+                let flushed = self.flush();
+                self.push(Job::Erase { erasure: Erasure::new(eraser), flushed });
+            }
             Output::Store(records) => {
                 let is_vital = records.iter().any(chat::Record::delays_exit);
                 drop(self.store.save_records(records));
@@ -198,7 +203,9 @@ impl Storage {
     pub(crate) fn start_job(&mut self) -> Option<BoxFuture<'static, Done>> {
         let position = self.jobs.iter().position(|(ticket, job)| match job {
             // Batches of unconfirmed messages have no tickets of their own, and a sync could overtake them.
-            Job::SyncMessages { flushed, .. } | Job::AwaitMessages { flushed, .. } => self.has_written(*flushed),
+            Job::SyncMessages { flushed, .. } | Job::AwaitMessages { flushed, .. } | Job::Erase { flushed, .. } => {
+                self.has_written(*flushed)
+            }
             Job::AwaitArchive { submitted } => self.has_written(*submitted),
             _ => *ticket <= self.written,
         });

@@ -81,6 +81,8 @@ impl Level {
     pub fn needed_for(op: &Op<PeerId>) -> Self {
         let of_piece = |piece: &Piece<PeerId>| match piece {
             Piece::Other(entry) => Self::raised_by(entry),
+            // A newcomer gets the tombstones of old messages before the note.
+            Piece::Lines(lines) if lines.bodies().any(history::is_tombstone) => Some(Self::FOUR),
             // These are ordinary messages, and never notes.
             Piece::Lines(_) => None,
         };

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::MAX_MESSAGE_ENTRIES;
 use super::piece::Piece;
-use crate::Batch;
+use crate::{Batch, Eraser};
 
 /// Entries next to each other, in their order.
 ///
@@ -221,8 +221,33 @@ impl<P> Entries<P> {
         }
     }
 
+    /// Replaces the piece that begins at the offset `at` by batches with as many lines.
+    pub(crate) fn replace(&mut self, at: u64, batches: Vec<Batch>) {
+        let mut end = self.gone + at;
+        let position = self.pieces.partition_point(|(other_end, _)| *other_end <= end);
+        let Some((_, replaced)) = self.pieces.remove(position) else { return };
+        self.weight -= replaced.weight();
+        for (position, piece) in (position..).zip(batches.into_iter().map(Piece::Lines)) {
+            end += piece.count();
+            self.weight += piece.weight();
+            self.pieces.insert(position, (end, piece));
+        }
+    }
+
+    /// Returns the offset of the first entry that must be erased.
+    pub(crate) fn first_to_erase(&self, eraser: &dyn Eraser) -> Option<u64> {
+        for (index, piece) in self.indexed(0) {
+            if let Some(lines) = piece.lines()
+                && let Some((number, _)) = eraser.remains(lines).pop_first()
+            {
+                return Some(index - 1 + number - lines.numbers().start);
+            }
+        }
+        None
+    }
+
     /// Returns the digest after some of the entries, counted from 0, from the one before them.
-    pub(crate) fn hash_after(&self, before: RunningHash, range: Range<u64>) -> RunningHash
+    pub fn hash_after(&self, before: RunningHash, range: Range<u64>) -> RunningHash
     where
         P: Peer,
     {
@@ -236,13 +261,40 @@ impl<P> Entries<P> {
 }
 
 impl<P: Peer> Entries<P> {
-    /// Returns the number of entries with which both this sequence and the piece begin.
-    pub(crate) fn common(&self, piece: &Piece<P>) -> u64 {
+    /// Replaces the lines that must be erased by tombstones. `before` is the running hash before the first entry.
+    pub fn erase(&mut self, eraser: &dyn Eraser, before: RunningHash) {
+        if self.first_to_erase(eraser).is_none() {
+            return;
+        }
+        let mut hash = before;
+        for piece in std::mem::take(self).into_pieces() {
+            let erased = piece.lines().and_then(|lines| lines.erased(eraser, || Some(hash)));
+            hash = piece.hash_after(hash);
+            match erased {
+                Some(batches) => batches.into_iter().for_each(|lines| self.push(Piece::Lines(lines))),
+                None => self.push(piece),
+            }
+        }
+    }
+
+    /// Returns the number of entries with which both this sequence and the piece begin. Both follow the hash `before`.
+    pub(crate) fn common(&self, piece: &Piece<P>, before: RunningHash) -> u64 {
         let mine: Self = self.range(0..piece.count()).collect();
         if mine.pieces().eq([piece]) {
             return piece.count();
         }
-        mine.iter().zip(piece.entries()).take_while(|(mine, theirs)| mine == theirs).count() as u64
+        let mut count = 0;
+        for (own, other) in mine.iter().zip(piece.entries()) {
+            // Either may be erased, and only the hash shows whether it is then the same entry.
+            if own != other {
+                let hash = mine.hash_after(before, 0..count);
+                if hash.then(&own) != hash.then(&other) {
+                    break;
+                }
+            }
+            count += 1;
+        }
+        count
     }
 
     /// Returns true if an honest log could have these entries after the index `after`.

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::limits::ENTRY_OVERHEAD;
 use crate::batch::BorrowedLine;
-use crate::{Index, MessageId, Regime, Say, Session, sha256};
+pub use crate::hash::RunningHash;
+use crate::hash::feed_line;
+use crate::{Regime, Say, Session};
 
 /// An identifier of a peer: small, ordered, and convertible to a number that is the same on every machine.
 pub trait Peer: Copy + Ord + Debug + Into<u128> {}
@@ -62,28 +64,14 @@ pub struct Fork<P> {
     pub hash: RunningHash,
 }
 
-/// A digest of the log up to some index: H(i) = SHA-256(H(i-1), entry i), and H(0) is all zeros.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct RunningHash([u8; 32]);
-
 impl RunningHash {
     /// Returns the digest after one more entry.
     #[must_use]
     pub fn then<P: Peer>(&self, entry: &Entry<P>) -> Self {
-        self.then_bytes(&mut Vec::new(), |bytes| entry.feed(bytes))
-    }
-
-    /// Returns the digest after an entry, whose bytes `feed` adds to a buffer.
-    pub(crate) fn then_bytes(self, bytes: &mut Vec<u8>, feed: impl FnOnce(&mut Vec<u8>)) -> Self {
-        bytes.clear();
-        bytes.extend_from_slice(&self.0);
-        feed(bytes);
-        Self(sha256(&[bytes]))
-    }
-
-    /// Returns the bytes of the digest.
-    pub const fn bytes(&self) -> &[u8; 32] {
-        &self.0
+        match entry {
+            Entry::Line(say) => self.then_line(&BorrowedLine::from(say), &mut Vec::new()),
+            _ => self.then_bytes(&mut Vec::new(), |bytes| entry.feed(bytes)),
+        }
     }
 }
 
@@ -141,7 +129,7 @@ impl<P: Peer> Entry<P> {
                     out.extend_from_slice(&fork.regime.number.to_be_bytes());
                     out.extend_from_slice(&peer_bytes(fork.regime.by.0));
                     out.extend_from_slice(&fork.index.to_be_bytes());
-                    out.extend_from_slice(&fork.hash.0);
+                    out.extend_from_slice(fork.hash.bytes());
                 }
             }
             Self::Note { tag, body } => {
@@ -157,24 +145,6 @@ impl<P: Peer> Entry<P> {
             }
         }
     }
-}
-
-/// Adds the stable bytes of a line to `out`, in the same form.
-pub(crate) fn feed_line(line: &BorrowedLine<'_>, out: &mut Vec<u8>) {
-    let feed_id = |id: &MessageId, out: &mut Vec<u8>| {
-        out.extend_from_slice(id.session.uuid().as_bytes());
-        out.extend_from_slice(&id.number.to_be_bytes());
-    };
-    out.push(0);
-    feed_id(&line.id, out);
-    out.extend_from_slice(&line.lamport.to_be_bytes());
-    out.extend_from_slice(&line.after.map_or(0, Index::number).to_be_bytes());
-    out.extend_from_slice(&(line.heads.len() as u64).to_be_bytes());
-    line.heads.iter().for_each(|head| feed_id(head, out));
-    out.extend_from_slice(&(line.body.len() as u64).to_be_bytes());
-    out.extend_from_slice(line.body);
-    // Lines of earlier versions end here, and keep their hashes.
-    line.author.iter().for_each(|author| author.feed(out));
 }
 
 fn peer_bytes<P: Into<u128>>(peer: P) -> [u8; 16] {

@@ -1,5 +1,6 @@
 //! The inputs and outputs of one member's log.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -20,7 +21,7 @@ use super::{
     Chain, Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer,
     Piece, Read, Swap, Write,
 };
-use crate::{Batch, Index, Session, Snapshot};
+use crate::{Batch, Eraser, Index, Session, Snapshot};
 
 impl<P: Peer> Log<P> {
     /// Returns the log of a newcomer: empty, and of no regime until a peer sends entries.
@@ -128,6 +129,18 @@ impl<P: Peer> Log<P> {
     /// before [`first_in_memory`](Self::first_in_memory).
     pub fn expire(&mut self, index: u64, now: Instant) {
         self.step(now, |log| log.replica.snapshots_mut().expired = index);
+    }
+
+    /// Erases the `news` among the entries in memory, and from now on `all` of them in the entries that arrive. The
+    /// caller erases what the store has got so far.
+    pub fn erase(&mut self, news: &dyn Eraser, all: Arc<dyn Eraser>) {
+        self.replica.erase(news);
+        self.replica.set_eraser(all);
+    }
+
+    /// Returns what the last call of [`erase`](Self::erase) has said must be erased.
+    pub fn eraser(&self) -> Option<&dyn Eraser> {
+        self.replica.eraser()
     }
 
     /// Handles the result of an election. The leader may be this peer itself.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Config, Entry, Peer, RunningHash, feed_line};
+use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::ENTRY_OVERHEAD;
 use crate::{Batch, Index};
 
@@ -97,7 +97,7 @@ impl<P: Peer> Piece<P> {
         match self {
             Self::Lines(lines) => {
                 let mut bytes = Vec::with_capacity(self.weight().min(1024));
-                lines.borrowed().fold(before, |hash, line| hash.then_bytes(&mut bytes, |bytes| feed_line(&line, bytes)))
+                lines.borrowed().fold(before, |hash, line| hash.then_line(&line, &mut bytes))
             }
             Self::Other(entry) => before.then(entry),
         }

@@ -8,7 +8,7 @@ use super::gaps::Lost;
 use super::message::{Message, Range, Want};
 use super::output::{To, Transmit};
 use super::stream::{Kept, Stream};
-use crate::{Batch, Index, Session, is_withheld};
+use crate::{Batch, Index, Say, Session, is_tombstone, is_withheld};
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns the number of kept lines.
@@ -30,7 +30,8 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         let shown = numbers.start..numbers.end.min(self.streams.delivered(session));
         let kept = self.kept(session, shown);
         let is_same = |kept: Batch| {
-            lines.numbered(kept.numbers()).is_none_or(|lines| lines == kept) || kept.bodies().any(is_withheld)
+            let Some(lines) = lines.numbered(kept.numbers()) else { return true };
+            lines == kept || kept.bodies().any(is_withheld) || differ_only_by_erasure(&lines, &kept)
         };
         is_said && kept.chain(self.gaps.lines(session).cloned()).all(is_same)
     }
@@ -246,4 +247,13 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
             self.settle(session, now);
         }
     }
+}
+
+/// Returns true if two batches have the same lines, apart from the bodies of those that either has erased.
+fn differ_only_by_erasure(one: &Batch, other: &Batch) -> bool {
+    let is_same = |(one, other): (Say, Say)| {
+        let is_erased = is_tombstone(&one.body) || is_tombstone(&other.body);
+        if is_erased { Say { body: other.body.clone(), ..one } == other } else { one == other }
+    };
+    one.count() == other.count() && one.lines().zip(other.lines()).all(is_same)
 }

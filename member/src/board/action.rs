@@ -15,16 +15,10 @@
 //! This file also writes the replies that name an alert, so that their format is in one place. They do not quote
 //! the alert, or its text would outlive a retraction. Stored replies may have a quote behind the id, which is ignored.
 
-use chat::alerting::{AlertId, Report, strip_label};
+use chat::alerting::{AlertId, Report, TAKEN, alert_named, strip_label};
 use chat::{AlertState, Annotation, Chat, Person, Reaction, RoomName};
 use group::Message;
 use history::MessageId;
-
-/// The start of a reply that takes one alert.
-const TAKEN: &str = "[TAKEN]";
-
-/// The length of an alert's id in a reply.
-const ID_DIGITS: usize = 16;
 
 /// What a message does to the alerts. A `target` is the hook's message that a person has replied to.
 #[derive(Clone, Debug)]
@@ -70,7 +64,7 @@ impl Action {
         // In a room, the text begins with that room's label.
         let text = strip_label(&message.text);
         if let Some(rest) = text.strip_prefix(TAKEN) {
-            let alert = id_after_mark(rest)?;
+            let alert = alert_named(rest)?;
             return Some(Self::TakeOne { target, alert });
         }
 
@@ -81,7 +75,7 @@ impl Action {
         if !may_close {
             return None;
         }
-        Some(Self::Close { target, alert: id_after_mark(rest) })
+        Some(Self::Close { target, alert: alert_named(rest) })
     }
 }
 
@@ -93,13 +87,4 @@ pub fn closing_text(id: AlertId) -> String {
 /// Returns the reply that takes one alert.
 pub fn taking_text(id: AlertId) -> String {
     format!("{TAKEN} alert {id}")
-}
-
-/// Reads the alert's id from the text that follows `[TAKEN]` or `[RESOLVED]`.
-fn id_after_mark(rest: &str) -> Option<AlertId> {
-    let word = rest.strip_prefix(" alert ")?.split(' ').next()?;
-    if word.len() != ID_DIGITS {
-        return None;
-    }
-    word.parse().ok()
 }

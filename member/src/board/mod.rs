@@ -78,6 +78,8 @@ pub(crate) struct Board {
     last_seen_index: u64,
     /// The index of the stored position, or `None` if the member has no disk.
     saved_index: Option<u64>,
+    /// True if an alert's text was erased while the reader was behind, so that the row could not be stored at once.
+    has_late_erasure: bool,
     /// `None` unless this member is a *pager*, which notifies people of the messages that call them.
     backfill: Option<Backfill>,
 }
@@ -106,6 +108,7 @@ impl Board {
             unconfirmed: Vec::new(),
             needs_review: false,
             needs_rebuild: false,
+            has_late_erasure: false,
             backfill: if has_pager { Some(Backfill::default()) } else { None },
         }
     }
@@ -171,6 +174,27 @@ impl Board {
         false
     }
 
+    /// Erases the texts of the alerts that are retracted.
+    pub(crate) fn erase(&mut self, chat: &Chat, outbox: &mut Outbox) {
+        if !self.table.erase_all(chat) {
+            return;
+        }
+        if self.reader.is_behind() || self.needs_rebuild {
+            self.has_late_erasure = true;
+        } else {
+            self.save(chat, outbox);
+        }
+    }
+
+    /// Returns true once, when the rows are stored that [`erase`](Self::erase) could not store.
+    pub(crate) fn take_late_erasure(&mut self) -> bool {
+        let is_stored = self.has_late_erasure && !self.table.has_unsaved();
+        if is_stored {
+            self.has_late_erasure = false;
+        }
+        is_stored
+    }
+
     /// Returns the confirmed messages that the pager may not have seen, if there are any since the last call.
     pub(crate) fn take_missed(&mut self) -> Option<Missed> {
         self.backfill.as_mut()?.take()
@@ -220,7 +244,7 @@ impl Board {
             if let Some(backfill) = &mut self.backfill {
                 backfill.forget_settled(log);
             }
-            self.save(outbox);
+            self.save(chat, outbox);
         }
         true
     }
@@ -259,7 +283,9 @@ impl Board {
     }
 
     /// Stores the changed rows and the position in one transaction, so that they agree after a crash.
-    fn save(&mut self, outbox: &mut Outbox) {
+    fn save(&mut self, chat: &Chat, outbox: &mut Outbox) {
+        // A message may have been read from the disk before it was erased there.
+        self.table.erase_unsaved(chat);
         // The changes are taken even without a disk, or they would pile up.
         let mut records = self.table.take_records();
         let Some(saved_index) = self.saved_index else { return };

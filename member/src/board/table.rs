@@ -11,10 +11,11 @@
 //! The row of an alert that has ended stays, because late messages are ordered against it. It is evicted only when the
 //! table is full. An alert that is on the list of open ones is never evicted.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::Record;
 use chat::alerting::{AlertId, Identity, Report};
+use chat::{Chat, Record};
 use group::{Name, Timestamp};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
@@ -116,6 +117,21 @@ impl Table {
         }
     }
 
+    /// Erases the retracted texts in all confirmed rows, and returns true if there were any.
+    pub(super) fn erase_all(&mut self, chat: &Chat) -> bool {
+        let keys = self.rows.keys().chain(self.undo.keys()).copied().collect();
+        self.erase(keys, chat)
+    }
+
+    /// Does the same in the rows that are about to be stored.
+    pub(super) fn erase_unsaved(&mut self, chat: &Chat) {
+        self.erase(self.unsaved.iter().copied().collect(), chat);
+    }
+
+    pub(super) fn has_unsaved(&self) -> bool {
+        !self.unsaved.is_empty()
+    }
+
     /// Returns the records that store the lasting changes since the last call. Each row has several: see [`extra`].
     pub(super) fn take_records(&mut self) -> Vec<Record> {
         let mut records = Vec::new();
@@ -186,6 +202,30 @@ impl Table {
             Some(confirmed) => confirmed.as_ref(),
             None => self.get(key),
         }
+    }
+
+    /// Erases the retracted texts in some confirmed rows. That changes nothing by which the rows are indexed.
+    fn erase(&mut self, keys: Vec<Key>, chat: &Chat) -> bool {
+        if !chat.is_erasing() {
+            return false;
+        }
+        let audience = LazyCell::new(|| chat.eraser().audience());
+        let mut has_erased = false;
+        for key in keys {
+            let confirmed = match self.undo.get_mut(&key) {
+                Some(confirmed) => confirmed.as_mut(),
+                None => self.rows.get_mut(&key),
+            };
+            if let Some(row) = confirmed
+                && row.has_text_to_erase(chat)
+            {
+                row.erase_text(&audience);
+                self.unsaved.insert(key);
+                self.version += 1;
+                has_erased = true;
+            }
+        }
+        has_erased
     }
 
     /// Returns a row that can be evicted, because it is not on the list of open alerts.

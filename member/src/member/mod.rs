@@ -33,6 +33,7 @@ use crate::claims::Claims;
 use crate::durability::Durability;
 use crate::edits::Edits;
 use crate::embargo::Embargo;
+use crate::erasure::Erasure;
 use crate::files::Files;
 use crate::guards::{Guards, LeaseState};
 use crate::healing::Healing;
@@ -80,6 +81,7 @@ pub struct Member {
     board: Board,
     edits: Edits,
     backfill: Backfill,
+    erasure: Erasure,
     operations: Operations,
     takeovers: Takeovers,
     healing: Healing,
@@ -141,6 +143,7 @@ impl Member {
             board,
             edits: Edits::default(),
             backfill: Backfill::new(has_disk.then_some(setup.gaps), setup.keep, seed),
+            erasure: Erasure::new(has_disk),
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
             healing: Healing::new(setup.presence, seed),

@@ -24,6 +24,7 @@ use crate::chat_layer::ChatLayer;
 use crate::claims::Claims;
 use crate::durability::Durability;
 use crate::edits::Edits;
+use crate::erasure::Erasure;
 use crate::files::Files;
 use crate::guards::Guards;
 use crate::healing::Healing;
@@ -45,6 +46,8 @@ use crate::work::Work;
 macro_rules! for_each_part {
     ($part:ident, $body:block) => {
         $crate::member::parts::for_each_part!($part, $body, [
+            // Retracted text goes first, so that no other part sends or stores it.
+            crate::erasure::Erasure,
             crate::chat_layer::ChatLayer,
             // A member that must not work gives up the lease here, before the guards look at it.
             crate::work::Work,
@@ -106,6 +109,27 @@ pub(super) trait Part {
     /// Returns true if the message was for this part alone. A change of the members always goes on to the other parts.
     fn handle_extension(_member: &mut Member, _extension: &Extension, _now: Now) -> bool {
         false
+    }
+}
+
+/// Retracted text is erased in the history, the list of alerts and the open calls, and then on the disk.
+impl Part for Erasure {
+    fn is_idle(member: &Member) -> bool {
+        member.erasure.is_idle(member.chat.get(), &member.group)
+    }
+
+    fn poll(member: &mut Member, now: Now) -> bool {
+        if member.erasure.erase_in_memory(member.chat.get_mut(), &mut member.group, now) {
+            member.board.erase(member.chat.get(), &mut member.outbox);
+            member.with_people(now, People::erase);
+            // The disk is asked at the next poll, when it has got all outputs that follow from this one.
+            return true;
+        }
+        member.erasure.ask_disk(&mut member.outbox, now.instant)
+    }
+
+    fn poll_timeout(member: &Member) -> Option<Instant> {
+        member.erasure.poll_timeout()
     }
 }
 
@@ -376,6 +400,9 @@ impl Part for Board {
 
     fn poll(member: &mut Member, now: Now) -> bool {
         let has_worked = member.board.poll(member.chat.get(), &member.group, &mut member.outbox, now);
+        if member.board.take_late_erasure() {
+            member.erasure.clear_files(member.chat.get());
+        }
         // The log may have had messages that this member never showed, and somebody may still need a page about them.
         if let Some(missed) = member.board.take_missed() {
             member.with_people(now, |people, cx| people.handle_missed(missed, cx));

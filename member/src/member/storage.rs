@@ -96,6 +96,11 @@ impl Member {
         }
     }
 
+    /// Notes that the disk has carried out the last [`Output::Erase`], or that this has failed.
+    pub fn handle_erased(&mut self, is_done: bool, now: Now) {
+        self.erasure.handle_erased(is_done, now.instant);
+    }
+
     /// Waits until a message would survive the death of this member. [`Output::MessageSettled`] follows.
     pub fn settle_message(&mut self, request: u64, message: MessageId, now: Now) {
         self.durability.watch_said(request, message, now.instant);

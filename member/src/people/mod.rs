@@ -167,6 +167,11 @@ impl People {
         self.devices.receive(direct, &mut self.outgoing, cx);
     }
 
+    /// Erases the retracted text in the calls that await their pages.
+    pub(crate) fn erase(&mut self, cx: &mut Context<'_>) {
+        self.paging.erase(cx);
+    }
+
     /// Looks for calls in the messages that reached the log while the member started or returned.
     pub(crate) fn handle_missed(&mut self, missed: Missed, cx: &mut Context<'_>) {
         self.paging.handle_missed(missed, cx);

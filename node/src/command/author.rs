@@ -15,8 +15,8 @@ use super::text::level::TakenBack;
 use super::text::rooms::RoomReply;
 
 /// What a retraction cannot do.
-const TEXT_STAYS: &str = "phones, terminals, log files and the disks of present and later members can still have the \
-                          text, so change any password in it";
+const TEXT_STAYS: &str = "phones, screens, log files, earlier backups and absent members can still have the text, so \
+                          change any password in it";
 
 /// What it does not do to an alert.
 const ALERT_STAYS: &str = "its alerts stay open without their text, until the sender or `alerts close ID` ends them";

@@ -104,6 +104,8 @@ pub(crate) enum Input {
     Measured,
     /// The disk has deleted the oldest part of the log.
     Deleted,
+    /// The disk has erased what it was asked to.
+    Erased,
     /// The unconfirmed messages are durable, as was asked with this ticket.
     MessagesSynced(u64),
     RecordsSynced,

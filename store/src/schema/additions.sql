@@ -134,3 +134,9 @@ CREATE TABLE IF NOT EXISTS upgrade (
 CREATE TABLE IF NOT EXISTS observers (
   peer BLOB NOT NULL
 ) STRICT;
+
+-- At most one row: the last run, if no free page had any deleted text at its end. `vacuum.rs` says why.
+CREATE TABLE IF NOT EXISTS overwritten (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  run INTEGER NOT NULL
+) STRICT;

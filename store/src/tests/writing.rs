@@ -224,7 +224,7 @@ fn save_charter(opened: &Opened, next: Batch) {
 }
 
 /// Opens the store of a group with fixed voters, with one decided line.
-fn chartered(directory: &Path) -> Opened {
+pub(super) fn chartered(directory: &Path) -> Opened {
     let opened = Store::open(directory).unwrap();
     save_charter(&opened, lines(1, 1, &["a"]));
     assert_eq!(schema_of(directory), 5);

@@ -3,6 +3,7 @@
 mod archive;
 mod calls;
 mod catching_up;
+mod erasure;
 mod exporting;
 mod files;
 mod hosting;

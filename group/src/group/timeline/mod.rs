@@ -43,12 +43,13 @@ mod tail;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
-    Alarm, Author, Ballot, Baseline, Batch, Earliest as _, History, HistoryEvent, Index, Lineage, LogEvent, MessageId,
-    Say, SayError, Session, To,
+    Alarm, Author, Ballot, Baseline, Batch, Earliest as _, Eraser, History, HistoryEvent, Index, Lineage, LogEvent,
+    MessageId, Say, SayError, Session, To,
 };
 use overlay::PeerId;
 use tracing::error;
@@ -257,6 +258,12 @@ impl Timeline {
         }
     }
 
+    /// See [`Group::erase`](crate::Group::erase).
+    pub(super) fn erase(&mut self, news: &dyn Eraser, all: Arc<dyn Eraser>, now: Instant) {
+        self.delivery.recent_mut().erase(news);
+        self.history.erase(news, all, now);
+    }
+
     // Welcomes and earlier lines.
 
     /// Returns the part of a newcomer's welcome that concerns the history.
@@ -293,6 +300,10 @@ impl Timeline {
             }
         }
         self.delivery.recent_mut().adopt(welcomed, recent, now);
+        // The leader may not have heard of a retraction yet.
+        if let Some(eraser) = self.history.log().eraser() {
+            self.delivery.recent_mut().erase(eraser);
+        }
     }
 
     /// Returns true if a welcome is of the history that this member's log has, or can simply continue into. A returning

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use history::{Batch, Index, Lineage, MessageId, Say, Session};
+use history::{Batch, Eraser, Index, Lineage, MessageId, Say, Session};
 use overlay::PeerId;
 
 use super::tail::{Confirmed, Source, Tail};
@@ -109,6 +109,11 @@ impl Recent {
     /// Adds lines that the log has decided, the first of them at `index`.
     pub(super) fn remember(&mut self, index: Index, lines: &Batch) {
         self.tail.extend(index, lines);
+    }
+
+    /// Erases lines, so that no welcome has their text.
+    pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
+        self.tail.erase(eraser);
     }
 
     /// Notes that the log has decided the entries from `first` to `last`, and so has all before them too.

@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use history::{Batch, Index, Say};
+use history::{Batch, Eraser, Index, Say};
 
 use super::listing::indexed;
 use crate::body::Body;
@@ -89,6 +89,22 @@ impl Tail {
         // The log decides in order, so the entries that are not marked yet come last.
         for entry in self.entries.range_mut(..end).rev().take_while(|entry| entry.source == Source::Welcome) {
             entry.source = Source::Log;
+        }
+    }
+
+    /// Replaces the entries that must be erased by tombstones. Those need no hashes, because no log takes them as they
+    /// stand here.
+    pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
+        // The eraser recognises a repeat by the annotation before it, so it gets whole batches.
+        let batches = Batch::gather(self.entries.iter().map(|entry| entry.say.clone()));
+        let erased = batches.iter().filter_map(|lines| lines.erased(eraser, || None)).flatten();
+        for lines in erased {
+            for say in lines.lines() {
+                if let Some(entry) = self.entries.iter_mut().find(|entry| entry.say.id == say.id) {
+                    self.bytes = self.bytes - entry.say.body.len() + say.body.len();
+                    entry.say = say;
+                }
+            }
         }
     }
 

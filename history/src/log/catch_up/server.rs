@@ -60,6 +60,13 @@ impl<P: Peer> Server<'_, P> {
         // The store's entries after `decided` were only accepted at the time of the request. Voters may have decided
         // others since.
         entries.truncate(decided.saturating_sub(from));
+        // The store may still be erasing a line. Its hashes are not known here, so the answer ends before it, and the
+        // peer will ask again.
+        match self.replica.eraser().and_then(|eraser| entries.first_to_erase(eraser)) {
+            Some(0) => return dropped("Fetch", to, "the store has yet to erase the first entry"),
+            Some(first) => entries.truncate(first),
+            None => {}
+        }
         self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
     }
 

@@ -31,7 +31,7 @@ use crate::log::entry::{Config, Peer, RunningHash};
 use crate::log::message::{LogMessage, Snapshot, SyncPiece};
 use crate::log::output::LogEvent;
 use crate::log::piece::Piece;
-use crate::{Ballot, Batch, Regime};
+use crate::{Ballot, Batch, Eraser, Regime};
 
 /// The acceptor of whole-log Paxos.
 ///
@@ -273,6 +273,11 @@ impl<P: Peer> Acceptor<P> {
         }
         self.extend(entries.clone());
         effects.disk.write(Op::Append { after, entries });
+    }
+
+    /// Erases lines in the tail in memory, which follows the hash `before`.
+    pub(crate) fn erase(&mut self, eraser: &dyn Eraser, before: RunningHash) {
+        self.tail.erase(eraser, before);
     }
 
     /// Replaces the tail by the first entries of a takeover under `ballot`, and so leaves the previous history.

@@ -32,6 +32,7 @@ pub(super) mod acceptor;
 pub(super) mod chain;
 pub(super) mod checkpoint;
 mod compaction;
+mod erasure;
 pub(super) mod histories;
 mod lookahead;
 pub(super) mod prefix;
@@ -42,6 +43,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tracing::debug;
 
+use crate::erasure::Installed;
 use crate::log::durable::{Durable, Op};
 use crate::log::effects::{Effects, Review};
 use crate::log::entries::Entries;
@@ -66,6 +68,7 @@ pub(crate) struct Replica<P> {
     /// How often the prefix was replaced as a whole, by a snapshot or by an empty log. No event reports each entry
     /// then, so whoever remembers indexes has to watch this number.
     installs: u64,
+    eraser: Installed,
 }
 
 /// Whether this peer is gathering promises in order to lead.
@@ -106,7 +109,7 @@ impl<P: Peer> Replica<P> {
             effects.emit(LogEvent::Skipped { index, state: start.state.clone() });
         }
         let snapshots = Snapshots::new(start.map(|start| *start));
-        let mut replica = Self { prefix, acceptor, snapshots, installs: 0 };
+        let mut replica = Self { prefix, acceptor, snapshots, installs: 0, eraser: Installed::default() };
         let stored = replica.acceptor.len();
         match set_aside_at {
             None => {
@@ -296,7 +299,8 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Appends entries to the accepted log.
-    pub(crate) fn append(&mut self, entries: Entries<P>, effects: &mut Effects<P>) {
+    pub(crate) fn append(&mut self, mut entries: Entries<P>, effects: &mut Effects<P>) {
+        self.erase_incoming(self.len(), &mut entries);
         self.acceptor.append(entries, effects);
     }
 
@@ -334,7 +338,12 @@ impl<P: Peer> Replica<P> {
             }
             let mine: Entries<P> = self.prefix.after(start).collect();
             let theirs: Entries<P> = entries.range(0..overlap).collect();
-            if mine != theirs {
+            // Entries that only one of the two has erased differ, but lead to the same hash.
+            let has_same_hash = || {
+                let before = self.prefix.hash_at(start);
+                before.is_some_and(|before| theirs.hash_after(before, 0..overlap) == self.prefix.hash())
+            };
+            if mine != theirs && !has_same_hash() {
                 return false;
             }
             entries = entries.split_off(overlap);
@@ -345,11 +354,12 @@ impl<P: Peer> Replica<P> {
 
     /// Replaces the log after `start` with `entries`, and accepts all of it under `ballot`, in one transaction. The
     /// caller makes sure that `start` is not before the end of the prefix.
-    pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, entries: Entries<P>, effects: &mut Effects<P>) {
+    pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, mut entries: Entries<P>, effects: &mut Effects<P>) {
         let previous_history = self.accepted_history();
         // The hashes that were computed in advance belong to the tail that is being replaced.
         self.prefix.lookahead.clear();
         self.acceptor.align(self.prefix.decided(), effects);
+        self.erase_incoming(start, &mut entries);
         self.acceptor.accept(ballot, start, entries, effects);
         if previous_history.is_some() && previous_history != self.accepted_history() {
             // Invariant 4: the votes cast in the previous history are gone, and later promises must say so. A leader of
@@ -440,10 +450,11 @@ impl<P: Peer> Replica<P> {
     /// peer into another history.
     pub(crate) fn learn(
         &mut self,
-        entries: Entries<P>,
+        mut entries: Entries<P>,
         leader_ballot: Option<Ballot<P>>,
         effects: &mut Effects<P>,
     ) -> AcceptedLog {
+        self.erase_incoming(self.prefix.decided(), &mut entries);
         let mut accepted_log = AcceptedLog::Kept;
         for piece in entries.into_pieces() {
             let decided = self.prefix.decided();
@@ -454,7 +465,8 @@ impl<P: Peer> Replica<P> {
                 break;
             }
             // Entries that this peer has accepted already are on its disk, and only need to be decided.
-            let accepted = if self.acceptor.is_aligned() { self.acceptor.tail().common(&piece) } else { 0 };
+            let accepted =
+                if self.acceptor.is_aligned() { self.acceptor.tail().common(&piece, self.prefix.hash()) } else { 0 };
             let after = decided + accepted;
             self.decide_to(after, effects);
             let Some(unknown) = piece.slice(accepted..u64::MAX) else { continue };

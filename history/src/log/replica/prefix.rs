@@ -29,7 +29,7 @@ use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
 use crate::log::lineage::Lineage;
 use crate::log::message::{Lesson, Snapshot};
 use crate::log::piece::Piece;
-use crate::{Applied, Regime};
+use crate::{Applied, Eraser, Regime};
 
 /// The decided entries in memory, and a summary of those before them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -152,6 +152,19 @@ impl<P: Peer> Prefix<P> {
         // The configuration in force at the base stays, because it names the voters until a later one does.
         if let Some(in_force) = self.config_at(self.base) {
             self.configs = self.configs.split_off(&in_force.index);
+        }
+    }
+
+    /// Replaces the lines that must be erased by tombstones. All hashes stay as they are.
+    pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
+        let mut erased = Vec::new();
+        for (index, piece) in self.indexed() {
+            if let Some(batches) = piece.lines().and_then(|lines| lines.erased(eraser, || self.hash_at(index - 1))) {
+                erased.push((index, batches));
+            }
+        }
+        for (index, batches) in erased {
+            self.entries.replace(index - 1 - self.base, batches);
         }
     }
 

@@ -17,6 +17,7 @@ mod senders;
 use std::time::Duration;
 
 use chat::alerting::{AlertId, Calls, Description, Identity, Source};
+use chat::mention::Audience;
 use chat::{Chat, Person, RoomName};
 use group::{Name, Timestamp};
 use history::MessageId;
@@ -166,6 +167,20 @@ impl Row {
         }
     }
 
+    /// Erases its text. It still calls the same people.
+    pub(super) fn erase_text(&mut self, audience: &Audience) {
+        self.description =
+            Description { calls: self.description.calls.erased(audience), ..Description::retracted().clone() };
+        self.calls_when_taken = self.calls_when_taken.erased(audience);
+    }
+
+    /// Returns true if it still has a text that nobody may see.
+    pub(super) fn has_text_to_erase(&self, chat: &Chat) -> bool {
+        let Description { headline, detail, gist, .. } = &self.description;
+        let has_headline = !headline.is_empty() && *headline != Description::retracted().headline;
+        (has_headline || !detail.is_empty() || gist.is_some()) && !self.has_visible_text(chat)
+    }
+
     pub(crate) fn key(&self) -> Key {
         (self.identity.scope, self.identity.id)
     }
@@ -222,7 +237,7 @@ impl Row {
     /// which that comes.
     pub(crate) fn has_visible_text(&self, chat: &Chat) -> bool {
         // Retractions are gossiped outside the log, and reach members in any order. So they are looked up each time,
-        // and never change a row.
+        // and never change a row's state.
         match self.posts.iter().rfind(|post| post.fires()) {
             Some(newest_firing) => !newest_firing.stamp.is_retracted(chat),
             // It has never fired, or the row has forgotten that message and cannot look it up.

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::retention::{UNREAD_LIFETIME, age};
-use chat::{Person, Record};
+use chat::{Chat, Person, Record};
 use group::{Now, Private, Timestamp};
 use history::MessageId;
 use overlay::{PeerId, decode};
@@ -187,6 +187,20 @@ impl Calls {
         if !id.is_derived() {
             self.rows.push(Record::delete(self.kind(), &id));
             self.changes.push(OwnCall::Cancelled(id.message));
+        }
+    }
+
+    /// Erases the retracted text in the open calls. They stay open, because a retracted alert still pages.
+    pub(super) fn erase(&mut self, chat: &Chat) {
+        for id in self.select(|open| !open.call.id.is_derived() && open.call.is_retracted(chat)) {
+            let Some(mut open) = self.open.remove(&id) else { continue };
+            let bytes_before = open.call.text_bytes();
+            if open.call.erase(chat) {
+                let used = self.quotas.usage_mut(&open.subject);
+                used.bytes = used.bytes - bytes_before + open.call.text_bytes();
+                self.store(id, Some(&open.call), open.opened_at);
+            }
+            self.open.insert(id, open);
         }
     }
 

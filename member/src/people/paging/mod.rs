@@ -232,6 +232,14 @@ impl Paging {
         }
     }
 
+    /// Erases the retracted text in the open calls, and on the disk.
+    pub(super) fn erase(&mut self, cx: &mut Context<'_>) {
+        for pager in [&mut self.accounts].into_iter().chain(&mut self.owner) {
+            pager.calls.erase(cx.chat);
+            pager.calls.flush(cx.outbox);
+        }
+    }
+
     /// Takes the outcome of an [`Output::Page`].
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         if let Some(owner) = &mut self.owner

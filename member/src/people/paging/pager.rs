@@ -210,7 +210,9 @@ impl Pager {
         }
     }
 
-    fn add(&mut self, call: Call, subject: Subject, cx: &mut Context<'_>) {
+    fn add(&mut self, mut call: Call, subject: Subject, cx: &mut Context<'_>) {
+        // The call may come from a pager that has not heard of the retraction yet.
+        call.erase(cx.chat);
         let id = call.id.message;
         let to = call.to.clone();
         let has_room = self.calls.add(call, subject, cx.now);

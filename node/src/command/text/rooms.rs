@@ -65,7 +65,7 @@ impl RoomReply {
                 format!("the hook {} posts to #{room}{}", escape(name), notices::unreached(unreached))
             }
             Self::Edited { unreached, level, .. } => {
-                format!("edited; disks, log files and terminals keep the earlier text{}", notices::unreached(unreached))
+                format!("edited; screens, log files and backups keep the earlier text{}", notices::unreached(unreached))
                     + &level.line()
             }
         }

@@ -42,6 +42,7 @@ impl Driver<'_> {
                 return self.serve_files(from, content);
             }
             Output::Store(_) | Output::Extension(_) => return,
+            Output::Erase(eraser) => return self.submit(Job::Erase(eraser)),
             Output::ProbeDisk => return self.submit(Job::Probe),
             Output::WritePresence(file) => return self.process.presence = Some(*file),
             Output::ReadPresence => return self.read_presence(),

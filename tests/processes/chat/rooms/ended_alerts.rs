@@ -39,7 +39,7 @@ fn a_late_ack_does_not_show_a_retracted_alert() {
     let message = post(alice, &hook, "[FIRING] mysqldump -phunter2\n@cy");
     post(alice, &hook, "[RESOLVED] mysqldump -phunter2");
     let notice = done(alice, json!({"do": "retract", "message": message})).text("notice");
-    assert!(notice.contains("phones") && notice.contains("later members"), "{notice}");
+    assert!(notice.contains("phones") && notice.contains("earlier backups"), "{notice}");
 
     for command in [r#"{"do":"ack"}"#, r#"{"do":"type","line":"/ack"}"#] {
         let refusal = cy.act(command);

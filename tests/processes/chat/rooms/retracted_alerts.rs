@@ -1,12 +1,14 @@
-//! A retraction hides an alert's text everywhere, and leaves its state alone.
+//! A retraction erases an alert's text everywhere, and leaves its state alone.
 
 use mesh_tests::PATIENCE;
-use mesh_tests::places::{eventually, eventually_within, history};
+use mesh_tests::places::{eventually, eventually_within, history, place_of};
+use mesh_tests::traces::{long_secret, until_erased, until_stored};
 use serde_json::{Value, json};
 
 use super::calls::pages;
 use super::done;
 use super::open_alerts::{COMMAND, alone, id_of, post, post_group, until_listed};
+use crate::chat::erasure::check_newcomer_and_backup;
 
 #[test]
 fn it_stays_listed_and_can_be_taken_and_closed() {
@@ -24,6 +26,37 @@ fn it_stays_listed_and_can_be_taken_and_closed() {
     let listed = &done(alice, json!({"do": "alerts"}))["alerts"][0];
     assert_eq!((&listed["calls"], &listed["retracted"]), (&json!(["alice"]), &json!(true)));
     assert!(!listed.to_string().contains("hunter2"), "{listed}");
+}
+
+#[test]
+fn a_newcomer_works_out_the_same_states_from_what_remains() {
+    let (mut mesh, hook) = alone(&[]);
+    let alice = mesh.peer("alice");
+    let messages = [
+        post(alice, &hook, &format!("[FIRING] Login hunter2\n@alice {}", long_secret())),
+        post(alice, &hook, "[FIRING] Mail hunter2"),
+        post(alice, &hook, "[FIRING] Backup hunter2"),
+        post(alice, &hook, "[RESOLVED] Backup hunter2"),
+    ];
+    until_listed(alice, &["open Mail hunter2", "open Login hunter2"]);
+    done(alice, json!({"do": "alerts", "take": id_of(alice, "Mail hunter2")}));
+    place_of(alice, &alice.say("all are confirmed"));
+    until_stored(&mesh.path("alice"));
+    for message in messages {
+        done(alice, json!({"do": "retract", "message": message}));
+    }
+    until_erased(&mesh.path("alice"));
+
+    check_newcomer_and_backup(&mut mesh);
+    let [alice, zoe] = ["alice", "zoe"].map(|name| mesh.peer(name));
+    for peer in [alice, zoe] {
+        until_listed(peer, &["open (retracted)", "taken (retracted)"]);
+        assert_eq!(done(peer, json!({"do": "alerts"}))["alerts"][0]["calls"], json!(["alice"]));
+    }
+    post(alice, &hook, "[RESOLVED] Login hunter2");
+    for peer in [alice, zoe] {
+        until_listed(peer, &["taken (retracted)"]);
+    }
 }
 
 #[test]
@@ -76,4 +109,5 @@ fn check_pages(options: &[(&str, &str)], count: usize) {
         assert_eq!(page["summary"], "[FIRING] (retracted)");
         assert!(!page.to_string().contains("hunter2"), "{page}");
     }
+    until_erased(&mesh.path("alice"));
 }

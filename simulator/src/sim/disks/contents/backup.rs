@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use chat::Record;
+use chat::{Chat, Record};
 use group::extension::is_chat;
+use group::service::Level;
 use history::{Durable, MessageId, RunningHash, Say};
 use overlay::PeerId;
 
@@ -24,6 +25,9 @@ impl Contents {
         backup.lineage = Default::default();
         backup.records.retain(|(kind, _), _| [Record::MESSAGE, Record::LATER].contains(&kind.as_str()));
         backup.drop_pending_writes();
+        if backup.level >= Level::FOUR {
+            backup.erase(Chat::new(PeerId::new(Default::default()), backup.records(), testkit::start()).eraser());
+        }
         Some(backup)
     }
 

@@ -2,12 +2,13 @@
 
 mod archive;
 mod backup;
+mod erasure;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use chat::{ArchivePage, FileId, Record};
+use chat::{ArchivePage, Eraser, FileId, Record};
 use election::Epoch;
 use group::body::Body;
 use group::service::{Charter, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
@@ -51,6 +52,7 @@ pub(crate) enum Job {
     /// Marks the log as confirmed up to this index.
     Sync(u64),
     Delete(Part),
+    Erase(Eraser),
     /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
     SyncMessages(u64),
     SyncRecords,
@@ -221,6 +223,10 @@ impl Contents {
             Job::Delete(part) => {
                 self.delete(part);
                 return Some(Input::Deleted);
+            }
+            Job::Erase(eraser) => {
+                self.erase(eraser);
+                return Some(Input::Erased);
             }
             Job::FlushRecords(ticket) => return Some(Input::Flushed(ticket)),
             Job::SyncRecords => return Some(Input::RecordsSynced),

@@ -1,0 +1,32 @@
+//! Erases retracted messages on a disk. This mirrors `store::erasure`.
+
+use chat::Eraser;
+use history::{Entry, Say};
+
+use super::Contents;
+
+impl Contents {
+    pub(super) fn erase(&mut self, mut eraser: Eraser) {
+        for entry in self.log.entries.iter().chain(self.log.aside.iter()) {
+            if let Entry::Line(say) = &*entry {
+                eraser.note_annotation(say);
+            }
+        }
+        self.displaced.values().for_each(|say| eraser.note_annotation(say));
+
+        let log = &mut self.log;
+        let start = log.start.as_ref().map(|snapshot| snapshot.hash).unwrap_or_default();
+        log.entries.erase(&eraser, start);
+        // The hashes of entries that were set aside before the start of the log are unknown, so those stay.
+        if let Some(shared) = log.fork.and_then(|fork| fork.checked_sub(log.base)) {
+            log.aside.erase(&eraser, log.entries.hash_after(start, 0..shared));
+        }
+        self.displaced.values_mut().for_each(|say| erase_unhashed(say, &eraser));
+    }
+}
+
+fn erase_unhashed(say: &mut Say, eraser: &Eraser) {
+    if let Some(tombstone) = say.erased(eraser, None) {
+        *say = tombstone;
+    }
+}

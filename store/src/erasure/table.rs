@@ -1,0 +1,34 @@
+//! The two tables whose entries are part of the hash chain.
+
+use history::{Entry, Say};
+use rusqlite::{Connection, OptionalExtension as _};
+
+use crate::columns::{self, ENTRY, Unread};
+use crate::unsigned::Unsigned;
+
+/// A table of entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Table {
+    Entries,
+    /// The accepted entries that follow the index `fork` of the other table.
+    Aside,
+}
+
+impl Table {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Entries => "entries",
+            Self::Aside => "aside",
+        }
+    }
+}
+
+/// Returns the entry at an index, if there is one and an author has sent it.
+pub(super) fn line_at(connection: &Connection, table: Table, index: u64) -> columns::Result<Option<Say>> {
+    let mut statement = connection.prepare_cached(&format!("SELECT {ENTRY} FROM {} WHERE idx = ?", table.name()))?;
+    let Some(row) = statement.query_row([Unsigned(index)], |row| Ok(columns::entry(row))).optional()? else {
+        return Ok(None);
+    };
+    let entry = row?.decode().map_err(|error| Unread::Damaged(format!("entry {index}: {error}")))?;
+    Ok(if let Entry::Line(line) = &*entry { Some(line.clone()) } else { None })
+}
