@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use crate::{Batch, Message, MessageId, Peer, Pool, Session};
+use crate::{Batch, Eraser, Message, MessageId, Peer, Pool, Session};
 
 /// The greatest weight of all waiting messages. A session makes room by dropping its oldest, which the log brings first.
 const MAX_BYTES: usize = 1 << 20;
@@ -92,6 +92,15 @@ impl Early {
             }
             false
         });
+    }
+
+    /// Erases the waiting messages.
+    pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
+        self.weight = 0;
+        for Waiting { batches, .. } in self.sessions.values_mut() {
+            *batches = batches.iter().flat_map(|lines| lines.without_erased(eraser)).collect();
+            self.weight += batches.iter().map(Batch::weight).sum::<usize>();
+        }
     }
 
     /// Returns the waiting messages of a session with these numbers.

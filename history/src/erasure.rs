@@ -58,12 +58,24 @@ impl Batch {
         }
         Some(Self::gather(lines))
     }
+
+    /// Does the same for lines that stand in no log, and returns them as they are if none must be erased.
+    pub(crate) fn without_erased(&self, eraser: &dyn Eraser) -> Vec<Self> {
+        self.erased(eraser, || None).unwrap_or_else(|| vec![self.clone()])
+    }
 }
 
 impl Say {
     /// Returns the line's tombstone, if it must be erased. `before` is the running hash before it, if it is in a log.
     pub fn erased(&self, eraser: &dyn Eraser, before: Option<RunningHash>) -> Option<Self> {
         Batch::from(self.clone()).erased(eraser, || before)?.first()?.lines().next()
+    }
+
+    /// Replaces a line that stands in no log by its tombstone, if it must be erased.
+    pub fn erase(&mut self, eraser: &dyn Eraser) {
+        if let Some(tombstone) = self.erased(eraser, None) {
+            *self = tombstone;
+        }
     }
 }
 

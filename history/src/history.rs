@@ -1,7 +1,8 @@
 //! The way of a line from said to confirmed: a pool and a log, joined.
 
+mod erasure;
+
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -20,9 +21,7 @@ use crate::pulls;
 use crate::queue::Queue;
 use crate::stranded::Stranded;
 use crate::withholding::Withholding;
-use crate::{
-    Author, Batch, CompactAccept, DiskState, Eraser, Holes, Index, LogTransmit, MessageId, Offer, Say, Session,
-};
+use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
 
 /// One member's history. It shows each line as soon as a peer has said it, and then confirms all lines in one order.
 ///
@@ -146,6 +145,9 @@ impl<P: Peer> History<P> {
         if lines.is_empty() {
             return;
         }
+        if let Some(eraser) = self.log.eraser() {
+            lines.iter_mut().for_each(|line| line.erase(eraser));
+        }
         let lost = |say: &&Say| say.id.number >= self.log.applied().next(say.id.session);
         lines.iter().filter(lost).for_each(|say| self.pool.take_back(say.clone().into(), now));
         // The pool has not passed over the others yet. It expected them from a member that may be gone.
@@ -215,12 +217,6 @@ impl<P: Peer> History<P> {
         self.log.keep_state(index, state)
     }
 
-    /// Erases the `news` among the lines in memory, and from now on `all` of them in the lines that arrive.
-    pub fn erase(&mut self, news: &dyn Eraser, all: Arc<dyn Eraser>, now: Instant) {
-        self.log.erase(news, all);
-        self.pump(now);
-    }
-
     /// Starts to propose lines. The application calls this after its notes, as [`HistoryEvent::Leads`] asks.
     pub fn lead(&mut self, now: Instant) {
         self.queue.go_on();
@@ -264,7 +260,9 @@ impl<P: Peer> History<P> {
     pub fn handle_offers(&mut self, offers: Vec<Offer>, now: Instant) {
         self.pump(now);
         // A member that salvages its history also offers the writes in its pool.
-        for offer in offers.into_iter().flat_map(|offer| offer.without_writes(self.withholding.filter)) {
+        for offer in
+            self.erase_offers(offers).into_iter().flat_map(|offer| offer.without_writes(self.withholding.filter))
+        {
             self.queue.take(offer, &mut self.pool, &mut self.log, now);
         }
         self.pump(now);
@@ -296,6 +294,11 @@ impl<P: Peer> History<P> {
 
     /// Handles a message from another pool.
     pub fn handle_pool_message(&mut self, from: P, mut message: Message, now: Instant) {
+        if let Message::Lines(lines) = &message
+            && let Some(erased) = self.erased(lines)
+        {
+            return erased.into_iter().for_each(|lines| self.handle_pool_message(from, Message::Lines(lines), now));
+        }
         if matches!(&message, Message::Lines(lines) if !self.authors.accept(lines)) {
             return self.events.push_back(HistoryEvent::Forged(from));
         }
@@ -531,7 +534,8 @@ impl<P: Peer> History<P> {
     /// Passes the lines said here to the pool.
     fn end_batch(&mut self, now: Instant) {
         if let Some(saying) = self.saying.take() {
-            self.pool.say_all(saying.finish(), now);
+            // A client may repeat a message after it has been retracted.
+            self.erase_unconfirmed(saying.finish()).for_each(|lines| self.pool.say_all(lines, now));
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
 use crate::placeholder::WriteFilter;
-use crate::{Batch, Message, Peer, Pool, Session};
+use crate::{Batch, Eraser, Message, Peer, Pool, Session};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stranded(BTreeMap<Session, VecDeque<Batch>>);
@@ -21,6 +21,13 @@ impl Stranded {
             stranded.0.entry(lines.session()).or_default().push_back(lines);
         }
         stranded
+    }
+
+    /// Erases the waiting messages.
+    pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
+        for batches in self.0.values_mut() {
+            *batches = batches.iter().flat_map(|lines| lines.without_erased(eraser)).collect();
+        }
     }
 
     /// Gives the pool of the peer `me` the chat whose turn has come. Writes are left out, because the member may have

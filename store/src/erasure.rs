@@ -59,6 +59,13 @@ fn erase(connection: &Connection, place: Place, plan: &Plan, bounds: LogBounds) 
                 connection.execute(sql, params![line, sum, lamport.cast_signed(), session])?;
             }
         }
+        Place::Pooled(id) => {
+            let sql = "SELECT session, number, line, checksum FROM pool WHERE session = ? AND number = ?";
+            let line = connection.query_row(sql, displaced::key(id), |row| Ok(columns::line(row))).optional()?;
+            if let Some(tombstone) = line.transpose()?.and_then(|line| line.erased(eraser, None)) {
+                columns::write_pool_line(connection, &tombstone)?;
+            }
+        }
         Place::Stranded(id) => {
             let stranded = stranded::find(connection, id)?;
             if let Some(text) = stranded.and_then(|line| eraser.remaining_text(&line.message, None)) {

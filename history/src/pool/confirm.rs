@@ -8,7 +8,7 @@ use super::gaps::Lost;
 use super::message::{Message, Range, Want};
 use super::output::{To, Transmit};
 use super::stream::{Kept, Stream};
-use crate::{Batch, Index, Say, Session, is_tombstone, is_withheld};
+use crate::{Batch, Eraser, Index, Say, Session, is_tombstone, is_withheld};
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns the number of kept lines.
@@ -85,6 +85,20 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.streams.replace_lines(replace);
         self.gaps.close_all();
         self.transmits.retain(|transmit| !matches!(transmit.message, Message::Lines(_)));
+    }
+
+    /// Erases the lines that the pool keeps or has yet to send.
+    pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
+        self.streams.replace_lines(|lines| lines.without_erased(eraser));
+        self.gaps.erase(eraser);
+        for transmit in std::mem::take(&mut self.transmits) {
+            match &transmit.message {
+                Message::Lines(lines) => {
+                    lines.without_erased(eraser).into_iter().for_each(|lines| self.send_lines(transmit.to, lines));
+                }
+                _ => self.transmits.push_back(transmit),
+            }
+        }
     }
 
     /// Stops waiting for a peer's answers, so that its next digest is followed by new pulls.

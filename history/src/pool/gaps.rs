@@ -10,7 +10,7 @@ use std::time::Instant;
 use super::limits::{GIVE_UP, Limits, PULL_TIMEOUT};
 use super::message::{Range, Want};
 use super::stream::Kept;
-use crate::{Batch, Session};
+use crate::{Batch, Eraser, Session};
 
 #[derive(Clone, Debug)]
 pub(super) struct Gaps<P> {
@@ -77,6 +77,18 @@ impl<P: Copy + Ord> Gaps<P> {
 
     pub(super) fn close_all(&mut self) {
         self.gaps.clear();
+    }
+
+    /// Erases the lines that have come.
+    pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
+        for gap in self.gaps.values_mut() {
+            for line in &mut gap.lines {
+                if let Some(tombstone) = line.lines.erased(eraser, || None).and_then(|mut one| one.pop()) {
+                    gap.weight = gap.weight - line.lines.weight() + tombstone.weight();
+                    line.lines = tombstone;
+                }
+            }
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {

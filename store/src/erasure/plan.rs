@@ -40,6 +40,8 @@ pub(super) enum Place {
         id: MessageId,
         lamport: u64,
     },
+    /// A row of `pool`, which has the unconfirmed messages.
+    Pooled(MessageId),
     /// A row of `former`.
     Stranded(MessageId),
 }
@@ -56,6 +58,7 @@ impl Plan {
             plan.add_entries(connection, hashes)?;
             plan.add_aside(connection, hashes)?;
             plan.add_displaced(connection)?;
+            plan.add_pool(connection)?;
         }
         Ok(plan)
     }
@@ -152,6 +155,15 @@ impl Plan {
         Ok(())
     }
 
+    fn add_pool(&mut self, connection: &Connection) -> columns::Result<()> {
+        for line in columns::pool(connection)? {
+            if self.must_erase(&line) {
+                self.places.push(Place::Pooled(line.id));
+            }
+        }
+        Ok(())
+    }
+
     fn must_erase(&self, line: &Say) -> bool {
         line.erased(&*self.eraser, None).is_some()
     }
@@ -169,7 +181,8 @@ fn find_repeats(connection: &Connection, eraser: &mut Eraser) -> columns::Result
             eraser.note_annotation(&line);
         }
     }
-    let mut statement = connection.prepare_cached("SELECT line FROM displaced WHERE kind = 'annotation'")?;
+    let unlogged = "SELECT line FROM displaced WHERE kind = 'annotation' UNION ALL SELECT line FROM pool";
+    let mut statement = connection.prepare_cached(unlogged)?;
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()? {
         if let Ok(line) = decode_said(&row.get::<_, Vec<u8>>(0)?) {

@@ -86,6 +86,21 @@ fn entries_that_are_undecided_set_aside_or_displaced_are_erased_too() {
 }
 
 #[test]
+fn an_unconfirmed_message_is_erased_and_keeps_its_stamp() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let Entry::Line(line) = &*said(1, &long_secret()) else { unreachable!() };
+    write(&opened, Batch { pool_add: vec![line.clone(), waiting(2)], ..Batch::default() });
+    erase(&opened, &retracting(&[1]), || ());
+    until_clean(directory.path());
+    wait(opened.store.close());
+
+    let pool = Store::open(directory.path()).unwrap().found.pool;
+    assert!(history::is_tombstone(&pool[0].body));
+    assert_eq!(pool, [Say { body: pool[0].body.clone(), ..line.clone() }, waiting(2)]);
+}
+
+#[test]
 fn a_repeat_that_only_its_key_shows_is_erased_and_so_is_the_name_of_its_file() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();

@@ -88,6 +88,31 @@ fn a_retracted_file_loses_its_name() {
 }
 
 #[test]
+fn a_text_that_was_never_confirmed_is_erased_too_and_holds_up_no_later_message() {
+    let mut mesh = Cluster::durable(&["alice", "bob", "carol", "dave", "erin"]);
+    for name in ["carol", "dave", "erin"] {
+        mesh.peer(name).kill();
+    }
+    let alice = mesh.peer("alice");
+    eventually("the quorum is lost", || alice.ask(json!({"do": "status"}))["quorum"] == false);
+    let password = alice.say(&long_secret());
+    let later = alice.say("never mind");
+    until_stored(&mesh.path("alice"));
+    until_stored(&mesh.path("bob"));
+    done(alice, json!({"do": "retract", "message": password}));
+    mesh.output("alice", &["backup", "at-once.db"]);
+    assert!(with_secret(&mesh.path("at-once.db")).is_empty());
+    until_erased(mesh.home().dir());
+
+    mesh.peer("bob").kill();
+    mesh.join("bob");
+    mesh.join("carol");
+    place_of(mesh.peer("alice"), &later);
+    eventually("carol has the later message", || search(mesh.peer("carol"), "never mind").len() == 1);
+    check_newcomer_and_backup(&mut mesh);
+}
+
+#[test]
 fn a_member_that_is_killed_while_it_erases_passes_its_audit_and_finishes() {
     let mut mesh = Cluster::durable(&["alice"]);
     // The tests of the store stop an erasure after each of its steps. These kills fall wherever they happen to.

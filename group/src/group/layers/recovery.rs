@@ -198,7 +198,7 @@ impl Recovery {
         // Only chat is offered in full. A program's old write would overwrite newer ones, so it is offered as a number
         // to skip. Offers that cannot be sent below, or that no quorum could confirm, are not lost: the salvage repeats
         // them until the log has them.
-        let offers = salvage.poll_offers(history.pool(), extension::is_chat, now);
+        let offers = history.erase_offers(salvage.poll_offers(history.pool(), extension::is_chat, now));
         if offers.is_empty() || !cx.timeline.has_quorum() {
             return;
         }

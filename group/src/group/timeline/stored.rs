@@ -92,7 +92,10 @@ impl StoredWrites {
             let Some(waiting) = batch.numbered(applied.next(batch.session())..u64::MAX) else { continue };
             if filter.has_writes(&waiting) {
                 // Storing a line replaces the one with the same id.
-                filter.withhold(&waiting).into_iter().for_each(|lines| outbox.push(Output::Keep(lines)));
+                for lines in filter.withhold(&waiting) {
+                    // The chat beside the writes may have been erased on the disk since.
+                    history.erase_unconfirmed(lines).for_each(|lines| outbox.push(Output::Keep(lines)));
+                }
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Erases retracted messages on a disk. This mirrors `store::erasure`.
 
 use chat::Eraser;
-use history::{Entry, Say};
+use history::Entry;
 
 use super::Contents;
 
@@ -12,7 +12,7 @@ impl Contents {
                 eraser.note_annotation(say);
             }
         }
-        self.displaced.values().for_each(|say| eraser.note_annotation(say));
+        self.displaced.values().chain(self.pool.values()).for_each(|say| eraser.note_annotation(say));
 
         let log = &mut self.log;
         let start = log.start.as_ref().map(|snapshot| snapshot.hash).unwrap_or_default();
@@ -21,12 +21,6 @@ impl Contents {
         if let Some(shared) = log.fork.and_then(|fork| fork.checked_sub(log.base)) {
             log.aside.erase(&eraser, log.entries.hash_after(start, 0..shared));
         }
-        self.displaced.values_mut().for_each(|say| erase_unhashed(say, &eraser));
-    }
-}
-
-fn erase_unhashed(say: &mut Say, eraser: &Eraser) {
-    if let Some(tombstone) = say.erased(eraser, None) {
-        *say = tombstone;
+        self.displaced.values_mut().chain(self.pool.values_mut()).for_each(|say| say.erase(&eraser));
     }
 }
