@@ -133,12 +133,22 @@ impl ArchivePage {
         self.lines.retain(|(index, _)| index.number() > last);
     }
 
-    /// Leaves out the messages that are retracted or edited away. The page still speaks for their indexes.
-    pub fn drop_retracted(&mut self, chat: &Chat) {
-        let keys = &self.keys;
-        self.lines.retain(|(_, say)| {
-            !chat.is_retracted(say.id, &Annotation { key: keys.get(&say.id).copied(), ..Annotation::default() })
-        });
+    /// Takes the text out of the messages that are retracted or edited away, and the names out of their files.
+    pub fn withhold_retracted(&mut self, chat: &Chat) {
+        let mut eraser = chat.eraser();
+        for (id, key) in &self.keys {
+            if eraser.retractions.keys.contains(key) {
+                eraser.repeats.insert((*id, Some(*key)));
+            }
+        }
+        if chat.is_erasing() {
+            for (_, say) in &mut self.lines {
+                say.erase(&eraser);
+            }
+        } else {
+            // Below level 4, the disk may go back to version 0.1.6, which would pass a tombstone on as a true entry.
+            self.lines.retain(|(_, say)| !history::is_tombstone(&say.body) && say.erased(&eraser, None).is_none());
+        }
     }
 }
 

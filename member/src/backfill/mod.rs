@@ -243,7 +243,7 @@ impl Backfill {
                 source.pause = FIRST_PAUSE;
                 wanted.take(&mut page, now.wall);
                 // This member may know of retractions that have not reached the sender.
-                page.drop_retracted(chat);
+                page.withhold_retracted(chat);
                 if !page.indexes().is_empty() {
                     self.storing = Some(page.indexes());
                     outbox.push_back(Output::StoreArchive(Box::new(page)));

@@ -80,7 +80,7 @@ impl Holdings<'_> {
             page = None;
         }
         if let Some(page) = &mut page {
-            page.drop_retracted(self.chat);
+            page.withhold_retracted(self.chat);
         }
         let offer = Offer { last: self.last_for(request), gaps: self.gaps(), is_growing: self.is_growing, page };
         requester.answer(&offer, outbox);

@@ -2,9 +2,8 @@
 
 #![cfg(test)]
 
-use std::fs;
-
 use mesh_tests::places::{eventually, eventually_within, history, place_of};
+use mesh_tests::traces::{until_erased, with_secret, with_text};
 use mesh_tests::{Cluster, Launch, PATIENCE, Peer, ThinLink};
 use serde_json::{Value, json};
 
@@ -76,10 +75,11 @@ fn a_newcomer_fetches_the_older_messages_once_their_host_is_back_but_no_retracte
     assert_eq!(new.times_heard(FIRST), shown_before);
     // Nobody has the rest of the gap, so the backup is as current as it can be.
     mesh.output("new", &["backup", "backup.db", "--require-current"]);
-    assert!(contains(&mesh, "backup.db", FIRST));
-    for file in ["backup.db", "new/history.db", "new/history.db-wal"] {
-        assert!(!contains(&mesh, file, "hunter2"), "{file}");
+    for path in ["backup.db", "new"].map(|name| mesh.path(name)) {
+        assert!(!with_text(&path, FIRST).is_empty() && !with_text(&path, "(retracted)").is_empty(), "{path:?}");
+        assert!(with_secret(&path).is_empty(), "{path:?}");
     }
+    until_erased(&mesh.path("old"));
     assert!(!mesh.output("voter", &["export"]).contains(FIRST), "its --keep forbids that");
 }
 
@@ -209,10 +209,6 @@ fn count_fetched(peer: &Peer) -> usize {
 
 fn status(mesh: &Cluster, name: &str) -> Value {
     mesh.peer(name).ask(json!({"do": "status"})).fields().clone()
-}
-
-fn contains(mesh: &Cluster, file: &str, text: &str) -> bool {
-    fs::read(mesh.path(file)).unwrap().windows(text.len()).any(|window| window == text.as_bytes())
 }
 
 /// Returns the command line of a member of a group with one voter, which is the first to start.

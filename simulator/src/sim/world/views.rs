@@ -245,6 +245,15 @@ impl World {
         process.is_some_and(|process| process.member().chat().is_retracted(id, &chat::Annotation::default()))
     }
 
+    /// Returns true if the archive or the log on a process's disk has a message, and not only its tombstone.
+    pub fn stores_text_of(&self, host: HostId, id: MessageId) -> bool {
+        let mut entries = self.disk(host).into_iter().flat_map(|disk| disk.contents().stored_entries());
+        entries.any(|(_, entry)| match &*entry {
+            history::Entry::Line(say) => say.id == id && !history::is_tombstone(&say.body),
+            _ => false,
+        })
+    }
+
     /// Returns true if a process has a disk with no pending jobs.
     pub fn has_idle_disk(&self, host: HostId) -> bool {
         self.disk(host).is_some_and(Disk::is_idle)

@@ -84,11 +84,11 @@ fn a_text_that_was_retracted_while_its_host_was_away_is_not_fetched() {
             world.perform(&Act::Chat(Whom::At(leader), Chat::RetractOld, 3_000));
         });
         world.run(secs(40));
-        let mut standing = world.stored_messages(old);
-        let all = standing.len();
-        standing.retain(|_, id| !world.knows_as_retracted(new, *id));
-        assert!(standing.len() < all);
-        assert_eq!(world.stored_messages(new), standing);
+        let all = world.stored_messages(old);
+        assert!(all.values().any(|id| world.knows_as_retracted(new, *id)));
+        for id in all.into_values() {
+            assert_ne!(world.stores_text_of(new, id), world.knows_as_retracted(new, id), "{id}");
+        }
     }
 }
 
