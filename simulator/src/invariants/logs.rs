@@ -13,6 +13,7 @@ use super::attempts::Attempts;
 use super::ballots::Ballots;
 use super::causes::Causes;
 use super::eligible::Eligible;
+use super::erasure::without_text;
 use super::histories::Histories;
 use super::kept::Kept;
 use super::{Coverage, Verdict, configs};
@@ -172,7 +173,7 @@ impl Logs {
                     self.left_out.insert(session);
                 }
                 let mut hasher = DefaultHasher::new();
-                entry.hash(&mut hasher);
+                without_text(&entry).hash(&mut hasher);
                 self.ballots.note_accepted(ballot, place, hasher.finish())?;
             }
         }

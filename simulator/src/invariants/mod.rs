@@ -57,6 +57,8 @@
 //! | people | reserved name, settled home, private record, lasting message, paged call | [`people`] |
 //! | paging | same alerts, exact acknowledgement, paged alert, ordered pages | [`paging`] |
 //! | rooms | partitioned history, silent facts, surviving text | [`rooms`] |
+//! | erasure | timely erasure, final erasure, unsent secret | [`erasure`] |
+//! | archive | unchanged lines, kept lines, filled holes | [`archive`] |
 //! | running work, staying work | work runs on a member that can do it, and stays there unless another has a higher priority | [`work`] |
 //! | visible work | every member says where work runs, or why it has stalled | [`work`] |
 //! | safe rollout | a member is ready only when it could vote | [`work`] |
@@ -91,6 +93,7 @@ pub mod advance;
 pub mod agreement;
 pub mod alerts;
 pub mod answers;
+pub mod archive;
 pub mod attempts;
 pub mod authors;
 mod awaited;
@@ -109,6 +112,7 @@ pub mod durable;
 pub mod eligible;
 pub mod epochs;
 pub mod equivalence;
+pub mod erasure;
 pub mod fences;
 mod floor;
 #[cfg(test)]
@@ -198,6 +202,10 @@ pub struct Invariants {
     pub removals: removals::Removals,
     /// Rooms and edits.
     pub rooms: rooms::Rooms,
+    /// Texts that must leave the disks.
+    pub erasure: erasure::Erasure,
+    /// Lines that must stay on them.
+    pub archive: archive::Archive,
     /// Epochs never go back.
     pub epochs: epochs::Epochs,
     /// One leader per epoch.

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use chat::{KeptState, Notice};
-use group::{AllowError, Direct, Event, Output, Private, RemoveError, UserRefusal};
+use group::{AllowError, Direct, Event, Message, Output, Private, RemoveError, UserRefusal};
 use history::{Entry, Index, Log, MessageId, Session};
 use overlay::PeerId;
 
+use super::erasure::is_erased;
 use super::in_place::Place;
 use super::{Invariants, Verdict, fences};
 
@@ -85,6 +86,7 @@ impl Invariants {
                 self.hear_event(run, log, event, now)
             }
             member::Output::Notice(Notice::Retracted(id)) => {
+                self.archive.note_retracted(*id);
                 self.retractions.note_time(run, *id, now);
                 self.retractions.note_reported(run, *id)
             }
@@ -149,7 +151,7 @@ impl Invariants {
             return self.hear_private(run, self.owners.me(run), private);
         }
         if let Event::Message(message) = event {
-            self.authors.note_shown(message)?;
+            self.check_authenticity(message)?;
             self.spread.note_shown(message.id, run, now);
             if message.earlier {
                 self.once.note_earlier(run, message.id);
@@ -193,6 +195,16 @@ impl Invariants {
         self.coverage.note(event);
         self.coverage.user_renames += u64::from(self.owners.renames_one_of_two_users(run, event));
         self.owners.hear(run, event)
+    }
+
+    fn check_authenticity(&self, message: &Message) -> Verdict {
+        match self.authors.said(message.id) {
+            // The tombstone of a retracted message must still have its author.
+            Some(said) if is_erased(message) && self.retractions.is_made(message.id) => {
+                self.authors.note_shown(&Message { text: said.text.clone(), ..message.clone() })
+            }
+            _ => self.authors.note_shown(message),
+        }
     }
 
     /// Something was said to a user of a gateway alone, who takes it or does not.

@@ -42,6 +42,11 @@ impl Retractions {
         self.made.insert(id);
     }
 
+    /// Returns true if somebody has retracted a message, or members may have done so by themselves.
+    pub fn is_made(&self, id: MessageId) -> bool {
+        self.made.contains(&id)
+    }
+
     /// Notes that a process retracts a message.
     pub fn note_made(&mut self, run: u32, id: MessageId) {
         self.made.insert(id);

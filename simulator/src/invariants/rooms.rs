@@ -13,6 +13,7 @@ use history::MessageId;
 use overlay::{PeerId, decode, encode};
 
 use super::Verdict;
+use super::erasure::is_erased;
 
 /// The variants of the messages about later facts, and the number of buckets in a digest, as version 0.1.2 has them.
 const FACTS: u32 = 0;
@@ -85,8 +86,11 @@ impl Rooms {
         let room_of =
             |id| self.meant_for.get(&id).filter(|room| pages.contains_key(*room)).map_or("main", String::as_str);
         for (room, lines) in pages {
-            let expected: Vec<_> = whole.iter().filter(|line| room_of(line.message.id) == room).collect();
-            if !lines.iter().eq(expected.iter().copied()) {
+            // A tombstone keeps its label only if that room was known when it was erased. No reader gets it.
+            let stands = |line: &&Line| !is_erased(&line.message);
+            let expected: Vec<_> =
+                whole.iter().filter(stands).filter(|line| room_of(line.message.id) == room).collect();
+            if !lines.iter().filter(stands).eq(expected.iter().copied()) {
                 return Err(format!("partitioned history: #{room} has {lines:?} instead of {expected:?}"));
             }
         }

@@ -1,6 +1,7 @@
 //! The commands that people and programs give a process, each recorded for the invariants to check its outcome.
 
 mod chat;
+mod erasure;
 mod files;
 mod hooks;
 mod people;

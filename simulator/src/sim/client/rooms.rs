@@ -1,6 +1,7 @@
 //! The commands about rooms and edits.
 
-use chat::RoomChange;
+use chat::{Annotation, RoomChange};
+use group::Message;
 use history::MessageId;
 
 use super::Client;
@@ -33,7 +34,6 @@ impl Client<'_, '_> {
     /// Edits the latest version of a message that this member has, and returns the correction.
     pub(crate) fn edit(&mut self, original: MessageId) -> Option<MessageId> {
         self.active_run()?;
-        let request = self.next_request();
         let ending = self.next_body();
         let member = self.driver.process.member();
         let mut earlier = vec![original];
@@ -41,22 +41,36 @@ impl Client<'_, '_> {
         let message = earlier.iter().rev().find_map(|id| member.group().find(*id))?.message;
         let annotation = member.chat().annotation(message.id).unwrap_or_default();
         let text = format!("{}, {ending}", message.text);
-        let (author, name) = self.me();
-        self.driver.call_member(|member, now| member.edit(request, author, &message, &annotation, &text, now));
-        let correction =
-            self.driver.process.member().chat().versions(original).pop().filter(|id| !earlier.contains(id));
+        let correction = self.correct(original, &message, &annotation, text);
         if let Some(id) = correction {
-            self.driver.log(format_args!("at {}: {id} corrects {}", self.driver.host(), message.id));
-            self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
             self.driver.invariants().rooms.note_edited(original, id);
-            // A correction that a crash has hidden from its author may turn out to be the later one.
-            earlier.into_iter().chain([id]).for_each(|id| self.driver.invariants().retractions.allow(id));
             if self.driver.mutations.has(&Mutation::EagerRetraction) {
                 self.driver.call_member(|member, now| member.chat_mut().finish_edit(id, now.instant));
             }
         }
         self.driver.flush();
         correction
+    }
+
+    /// Gives a new text to a version of `original`, and returns the correction. The caller flushes.
+    pub(super) fn correct(
+        &mut self,
+        original: MessageId,
+        message: &Message,
+        annotation: &Annotation,
+        text: String,
+    ) -> Option<MessageId> {
+        let request = self.next_request();
+        let (author, name) = self.me();
+        let mut earlier = vec![original];
+        earlier.extend(self.driver.process.member().chat().versions(original));
+        self.driver.call_member(|member, now| member.edit(request, author, message, annotation, &text, now));
+        let id = self.driver.process.member().chat().versions(original).pop().filter(|id| !earlier.contains(id))?;
+        self.driver.log(format_args!("at {}: {id} corrects {}", self.driver.host(), message.id));
+        self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
+        // A correction that a crash has hidden from its author may turn out to be the later one.
+        earlier.into_iter().chain([id]).for_each(|id| self.driver.invariants().retractions.allow(id));
+        Some(id)
     }
 
     fn next_body(&mut self) -> String {

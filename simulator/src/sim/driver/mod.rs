@@ -5,6 +5,7 @@
 mod alerts;
 mod application;
 mod cron;
+mod erasure;
 mod files;
 mod healing;
 mod job;
@@ -218,6 +219,7 @@ impl Driver<'_> {
         let Some(inputs) = disk.complete(self.scheduler, self.process.pid) else { return };
         let (id, log) = (self.process.info.id, &disk.contents().log);
         let verdict = self.observer.invariants_mut().logs.advance.note_written(id, log.promised, log.left);
+        let verdict = verdict.and_then(|()| self.check_disk());
         self.check(verdict);
         inputs.into_iter().for_each(|input| self.input(input));
     }

@@ -42,7 +42,7 @@ impl Driver<'_> {
                 return self.serve_files(from, content);
             }
             Output::Store(_) | Output::Extension(_) => return,
-            Output::Erase(eraser) => return self.submit(Job::Erase(eraser)),
+            Output::Erase(eraser) => return self.erase(eraser),
             Output::ProbeDisk => return self.submit(Job::Probe),
             Output::WritePresence(file) => return self.process.presence = Some(*file),
             Output::ReadPresence => return self.read_presence(),
@@ -122,7 +122,7 @@ impl Driver<'_> {
                 return self.process.peering.add_member(peer, address, eager, self.scheduler.now());
             }
             Output::Seek(peer, address) => return self.process.peering.remember(peer, address, self.scheduler.now()),
-            Output::Write(write) => return self.submit(Job::Write(write)),
+            Output::Write(write) => return self.write_log(write),
             Output::Read(read) => return self.submit(Job::Read(read)),
             Output::Keep(lines) => return self.submit(Job::Keep(lines)),
             Output::Forget(session, numbers) => return self.submit(Job::Forget(session, numbers)),

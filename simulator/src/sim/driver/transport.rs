@@ -75,6 +75,7 @@ impl Driver<'_> {
         let to = to.repeat(self.mutations.copies(kind));
         let Some(first) = to.first() else { return };
         self.watch_frame(&to, &frame);
+        self.check_sent_secrets(&frame);
         self.network.count(kind, to.len());
         self.invariants().coverage.compact += u64::from(kind == "Compact");
         self.record(Entry::Sent(self.host(), *first, to.len(), kind));

@@ -93,6 +93,14 @@ pub enum Mutation {
     DroppedRoomFacts,
     /// An edit retracts the original as soon as the correction is sent.
     EagerRetraction,
+    /// A disk answers that it has erased what it was asked to, and keeps it.
+    UnerasedDisk,
+    /// A member erases the entries that it has, but not those that arrive later.
+    UnerasedArrivals,
+    /// A disk also erases the message after each retracted one.
+    ErasedNeighbour,
+    /// A snapshot takes the place of all entries on the disk, as in version 0.1.6.
+    DroppedArchive,
     /// A run counts as begun as soon as its claim has won.
     EagerBeginning,
     /// A member leaves without a word about its claims.

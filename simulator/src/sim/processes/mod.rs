@@ -236,6 +236,11 @@ impl Processes {
         self.founders.as_deref()
     }
 
+    /// Returns true if members may run with `--keep`.
+    pub(super) fn trims_logs(&self) -> bool {
+        self.founders.is_some() && !self.keeps_whole_log
+    }
+
     /// Returns the hosts that a host lists, if the voters are fixed.
     pub(super) fn list(&self, host: HostId) -> Option<&[HostId]> {
         self.hosts[host.index()].list.as_deref().or(self.founders())

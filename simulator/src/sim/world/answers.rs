@@ -62,6 +62,10 @@ impl World {
                 // Earlier messages may have been deleted for good, and later ones may not have reached the member yet.
                 let mut matching = lines_of(witness, &whole);
                 matching.retain(|line| Some(next) <= line.index && line.index <= latest.index);
+                if matches!(query, HistoryQuery::Search(..)) {
+                    // Only one of the two may have erased the words of a retracted message so far.
+                    matching.retain(|line| !self.invariants().retractions.is_made(line.message.id));
+                }
                 self.check(answers::check_page(&query, &page, &matching));
             }
         }

@@ -32,6 +32,7 @@ impl World {
         if let Some(group) = self.group(host) {
             contents.save_metadata(group);
         }
+        self.check_backup(id, &contents);
         self.log(format_args!("{host} is backed up to #{}", contents.log.decided));
         Some(Backup { taken_at: self.scheduler.skewed(0).wall, contents })
     }

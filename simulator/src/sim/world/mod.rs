@@ -4,6 +4,7 @@ mod accounts;
 mod answers;
 mod cron;
 pub(super) mod damage;
+mod erasure;
 mod faults;
 mod files;
 pub(super) mod histories;
@@ -297,6 +298,7 @@ impl World {
         let now = self.scheduler.now();
         if self.observer.is_survey_due(now) {
             self.drive_all(|driver| driver.monitor());
+            self.drive_all(|driver| driver.check_erasure_deadline());
             let verdict = self.observer.check_reunion(Survey::new(&self.processes, &self.network, &self.disks), now);
             self.check(verdict);
             self.check_answers_of_newcomers();

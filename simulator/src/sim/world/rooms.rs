@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chat::{RoomChange, RoomName};
+use group::service::Level;
 use group::{Group, HistoryQuery, Line, TextFilter};
 use history::{Index, MessageId};
 
@@ -73,7 +74,10 @@ impl World {
         }
         for process in self.processes.iter() {
             let rooms = &self.invariants().rooms;
-            self.check(rooms.check_beside_older(process.member().chat().clone(), self.scheduler.now()));
+            // At level 4 no older member is admitted, and the earlier states of rooms are dropped.
+            if process.group().level() < Level::FOUR {
+                self.check(rooms.check_beside_older(process.member().chat().clone(), self.scheduler.now()));
+            }
             self.check(rooms.check_texts(|id| self.shows(process.pid.host, id)));
         }
     }

@@ -25,7 +25,7 @@ impl Contents {
         backup.lineage = Default::default();
         backup.records.retain(|(kind, _), _| [Record::MESSAGE, Record::LATER].contains(&kind.as_str()));
         backup.drop_pending_writes();
-        if backup.level >= Level::FOUR {
+        if backup.level.max(backup.upgrade.level) >= Level::FOUR {
             backup.erase(Chat::new(PeerId::new(Default::default()), backup.records(), testkit::start()).eraser());
         }
         Some(backup)

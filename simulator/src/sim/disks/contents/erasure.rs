@@ -1,5 +1,7 @@
 //! Erases retracted messages on a disk. This mirrors `store::erasure`.
 
+use std::sync::Arc;
+
 use chat::Eraser;
 use history::Entry;
 
@@ -7,7 +9,7 @@ use super::Contents;
 
 impl Contents {
     pub(super) fn erase(&mut self, mut eraser: Eraser) {
-        for entry in self.log.entries.iter().chain(self.log.aside.iter()) {
+        for entry in self.stored_entries().map(|(_, entry)| entry).chain(self.log.aside.iter()) {
             if let Entry::Line(say) = &*entry {
                 eraser.note_annotation(say);
             }
@@ -20,6 +22,11 @@ impl Contents {
         // The hashes of entries that were set aside before the start of the log are unknown, so those stay.
         if let Some(shared) = log.fork.and_then(|fork| fork.checked_sub(log.base)) {
             log.aside.erase(&eraser, log.entries.hash_after(start, 0..shared));
+        }
+        for entry in self.archive.values_mut() {
+            if let Entry::Line(say) = Arc::make_mut(entry) {
+                say.erase(&eraser);
+            }
         }
         self.displaced.values_mut().chain(self.pool.values_mut()).for_each(|say| say.erase(&eraser));
     }

@@ -3,6 +3,7 @@
 mod archive;
 mod backup;
 mod erasure;
+mod inspect;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,6 +22,7 @@ use member::board::StoredLog;
 use member::state::Outcome;
 use overlay::{Incarnation, PeerId};
 
+use crate::invariants::erasure::without_text;
 use crate::sim::event::Input;
 use crate::sim::state::State;
 
@@ -154,7 +156,8 @@ impl Contents {
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
         // A voter of a takeover sets that log aside if it first hears of later entries of the old history.
         let aside = || self.log.aside.get(index.checked_sub(self.log.fork? + 1)?);
-        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| *kept == *entry)
+        let is_same = |kept: &Entry<PeerId>| kept == entry || without_text(kept) == without_text(entry);
+        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| is_same(&kept))
     }
 
     /// Returns true if the disk has a message, confirmed or not.

@@ -1,0 +1,101 @@
+//! Carries out erasures, and shows a process's disk and frames to the invariants about erasing and the archive.
+
+use std::sync::Arc;
+
+use chat::{Annotation, Chat, Eraser};
+use group::service::Level;
+use history::{MessageId, Op, Write, is_tombstone};
+use overlay::PeerId;
+
+use super::Driver;
+use crate::invariants::Verdict;
+use crate::invariants::archive::Row;
+use crate::invariants::erasure::Secrets;
+use crate::sim::disks::Job;
+use crate::sim::mutations::Mutation;
+use crate::sim::payload::Frame;
+
+impl Driver<'_> {
+    pub(super) fn erase(&mut self, mut eraser: Eraser) {
+        if self.mutations.has(&Mutation::UnerasedArrivals) {
+            self.call(|group, now| group.erase(&Eraser::default(), Arc::new(Eraser::default()), now));
+        }
+        if self.mutations.has(&Mutation::UnerasedDisk) {
+            eraser = eraser.without_messages();
+        }
+        if self.mutations.has(&Mutation::ErasedNeighbour) {
+            let mut chat = self.process.member().chat().clone();
+            for id in eraser.messages() {
+                let next = MessageId { number: id.number + 1, ..id };
+                _ = chat.retract(next, &Annotation::default(), self.scheduler.now());
+            }
+            eraser = chat.eraser();
+        }
+        self.submit(Job::Erase(eraser));
+    }
+
+    pub(super) fn write_log(&mut self, mut write: Write<PeerId>) {
+        for op in &mut write.ops {
+            if let Op::Restart { kept, .. } = op
+                && self.mutations.has(&Mutation::DroppedArchive)
+            {
+                *kept = 0;
+            }
+        }
+        self.submit(Job::Write(write));
+    }
+
+    /// Checks what the disk holds after a commit.
+    pub(super) fn check_disk(&mut self) -> Verdict {
+        let (me, may_erase) = (self.process.info.id, self.may_erase());
+        let invariants = self.observer.invariants_mut();
+        let Some(disk) = self.disks.contents(me).filter(|_| invariants.erasure.has_secrets()) else { return Ok(()) };
+        let rows = disk.rows(disk.log.decided);
+
+        if let Some(history) = self.process.group().history().log().regime() {
+            invariants.archive.note_history(history);
+        }
+        if self.others.trims_logs() {
+            invariants.archive.note_trimmed(me);
+        }
+        for Row { say, .. } in rows.iter().filter(|row| is_tombstone(&row.say.body)) {
+            // A member reports its retractions only once it is admitted.
+            if self.process.member().chat().is_retracted(say.id, &invariants.erasure.annotation(say.id)) {
+                invariants.archive.note_retracted(say.id);
+            }
+        }
+        invariants.archive.note_stored(me, &rows)?;
+
+        let lost = invariants.erasure.note_held(me, disk.secrets(&rows))?;
+        if may_erase && !lost.is_empty() {
+            // A line can also leave for other reasons. Only a retraction that survives a crash keeps it away.
+            let stored_facts = Chat::new(me, disk.records(), self.scheduler.now());
+            let erased = invariants.erasure.obsolete(&lost, &stored_facts);
+            invariants.erasure.note_erased(me, erased);
+        }
+        Ok(())
+    }
+
+    /// Checks that the disk holds no obsolete secret for long. The time counts only while process and disk work.
+    pub(crate) fn check_erasure_deadline(&mut self) {
+        let (me, now) = (self.process.info.id, self.scheduler.now());
+        let is_working = !self.process.is_paused() && self.disks.get(me).is_some_and(|disk| !disk.is_hung(now));
+        let is_able = is_working && self.may_erase();
+        let erasure = &mut self.observer.invariants_mut().erasure;
+        let due =
+            if is_able { erasure.obsolete(&erasure.held(me), self.process.member().chat()) } else { Secrets::new() };
+        let verdict = erasure.note_due(self.process.pid.run, &due, now);
+        self.check(verdict);
+    }
+
+    pub(super) fn check_sent_secrets(&self, frame: &Frame) {
+        let erasure = &self.observer.invariants().erasure;
+        if erasure.has_secrets() && self.may_erase() {
+            self.check(erasure.check_sent(frame.kind, &frame.bytes, self.process.member().chat()));
+        }
+    }
+
+    fn may_erase(&self) -> bool {
+        self.group().level() >= Level::FOUR
+    }
+}
