@@ -7,6 +7,7 @@ mod catching_up;
 mod costs;
 mod deploys;
 mod disks;
+mod erasure;
 mod extra_copies;
 mod files;
 mod healing;

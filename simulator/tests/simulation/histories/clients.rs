@@ -7,6 +7,7 @@ use rand::rngs::SmallRng;
 use simulator::sim::{HostId, World};
 
 use super::write;
+use crate::erasure::Writers;
 use crate::locks::{create, session};
 use crate::services::{SECOND, STEP};
 
@@ -14,11 +15,18 @@ use crate::services::{SECOND, STEP};
 #[derive(Default)]
 pub(super) struct Clients {
     sessions: u64,
+    /// The people who write secrets, if the plan is about erasing.
+    pub(super) writers: Option<Writers>,
 }
 
 impl Clients {
     /// Makes one random request.
     pub(super) fn act(&mut self, world: &mut World, host: HostId, dice: &mut SmallRng) {
+        if let Some(writers) = &mut self.writers
+            && dice.random_bool(0.8)
+        {
+            return writers.act(world, host, dice);
+        }
         let name = ["a", "b"][dice.random_range(0..2)];
         match dice.random_range(0..12) {
             0..=2 => _ = world.say(host, 1),

@@ -11,6 +11,7 @@ use std::time::Duration;
 use group::Memory;
 use simulator::sim::{HostId, Identity, Program, Rule, Verdict, Who, Workload, World};
 
+pub(crate) use self::random::play_with_secrets;
 use crate::locks::put;
 use crate::services::{SECOND, STEP, recover};
 

@@ -12,6 +12,7 @@ use simulator::sim::{Backup, HostId, Identity, Program, World};
 
 use super::clients::Clients;
 use super::{PATIENCE, SMALL_MEMORY, add_like, add_site, found_in, isolate, must_merge, open_laptop};
+use crate::erasure::Writers;
 use crate::services::{SECOND, STEP, play_all};
 
 #[test]
@@ -53,17 +54,25 @@ fn rare_schedules_keep_passing() {
 }
 
 fn play(seed: u64) -> [u64; 7] {
-    carry_out(Plan::new(seed, None))
+    carry_out(&mut Plan::new(seed, None))
 }
 
 /// In half of the seeds, the operator also removes hosts. Those choices have dice of their own, so that the other half
 /// play as in [`play`].
 fn play_with_removals(seed: u64) -> [u64; 7] {
     let mut dice = SmallRng::seed_from_u64(!seed);
-    carry_out(Plan::new(seed, dice.random::<bool>().then_some(dice)))
+    carry_out(&mut Plan::new(seed, dice.random::<bool>().then_some(dice)))
 }
 
-fn carry_out(mut plan: Plan) -> [u64; 7] {
+/// Plays with people who write secrets and take them back. Returns the number of erasures.
+pub(crate) fn play_with_secrets(seed: u64) -> usize {
+    let mut plan = Plan::new(seed, None);
+    plan.clients.writers = Some(Writers::default());
+    carry_out(&mut plan);
+    plan.world.invariants().erasure.count()
+}
+
+fn carry_out(plan: &mut Plan) -> [u64; 7] {
     let mut restores = 0;
     for _ in 0..plan.pick(&[1, 1, 1, 1, 2]) {
         plan.work(6);
@@ -248,6 +257,9 @@ impl Plan {
         members.retain(|host| !self.world.knows_removal(self.site[0], *host));
         members.extend(&self.site);
         must_merge(&mut self.world, &members);
+        if self.clients.writers.is_some() {
+            self.world.must_finish_erasing(&members);
+        }
     }
 
     /// Adds the third server after the restore of a backup from before the locks began, which takes all voters.
