@@ -13,8 +13,8 @@ use crate::driver::Caller;
 use crate::services::handlers::{Handler, Job, RequestId, Requests};
 
 impl Node {
-    /// Sets the topic, with or without a quorum; an empty text clears it. A message says so too, for the history, older
-    /// members and gateways' clients. Returns the topic, and the members not reached yet.
+    /// Sets the topic, with or without a quorum; an empty text clears it. A message in the history says who has done
+    /// that. Returns the topic, and the members not reached yet.
     ///
     /// # Errors
     ///
@@ -32,11 +32,9 @@ impl Node {
             let behalf = moderator.as_ref().map(|name| format!(" for {name}")).unwrap_or_default();
             let by = moderator.unwrap_or_else(|| cx.member.group().name().clone());
             let (topic, receipt) = cx.member.chat_mut().set_topic(&text, by, cx.now)?;
-            let news = if topic.text.is_empty() {
-                format!("cleared the topic{behalf}")
-            } else {
-                format!("set the topic{behalf}: {}", topic.text)
-            };
+            // The message stays in the history, so it must not quote a topic that the next one is to erase.
+            let verb = if topic.text.is_empty() { "cleared" } else { "changed" };
+            let news = format!("{verb} the topic{behalf}");
             // With a full backlog the topic still stands.
             let _ = cx.member.say(me, news, None, cx.now);
             Ok::<_, TopicError>((topic, receipt))

@@ -65,8 +65,6 @@ fn a_new_topic_erases_the_one_before() {
         done(alice, json!({"do": "topic", "text": text}));
         say_confirmed(&mesh, "alice", "noted");
     }
-    // The main room's topic is also announced in an ordinary message, which stays until it is retracted.
-    done(alice, json!({"do": "retract", "message": search(alice, SECRET)[0]["id"]}));
     until_erased(mesh.home().dir());
     check_newcomer_and_backup(&mut mesh);
     let zoe = mesh.peer("zoe");

@@ -24,7 +24,7 @@ fn the_topic_outlasts_its_message_and_a_restart_and_reaches_a_newcomer() {
     let (mut mesh, options) = (Cluster::durable(&[]), ["--voters=1", "--keep=1s"]);
     let alice = start_host(&mut mesh, "alice", &options);
     assert!(alice.ask(json!({"do": "topic", "text": "db1 is down"})).is("reply"));
-    place_of(alice, &alice.hears("set the topic: db1 is down").text("id"));
+    place_of(alice, &alice.hears("changed the topic").text("id"));
     eventually("the history has dropped that message", || {
         alice.say("filler");
         history(alice).iter().all(|entry| entry["text"] == "filler")
