@@ -4,8 +4,11 @@
 //! that its message is retracted or its topic replaced. At level 4:
 //!
 //! - **Timely erasure:** an obsolete secret leaves the disk of a running member within 10 s.
-//! - **Final erasure:** a secret never returns to a disk that has erased it. A restored backup is a new disk.
+//! - **Final erasure:** a secret never comes to a disk that has finished erasing it. A restored backup is a new disk.
 //! - **Unsent secret:** a member sends nobody an obsolete secret, and puts none into a backup.
+//!
+//! A member takes all inputs that have arrived together before it acts on any. So a retraction counts from the end of
+//! the step in which it came.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -46,6 +49,12 @@ pub struct Erasure {
     held: BTreeMap<PeerId, Secrets>,
     /// The secrets that each disk has erased.
     erased: BTreeMap<PeerId, Secrets>,
+    /// The number of times that a disk has lost an obsolete secret.
+    erasures: usize,
+    /// The secrets that were obsolete for each process at the end of its last step.
+    obsolete: BTreeMap<u32, Secrets>,
+    /// Those that were obsolete when each process last asked its disk to erase.
+    requested: BTreeMap<u32, Secrets>,
     /// Since when each process could have erased a secret that its disk holds.
     due_since: BTreeMap<u32, BTreeMap<usize, Instant>>,
 }
@@ -88,7 +97,7 @@ impl Erasure {
 
     /// Counts the erasures of all disks.
     pub fn count(&self) -> usize {
-        self.erased.values().map(BTreeSet::len).sum()
+        self.erasures
     }
 
     /// Notes the secrets that a disk holds after a commit. Returns those that it has just lost.
@@ -106,8 +115,35 @@ impl Erasure {
     }
 
     /// Notes that a disk has lost secrets which its own facts make obsolete.
-    pub fn note_erased(&mut self, disk: PeerId, secrets: Secrets) {
-        self.erased.entry(disk).or_default().extend(secrets);
+    pub fn note_lost(&mut self, disk: PeerId, secrets: Secrets) {
+        self.erasures += secrets.len();
+        // A message also leaves when it moves to another table, and a write that is under way may still bring it back.
+        let topics = secrets.into_iter().filter(|secret| !matches!(self.places[*secret], Place::Message(_)));
+        self.erased.entry(disk).or_default().extend(topics);
+    }
+
+    /// Notes what is obsolete for a process at the end of a step.
+    pub fn note_step(&mut self, run: u32, chat: &Chat) {
+        let mut obsolete = self.obsolete.remove(&run).unwrap_or_default();
+        for secret in 0..self.places.len() {
+            if !obsolete.contains(&secret) && self.is_obsolete(secret, chat) {
+                obsolete.insert(secret);
+            }
+        }
+        self.obsolete.insert(run, obsolete);
+    }
+
+    /// Notes that a process with this chat asks its disk to erase.
+    pub fn note_requested(&mut self, run: u32, chat: &Chat) {
+        self.requested.insert(run, self.obsolete(&(0..self.places.len()).collect(), chat));
+    }
+
+    /// Notes that a disk has finished the last request of a process. Only a retraction among its `stored` facts survives
+    /// a crash, and so keeps a text away.
+    pub fn note_finished(&mut self, run: u32, disk: PeerId, stored: &Chat) {
+        let requested = self.requested.remove(&run).unwrap_or_default();
+        let erased = &self.obsolete(&requested, stored) - &self.held(disk);
+        self.erased.entry(disk).or_default().extend(erased);
     }
 
     /// Takes the secrets that a process could erase at present. The time for all others begins anew.
@@ -126,13 +162,14 @@ impl Erasure {
         Ok(())
     }
 
-    /// Checks a frame that a member with this chat sends.
+    /// Checks a frame that a process sends.
     ///
     /// # Errors
     ///
     /// It has an obsolete secret.
-    pub fn check_sent(&self, kind: &str, frame: &[u8], chat: &Chat) -> Verdict {
-        match self.obsolete(&secrets_in(frame), chat).first() {
+    pub fn check_sent(&self, run: u32, kind: &str, frame: &[u8]) -> Verdict {
+        let Some(obsolete) = self.obsolete.get(&run) else { return Ok(()) };
+        match secrets_in(frame).intersection(obsolete).next() {
             Some(secret) => Err(format!("unsent secret: {kind} has {}", self.describe(*secret))),
             None => Ok(()),
         }
@@ -208,7 +245,7 @@ mod tests {
             erasure.note_held(peer(1), [0].into()).unwrap();
             assert_eq!(erasure.note_held(peer(1), [].into()), Ok([0].into()));
         }
-        erasure.note_erased(peer(1), [0].into());
+        erasure.erased.insert(peer(1), [0].into());
         erasure.note_held(peer(2), [0].into()).unwrap();
         assert!(erasure.note_held(peer(1), [0].into()).is_err());
     }

@@ -31,6 +31,7 @@ impl Driver<'_> {
             }
             eraser = chat.eraser();
         }
+        self.observer.invariants_mut().erasure.note_requested(self.process.pid.run, self.process.member().chat());
         self.submit(Job::Erase(eraser));
     }
 
@@ -45,8 +46,8 @@ impl Driver<'_> {
         self.submit(Job::Write(write));
     }
 
-    /// Checks what the disk holds after a commit.
-    pub(super) fn check_disk(&mut self) -> Verdict {
+    /// Checks what the disk holds after a commit, which may have finished an erasure.
+    pub(super) fn check_disk(&mut self, has_erased: bool) -> Verdict {
         let (me, may_erase) = (self.process.info.id, self.may_erase());
         let invariants = self.observer.invariants_mut();
         let Some(disk) = self.disks.contents(me).filter(|_| invariants.erasure.has_secrets()) else { return Ok(()) };
@@ -67,11 +68,13 @@ impl Driver<'_> {
         invariants.archive.note_stored(me, &rows)?;
 
         let lost = invariants.erasure.note_held(me, disk.secrets(&rows))?;
-        if may_erase && !lost.is_empty() {
-            // A line can also leave for other reasons. Only a retraction that survives a crash keeps it away.
+        if may_erase && (has_erased || !lost.is_empty()) {
             let stored_facts = Chat::new(me, disk.records(), self.scheduler.now());
-            let erased = invariants.erasure.obsolete(&lost, &stored_facts);
-            invariants.erasure.note_erased(me, erased);
+            let lost = invariants.erasure.obsolete(&lost, &stored_facts);
+            invariants.erasure.note_lost(me, lost);
+            if has_erased {
+                invariants.erasure.note_finished(self.process.pid.run, me, &stored_facts);
+            }
         }
         Ok(())
     }
@@ -90,8 +93,15 @@ impl Driver<'_> {
 
     pub(super) fn check_sent_secrets(&self, frame: &Frame) {
         let erasure = &self.observer.invariants().erasure;
-        if erasure.has_secrets() && self.may_erase() {
-            self.check(erasure.check_sent(frame.kind, &frame.bytes, self.process.member().chat()));
+        if erasure.has_secrets() {
+            self.check(erasure.check_sent(self.process.pid.run, frame.kind, &frame.bytes));
+        }
+    }
+
+    /// Notes what the process must no longer send, at the end of a step.
+    pub(super) fn note_obsolete_secrets(&mut self) {
+        if self.may_erase() {
+            self.observer.invariants_mut().erasure.note_step(self.process.pid.run, self.process.member().chat());
         }
     }
 

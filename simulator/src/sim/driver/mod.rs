@@ -219,7 +219,8 @@ impl Driver<'_> {
         let Some(inputs) = disk.complete(self.scheduler, self.process.pid) else { return };
         let (id, log) = (self.process.info.id, &disk.contents().log);
         let verdict = self.observer.invariants_mut().logs.advance.note_written(id, log.promised, log.left);
-        let verdict = verdict.and_then(|()| self.check_disk());
+        let has_erased = inputs.iter().any(|input| matches!(input, Input::Erased));
+        let verdict = verdict.and_then(|()| self.check_disk(has_erased));
         self.check(verdict);
         inputs.into_iter().for_each(|input| self.input(input));
     }
@@ -247,6 +248,7 @@ impl Driver<'_> {
                 self.carry_out(output);
             } else if !self.list_founders() {
                 self.check_step();
+                self.note_obsolete_secrets();
                 return self.schedule_wake();
             }
         }
