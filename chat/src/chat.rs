@@ -157,7 +157,7 @@ impl Chat {
 
     /// Takes the annotation of a message, before any event about that message.
     pub fn handle_annotation(&mut self, message: MessageId, annotation: &Annotation) {
-        self.note_repeat(message, annotation);
+        self.note_repeat((message, annotation.key));
         self.feed.handle_annotation(message, annotation);
     }
 
@@ -267,6 +267,7 @@ impl Chat {
                     }
                     let ids: BTreeSet<_> = key.into_iter().flat_map(|key| self.feed.aliases(key)).chain([id]).collect();
                     for id in ids {
+                        self.note_repeat((id, key));
                         by.iter().for_each(|by| self.actions.notify(Notice::TakenDown(id, by.clone())));
                         self.actions.notify(Notice::Retracted(id));
                     }

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 
 use group::Message;
-use history::MessageId;
 
 use super::Chat;
 use crate::annotation::{Annotation, Keyed};
@@ -87,13 +86,13 @@ impl Chat {
 
     /// Notes a message that is retracted only by its key, so that it is erased even if it arrives apart from its
     /// annotation.
-    pub(super) fn note_repeat(&mut self, id: MessageId, annotation: &Annotation) {
+    pub(super) fn note_repeat(&mut self, (id, key): Keyed) {
         let Some(erasing) = &mut self.erasing else { return };
         let retractions = self.facts.hidden().retractions();
-        let has_retracted_key = annotation.key.is_some_and(|key| retractions.keys.contains(&key));
+        let has_retracted_key = key.is_some_and(|key| retractions.keys.contains(&key));
         if has_retracted_key && retractions.messages.find(id).is_none() && erasing.repeats.find(id).is_none() {
-            erasing.repeats.insert((id, annotation.key));
-            erasing.news.get_or_insert_default().repeats.insert((id, annotation.key));
+            erasing.repeats.insert((id, key));
+            erasing.news.get_or_insert_default().repeats.insert((id, key));
         }
     }
 }
