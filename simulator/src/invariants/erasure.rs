@@ -8,7 +8,8 @@
 //! - **Unsent secret:** a member sends nobody an obsolete secret, and puts none into a backup.
 //!
 //! A member takes all inputs that have arrived together before it acts on any. So a retraction counts from the end of
-//! the step in which it came.
+//! the step in which it came. A Paxos promise is written when it is asked for, and then waits for the disk, so it counts
+//! as sent at that moment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -53,6 +54,8 @@ pub struct Erasure {
     erasures: usize,
     /// The secrets that were obsolete for each process at the end of its last step.
     obsolete: BTreeMap<u32, Secrets>,
+    /// Those that were obsolete when each process was first asked for a promise that it has not sent yet.
+    obsolete_at_prepare: BTreeMap<u32, Secrets>,
     /// Those that were obsolete when each process last asked its disk to erase.
     requested: BTreeMap<u32, Secrets>,
     /// Since when each process could have erased a secret that its disk holds.
@@ -162,14 +165,22 @@ impl Erasure {
         Ok(())
     }
 
+    /// Notes that a process receives a frame.
+    pub fn note_received(&mut self, run: u32, kind: &str) {
+        if kind == "Prepare" {
+            self.obsolete_at_prepare.entry(run).or_insert_with(|| self.obsolete.get(&run).cloned().unwrap_or_default());
+        }
+    }
+
     /// Checks a frame that a process sends.
     ///
     /// # Errors
     ///
     /// It has an obsolete secret.
-    pub fn check_sent(&self, run: u32, kind: &str, frame: &[u8]) -> Verdict {
-        let Some(obsolete) = self.obsolete.get(&run) else { return Ok(()) };
-        match secrets_in(frame).intersection(obsolete).next() {
+    pub fn check_sent(&mut self, run: u32, kind: &str, frame: &[u8]) -> Verdict {
+        let obsolete =
+            if kind == "Promise" { self.obsolete_at_prepare.remove(&run) } else { self.obsolete.get(&run).cloned() };
+        match secrets_in(frame).intersection(&obsolete.unwrap_or_default()).next() {
             Some(secret) => Err(format!("unsent secret: {kind} has {}", self.describe(*secret))),
             None => Ok(()),
         }

@@ -91,10 +91,11 @@ impl Driver<'_> {
         self.check(verdict);
     }
 
-    pub(super) fn check_sent_secrets(&self, frame: &Frame) {
-        let erasure = &self.observer.invariants().erasure;
+    pub(super) fn check_sent_secrets(&mut self, frame: &Frame) {
+        let erasure = &mut self.observer.invariants_mut().erasure;
         if erasure.has_secrets() {
-            self.check(erasure.check_sent(self.process.pid.run, frame.kind, &frame.bytes));
+            let verdict = erasure.check_sent(self.process.pid.run, frame.kind, &frame.bytes);
+            self.check(verdict);
         }
     }
 

@@ -188,6 +188,7 @@ impl Driver<'_> {
     fn deliver(&mut self, from: PeerId, kind: &'static str, frames: Vec<Bytes>) {
         self.record(Entry::Got(self.host(), from, kind, frames.len()));
         self.note_renewal_answers(from, &frames);
+        self.observer.invariants_mut().erasure.note_received(self.process.pid.run, kind);
         self.step(|group, now| group.handle_frames(from, frames, now));
     }
 
