@@ -80,6 +80,11 @@ impl Erasure {
         }
     }
 
+    /// Returns true until the disk has erased all that is due.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.under_way.is_some() || self.waiting.is_some()
+    }
+
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.retry_at
     }

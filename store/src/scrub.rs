@@ -92,6 +92,22 @@ impl Scrubbing {
         Ok(())
     }
 
+    /// Takes all remaining steps at once, unless a reader is in the way.
+    pub(super) fn finish(&mut self, target: Target<'_>) -> rusqlite::Result<()> {
+        let now = Instant::now();
+        if self.scrub_at.is_some() {
+            self.scrub_at = Some(now);
+        }
+        if let Some((_, at)) = &mut self.sweep {
+            *at = now;
+        }
+        // A step that has to wait puts itself off, which ends the loop.
+        while self.due().is_some_and(|at| at <= now) {
+            self.step(target, now)?;
+        }
+        Ok(())
+    }
+
     fn begin_sweep(&mut self, database: &Database, now: Instant) -> rusqlite::Result<()> {
         if self.needs_sweep && self.sweep.is_none() {
             self.sweep = Sweep::begin(&database.connection)?.map(|sweep| (sweep, now));

@@ -111,9 +111,15 @@ impl Writer {
         self.mark.close();
         // The last connection to close merges the write-ahead log into the database, and only this one can write.
         let _ = self.readers.recv_blocking();
+        // If this fails, the next start finishes it.
+        let _ = scrubbing.finish(self.target());
         drop(self.database);
         drop(self.history);
         drop(self.lock);
+    }
+
+    fn target(&self) -> Target<'_> {
+        Target { database: &self.database, file: &self.history, write_ahead_log: &self.write_ahead_log }
     }
 
     /// Makes a checkpoint if one is due. `is_held` is true while a reader is known to make the write-ahead log grow.
@@ -139,9 +145,7 @@ impl Writer {
             if !scrubbing.is_searching(now) {
                 self.queue.note_checkpoint();
             }
-            let target =
-                Target { database: &self.database, file: &self.history, write_ahead_log: &self.write_ahead_log };
-            if let Err(error) = scrubbing.step(target, now)
+            if let Err(error) = scrubbing.step(self.target(), now)
                 && !self.persist(&[], Err(error))
             {
                 return None;

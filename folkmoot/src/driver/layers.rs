@@ -26,6 +26,7 @@ use crate::transfer::files::Files;
 
 /// The further time for which a leaving member waits for a slow disk to store the records that
 /// [delay its exit](chat::Record::delays_exit), without which a once-key could be used up or missed unnoticed.
+/// It gets the same time to finish erasing a text.
 const EXIT_DELAY: Duration = Duration::from_secs(10);
 
 /// What the driver shares with the member's other threads.
@@ -38,7 +39,7 @@ pub(crate) struct Shared {
     pub(crate) guests: Arc<Mutex<Arc<Guests>>>,
     /// The latest list of rooms, so that finding the room of a message costs the driver nothing.
     pub(crate) rooms: Arc<Mutex<Arc<RoomList>>>,
-    /// True while the disk lacks records that are worth the [`EXIT_DELAY`].
+    /// True while the disk has work left that is worth the [`EXIT_DELAY`].
     pub(crate) delays_exit: Arc<AtomicBool>,
     /// The time until which a leaving voter may wait for a spare to take its seat, once it has found one.
     pub(crate) seat_deadline: Arc<OnceLock<Instant>>,

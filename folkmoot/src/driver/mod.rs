@@ -440,7 +440,8 @@ impl Driver {
         storage.write_behind(self.member.group(), Instant::now());
 
         // Whoever waits for this member to leave reads these two, to know how long that may take.
-        self.outputs.layers.shared.delays_exit.store(storage.delays_exit(), Ordering::Relaxed);
+        let delays_exit = storage.delays_exit(self.member.is_erasing());
+        self.outputs.layers.shared.delays_exit.store(delays_exit, Ordering::Relaxed);
         if let Some(deadline) = self.member.group().history().log().seat_deadline() {
             self.outputs.layers.shared.seat_deadline.get_or_init(|| deadline);
         }
@@ -530,7 +531,7 @@ impl Driver {
     /// Callers get their answers last, when the port and the data directory are free. So a program can start another
     /// member as soon as it hears that this one has left, or has failed to start.
     async fn finish(self, bye: ByeReason, failure: Option<StartError>, tasks: impl Future) {
-        let Self { mut inputs, mut outputs, .. } = self;
+        let Self { member, mut inputs, mut outputs, .. } = self;
         outputs.layers.close();
         inputs.close_users();
         if bye == ByeReason::Removed {
@@ -540,10 +541,17 @@ impl Driver {
 
         let disk_timeout = GOODBYE + outputs.layers.shared.exit_delay();
         let Outputs { storage, mut readers, mut replies, .. } = outputs;
-        if let Some(storage) = storage {
+        if let Some(mut storage) = storage {
+            let closing = async {
+                // The text would otherwise stay on the disk for as long as the member is off.
+                if member.is_erasing() {
+                    storage.erase_at_once(member.chat().eraser()).await;
+                }
+                storage.close().await;
+            };
             // Without a limit, a disk that hangs would hold up every caller. Its directory stays locked until it
             // answers.
-            runtime::timeout(disk_timeout, storage.close()).await;
+            runtime::timeout(disk_timeout, closing).await;
         }
 
         if let Some(failure) = failure {

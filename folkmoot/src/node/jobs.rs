@@ -101,8 +101,8 @@ impl Jobs<'_> {
         self.node.call(resume).await
     }
 
-    /// Returns how much longer than usual [`Node::leave`] may take, because a slow disk has yet to store a
-    /// withdrawal or a missed run.
+    /// Returns how much longer than usual [`Node::leave`] may take, because the disk has yet to store a
+    /// withdrawal or a missed run, or to erase a text.
     pub fn exit_delay(self) -> Duration {
         self.node.shared.exit_delay()
     }

@@ -253,9 +253,9 @@ impl Storage {
     }
 
     /// Returns true if a leaving member should wait for the disk, even if that is slow.
-    pub(crate) fn delays_exit(&mut self) -> bool {
+    pub(crate) fn delays_exit(&mut self, is_erasing: bool) -> bool {
         self.vital_at = self.vital_at.filter(|at| !self.has_written(*at));
-        self.vital_at.is_some() && self.trouble.is_none()
+        (self.vital_at.is_some() || is_erasing) && self.trouble.is_none()
     }
 
     /// Returns true if all that was submitted until a time is written. It may not be synchronised yet.
@@ -285,6 +285,27 @@ impl Storage {
         self.salvaged_at = if group.is_salvaging() { None } else { self.salvaged_at.or(Some(group.confirmed())) };
         let (marked, counts) = self.store.displaced();
         (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
+    }
+
+    /// Takes all steps of an erasure, for a member that has stopped running jobs. If the disk fails, the member's next
+    /// start does that instead.
+    pub(crate) async fn erase_at_once(&mut self, eraser: chat::Eraser) {
+        if self.trouble.is_some() {
+            return;
+        }
+        // The erasure sees only what is written.
+        let written = self.store.save_records(Vec::new());
+        self.flush();
+        written.await;
+        let mut next = Some(Erasure::new(eraser));
+        while let Some(erasure) = next {
+            let needs_batch = erasure.needs_batch();
+            let rest = erasure.advance(self.store.upkeep());
+            if needs_batch {
+                self.submit(Batch::default());
+            }
+            next = rest.await.unwrap_or(None);
+        }
     }
 
     /// Writes the batches in the store's queue, and what waits for a flush if there is room. Then releases the directory.

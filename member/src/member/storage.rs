@@ -101,6 +101,11 @@ impl Member {
         self.erasure.handle_erased(is_done, now.instant);
     }
 
+    /// Returns true while the disk may have text that this member has set out to erase.
+    pub fn is_erasing(&self) -> bool {
+        self.erasure.is_unfinished()
+    }
+
     /// Waits until a message would survive the death of this member. [`Output::MessageSettled`] follows.
     pub fn settle_message(&mut self, request: u64, message: MessageId, now: Now) {
         self.durability.watch_said(request, message, now.instant);

@@ -38,6 +38,21 @@ fn a_retracted_text_leaves_every_disk_and_all_other_messages_keep_their_places()
 }
 
 #[test]
+fn a_member_that_leaves_right_after_a_retraction_erases_the_text_first() {
+    let mut mesh = Cluster::durable(&["alice"]);
+    for _ in 0..3 {
+        let alice = mesh.peer("alice");
+        let password = alice.say(&long_secret());
+        until_confirmed(&mesh, &password);
+        assert_eq!(search(alice, SECRET).len(), 1);
+        done(alice, json!({"do": "retract", "message": password}));
+        mesh.leave("alice");
+        assert_eq!(with_secret(&mesh.path("alice")), [] as [std::path::PathBuf; 0]);
+        mesh.start(mesh.on_disk("alice")).ready();
+    }
+}
+
+#[test]
 fn an_edit_erases_the_earlier_wording() {
     let mut mesh = Cluster::durable(&["alice", "bob"]);
     let alice = mesh.peer("alice");
