@@ -2,13 +2,15 @@
 
 #![cfg(test)]
 
+use std::fs;
+
 use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::side_by_side;
-use mesh_tests::traces::{until_erased, with_secret, with_text};
-use serde_json::json;
+use mesh_tests::traces::{long_secret, until_erased, with_secret, with_text};
+use mesh_tests::{Cluster, program, side_by_side};
+use serde_json::{Value, json};
 
 use super::recording::Recorded;
-use super::stores::assert_has;
+use super::stores::{assert_has, copy_of};
 
 #[test]
 fn chats_keep_all_other_messages() {
@@ -37,6 +39,30 @@ fn the_first_message_of_the_latest_releases_can_be_erased() {
         eventually("its text is erased", || !is_stored());
         assert_has(&json!(history(alice)), &json!(expected[1..]));
         assert_eq!(alerts(), open);
+    });
+}
+
+/// These releases could not retract, so the test writes and retracts a message after theirs.
+#[test]
+fn the_first_releases_keep_all_their_messages() {
+    side_by_side(["687c3bb", "0.1.0"], |release| {
+        let recorded = program::root().join("tests/stores").join(release);
+        let expected: Value = serde_json::from_slice(&fs::read(recorded.join("expected.json")).unwrap()).unwrap();
+        let directory = copy_of(&recorded.join("data")).unwrap();
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").with("--data-dir", directory.path().display());
+        let alice = mesh.start(launch.clone());
+        let password = alice.say(&long_secret());
+        place_of(alice, &password);
+        assert!(alice.ask(json!({"do": "retract", "message": password})).is("reply"));
+        until_erased(directory.path());
+
+        alice.kill();
+        let alice = mesh.start(launch);
+        place_of(alice, &alice.say("after the upgrade"));
+        let mut messages = history(alice);
+        messages.pop();
+        assert_has(&json!(messages), &expected["history"]);
     });
 }
 
