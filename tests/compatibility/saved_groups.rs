@@ -130,7 +130,7 @@ fn create(mesh: &mut Cluster, launch: Launch, invitation: &Path) {
     founder.leave();
     let inviter = mesh.start(launch);
     inviter.ready();
-    write_private(invitation, &inviter.ask(json!({"do": "invite", "reusable": true})).text("invitation"));
+    write_private(invitation, inviter.ask(json!({"do": "invite", "reusable": true})).text("invitation"));
 }
 
 fn laptop(mesh: &Cluster, name: &str, home: &Path) -> Launch {

@@ -76,13 +76,13 @@ fn the_hole_behind_a_snapshot_is_filled() {
 /// Ana returns while the only other disk is away, so she gets a snapshot. Then that disk returns too.
 fn return_to_a_snapshot(mutation: Option<Mutation>) {
     let (mut world, hosts @ [leader, ana, _]) = three(mutation);
-    world.say_secret(ana).unwrap();
+    world.say_secret(ana).expect("she runs");
     world.run(secs(1));
     world.give_disks(0.0);
     let forgetful = welcome(&mut world, leader);
     for host in hosts.into_iter().rev() {
         for _ in 0..30 {
-            world.say_secret(forgetful).unwrap();
+            world.say_secret(forgetful).expect("it runs");
             world.run(ms(100));
         }
         world.leave(host);
@@ -102,13 +102,13 @@ fn three(mutation: Option<Mutation>) -> (World, [HostId; 3]) {
     let mut world = World::new(1);
     world.set_memory(SMALL_MEMORY);
     let hosts = crew(&mut world, Voters::Open, 3);
-    let first = world.say_secret(hosts[0]).unwrap();
-    world.retract_secret(hosts[0], first).unwrap();
+    let first = world.say_secret(hosts[0]).expect("it runs");
+    world.retract_secret(hosts[0], first).expect("it has the message");
     world.run(secs(8));
     if let Some(mutation) = mutation {
         world.mutate(mutation);
     }
-    (world, hosts.try_into().unwrap())
+    (world, hosts.try_into().expect("there are as many"))
 }
 
 fn welcome(world: &mut World, via: HostId) -> HostId {
