@@ -79,7 +79,9 @@ def alerts_outlast_restarts_of_alertmanager(judge: Judge) -> None:
 
 def an_alert_that_a_restart_has_omitted_opens_when_a_post_names_it(judge: Judge) -> None:
     """Shows the exception to the judge's rule: the last post that named the third alert said that it fires."""
-    judge.prometheus.fire(FIRST, THIRD)
+    # Only one replica has the first. If two resolved it around a flush, it would keep its place in a second post.
+    judge.prometheus.fire(FIRST, replicas=[0])
+    judge.prometheus.fire(THIRD)
     expect_listed(judge, TWO_BY_NAME, FIRST, THIRD)
 
     judge.alertmanager.kill()
@@ -92,7 +94,7 @@ def an_alert_that_a_restart_has_omitted_opens_when_a_post_names_it(judge: Judge)
     judge.expect_right_lists()
 
     # A resolved alert keeps its place in one post. The next change is the first to leave room for the third.
-    judge.prometheus.resolve(FIRST)
+    judge.prometheus.resolve(FIRST, replicas=[0])
     expect_listed(judge, TWO_BY_NAME, SECOND)
     judge.prometheus.resolve(SECOND)
     expect_listed(judge, TWO_BY_NAME, THIRD)
