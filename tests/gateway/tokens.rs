@@ -4,8 +4,9 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
+use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::client::{AUTH, Client, ERROR, JOIN};
-use mesh_tests::{Cluster, PATIENCE, ports, write_private};
+use mesh_tests::{Cluster, Launch, PATIENCE, ports, write_private};
 use tempfile::TempDir;
 
 use super::{mesh, users_are};
@@ -57,6 +58,25 @@ fn beyond_this_machine_a_gateway_needs_a_token_and_the_word_that_it_is_in_clear(
         assert_eq!((outcome.code, outcome.stderr.len()), (2, 1), "{outcome:?}");
         assert!(outcome.stderr[0].contains("add --gateway-token-file PATH and --insecure-gateway"), "{outcome:?}");
     }
+}
+
+#[test]
+fn in_a_group_with_a_secret_even_a_gateway_on_loopback_needs_a_token_or_its_waiver() {
+    let (folder, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let secret = SecretFile::create(folder.path().join("secret"), Secrets::new(Secret::random())).unwrap();
+    let with_gateway = |launch: Launch| launch.with("--secret-file", secret.path().display()).with("--gateway", 0);
+
+    let outcome = with_gateway(mesh.launch("alice")).run();
+    assert_eq!((outcome.code, outcome.stderr.len()), (2, 1), "{outcome:?}");
+    assert!(outcome.stderr[0].contains("add --gateway-token-file PATH, or --gateway-no-token"), "{outcome:?}");
+
+    mesh.start(with_gateway(mesh.launch("alice")).with("--gateway-token-file", token_file(&folder))).ready();
+    let mut stranger = Client::connect(mesh.peer("alice"));
+    assert!(stranger.next_frame().is_some_and(|(_, text)| text.contains("6 auth TOKEN")));
+    assert!(!stranger.ask_to_join("eve"));
+
+    mesh.start(with_gateway(mesh.through_first("bob")).switch("--gateway-no-token")).ready();
+    assert!(Client::connect(mesh.peer("bob")).ask_to_join("dora"));
 }
 
 #[test]

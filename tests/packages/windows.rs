@@ -80,6 +80,7 @@ fn a_windows_member_joins_takes_the_lead_and_keeps_its_history() {
     mesh.start(linux(&mesh, "carol")).ready();
     let windows = mesh.launch("bob").using(&wine.program()).with("--secret-file", "secret").with("--data-dir", "bob");
     let windows = windows.with("--log-dir", "logs").with("--priority", 1).with("--web", web).with("--gateway", 0);
+    let windows = windows.switch("--gateway-no-token");
     mesh.start(windows.clone().leader(mesh.peer("alice").address())).ready();
     until_voters(&mesh, 3);
     place_of(mesh.peer("bob"), &mesh.peer("alice").say("from Linux"));

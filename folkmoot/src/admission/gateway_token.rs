@@ -48,7 +48,8 @@ impl GatewayToken {
         if token.len() < MIN_TOKEN_BYTES { Err(GatewayTokenError::TooShort(path.into())) } else { Ok(Self(token)) }
     }
 
-    /// Returns the explicit choice to ask for no token, which lets a gateway without one listen beyond loopback.
+    /// Returns the explicit choice to ask for no token, which a gateway beyond loopback or in a group with a secret
+    /// otherwise needs.
     pub fn waived() -> Self {
         Self(Zeroizing::default())
     }

@@ -21,6 +21,11 @@ const GUARD_THE_GATEWAY: Wording = Wording::new(
     "set Config::gateway_token and Config::insecure_gateway",
 );
 
+const ADD_A_GATEWAY_TOKEN: Wording = Wording::new(
+    "add --gateway-token-file PATH, or --gateway-no-token if you trust all of them",
+    "set Config::gateway_token, to GatewayToken::waived() if you trust all of them",
+);
+
 /// The settings of one member.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -57,7 +62,7 @@ pub struct Config {
     pub gateway: Option<u16>,
     /// The address for these clients, whatever `bind` is. Anything but loopback needs the next two settings.
     pub gateway_bind: IpAddr,
-    /// The token that these clients must say before they join.
+    /// The token that these clients must say before they join. A group with a secret needs one even on loopback.
     pub gateway_token: Option<GatewayToken>,
     /// True if clients may come from other machines, although nothing between them and this member is encrypted.
     pub insecure_gateway: bool,
@@ -84,6 +89,9 @@ pub enum ConfigError {
          and forward the port with ssh -L"
     )]
     InsecureGateway(IpAddr),
+    /// A gateway without a token, in a group with a secret.
+    #[error("all users of this machine could read the chat through the gateway: {ADD_A_GATEWAY_TOKEN}")]
+    OpenGateway,
     /// Never returned: a member that listens on `0.0.0.0` or `::` learns its addresses.
     #[error("others cannot dial {0}: add --advertise HOST:PORT with an address that they can dial")]
     NoAdvertise(IpAddr),
@@ -148,6 +156,10 @@ impl Config {
         let is_guarded = self.gateway_token.is_some() && self.insecure_gateway;
         if self.gateway.is_some() && !self.gateway_bind.is_loopback() && !is_guarded {
             return Err(ConfigError::InsecureGateway(self.gateway_bind));
+        }
+        // Loopback keeps out other machines, but not the other users of this one. Without a secret they can join anyway.
+        if self.gateway.is_some() && self.gateway_token.is_none() && self.has_secret() {
+            return Err(ConfigError::OpenGateway);
         }
         Ok(transport::Config {
             group: self.group.clone(),

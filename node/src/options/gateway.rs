@@ -21,7 +21,8 @@ pub(super) struct GatewayOptions {
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
     gateway_bind: Option<IpAddr>,
 
-    /// The file with a token of 16 characters or more, which clients must say before they join [default: none]
+    /// The file with a token of 16 characters or more, which clients must say before they join. A group with a secret
+    /// needs this or --gateway-no-token [default: none]
     #[structopt(long, value_name = "PATH", parse(try_from_str = member_path))]
     gateway_token_file: Option<PathBuf>,
 
@@ -29,7 +30,7 @@ pub(super) struct GatewayOptions {
     #[structopt(long)]
     insecure_gateway: bool,
 
-    /// Let clients from other machines join without a token, so that everybody who reaches the port can read the chat
+    /// Let clients join without a token, so that everybody who reaches the port can read the chat
     #[structopt(long, conflicts_with = "gateway-token-file")]
     gateway_no_token: bool,
 }
