@@ -37,19 +37,23 @@ async function signOutHere() {
   location.reload();
 }
 
-/** Leaves the chat. The owner's page is the member itself, and ends with it. */
+/** The member never ends an account for this line, even if the page has not yet learnt that it has one. */
+const EXIT = { do: 'type', line: '/exit' };
+
+/** Leaves the chat. The owner's page is the member itself, and ends with it. An account stays, so that it is still paged. */
 export async function leave() {
+  if (me.account) return signOutHere();
   const what = me.isOwner
     ? 'Your member ends, and its page too. The others chat on.'
     : 'This revokes your sign-in on every device, and deletes your private messages. To leave only this browser, use “Sign out here”.';
   if (!(await ask(me.isOwner ? 'Leave the chat?' : 'Leave on every device?', [make('p', {}, what)], 'Leave'))) return;
   // Leaving ends the stream, often before the reply arrives.
-  const reply = await act({ do: 'leave' }).catch(error => {
+  const reply = await act(EXIT).catch(error => {
     if (!(error instanceof Unanswered)) throw error;
   });
   if (me.isOwner) return;
   // The member refuses a second request if the first has revoked the token.
-  if (!reply && (await act({ do: 'leave' }).catch(error => error)) instanceof Unanswered) {
+  if (!reply && (await act(EXIT).catch(error => error)) instanceof Unanswered) {
     const risk = 'The chat does not answer, so your sign-in may still be valid. To end it, type /exit again once the chat is back.';
     if (!(await ask('Sign out on this page only?', [make('p', {}, risk)], 'Sign out'))) return;
   }

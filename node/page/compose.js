@@ -71,7 +71,7 @@ async function send(draft) {
   // The member decides what the line is. This guess only decides whether it may be sent again after a break.
   const isCommand = /^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE]);
   if (isCommand || (room && !isPlain(line))) {
-    if (isCommand && removedBy(line) && !(await confirmRemoval(removedBy(line)))) throw new Withheld();
+    if (isCommand && removedBy(line) && !(await confirmRemoval(line))) throw new Withheld();
     return run({ ...typed, ...within(roomOf(draft)) });
   }
   const obstacle = whyClosed(roomOf(draft));

@@ -1,4 +1,4 @@
-// The question before a typed `/remove`, which deletes files and is easily mistaken for `/person remove`.
+// The question before a typed `/remove`, which can delete files.
 
 import { ask, make } from './dom.js';
 import { mayModerate, me, memberCalled } from './group.js';
@@ -14,17 +14,17 @@ const MAX_SHOWN = 64;
 export function removedBy(line) {
   // Until the stream has begun, the page does not know its person's role.
   if (me.person && !mayModerate()) return '';
-  return visible(line.match(/^\s*[@/]remove\s+(?:--lost\s+)?@?(\S+)/i)?.[1].slice(0, MAX_SHOWN) ?? '');
+  return visible(line.match(/^\s*[@/]remove\s+(?:--\w+\s+)?@?(\S+)/i)?.[1].slice(0, MAX_SHOWN) ?? '');
 }
 
 /**
- * Resolves to true if the person wants to go on.
- * @param {string} name
+ * Resolves to true if the person wants to go on with a line that removes somebody.
+ * @param {string} line
  */
-export function confirmRemoval(name) {
-  const isMember = memberCalled(name)?.via === 'peer';
-  return ask(`Remove ${name} for good?`, [
-    make('p', {}, isMember ? 'This bans the member from the group.' : 'Removing a guest or an account this way also deletes all their files.'),
-    me.isOwner && !isMember ? make('p', {}, 'To keep the files, cancel and type ', make('code', {}, `/person remove ${name}`), '.') : '',
-  ], 'Remove');
+export function confirmRemoval(line) {
+  const name = removedBy(line), withFiles = /\s(--)?files\s*$/i.test(line);
+  let effect = 'This signs them out on every device. It deletes all files of a plain guest, and keeps those of an account.';
+  if (withFiles) effect = 'This signs them out on every device, and deletes all their files.';
+  if (memberCalled(name)?.via === 'peer') effect = 'This bans the member from the group.';
+  return ask(`Remove ${name} for good?`, [make('p', {}, effect)], 'Remove');
 }

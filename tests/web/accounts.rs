@@ -9,7 +9,7 @@ use mesh_tests::client::Client;
 use mesh_tests::http::{EventStream, Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within, until_merged};
 use mesh_tests::{Cluster, PATIENCE, Peer};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::crew::{
     account, assert_refused, done, durable_mesh, durable_mesh_with, guest_url, holds, open_device, output_at, run_at,
@@ -62,6 +62,44 @@ fn removing_an_account_also_ends_its_owners_earlier_visit_as_a_guest() {
         output_at(&mesh, "alice", removal, 0);
         assert_shut_out(&visit.at(mesh.peer("alice")), "no_token");
     }
+}
+
+#[test]
+fn removing_an_account_deletes_its_files_only_when_asked_to() {
+    let mesh = durable_mesh(&["alice", "bob"]);
+    let share = |visitor: Visitor, text: &str| {
+        let answer = visitor.request("PUT /files?name=runbook.txt", &[], text);
+        let stored: Value = serde_json::from_str(&answer.body).unwrap();
+        format!("fetch {} --output -", stored["file"]["id"].as_str().unwrap())
+    };
+    let alice = mesh.peer("alice");
+    let [eli, fay] = ["eli", "fay"].map(|name| account(alice, name));
+    let of_eli = share(eli.at(alice), "how to fail over");
+    let of_fay = share(fay.at(alice), "how to restore");
+    let of_guest = share(guest_url(alice).join("max"), "spam");
+
+    let notice = output_at(&mesh, "alice", "remove eli", 0);
+    assert_shut_out(&eli, "no_token");
+    assert_eq!(output_at(&mesh, "alice", &of_eli, 0), "how to fail over");
+
+    let advised = notice.split('`').find(|command| command.ends_with("--files")).expect("it says how to delete them");
+    for (removal, fetch) in [(advised, of_eli), ("remove fay --files", of_fay), ("remove max", of_guest)] {
+        assert!(output_at(&mesh, "alice", removal, 0).contains("are retracted"), "{removal}");
+        eventually("the file is gone", || run_at(&mesh, "alice", &fetch).code == 1);
+    }
+    assert_shut_out(&fay, "no_token");
+    assert!(output_at(&mesh, "alice", "remove bob --files", 1).contains("nobody was removed"));
+    mesh.say_to_all("bob", "still a member");
+}
+
+#[test]
+fn no_typed_exit_ends_an_account() {
+    let mesh = durable_mesh(&["alice"]);
+    let ana = account(mesh.peer("alice"), "ana");
+    for line in ["/exit", "@EXIT "] {
+        assert_refused(&ana, &json!({"do": "type", "line": line}), "bad_command", "your account stays");
+    }
+    assert_signed_in(&[&ana], mesh.peer("alice"));
 }
 
 #[test]

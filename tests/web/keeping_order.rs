@@ -18,7 +18,7 @@ fn a_typed_removal_asks_first() {
     add(alice, "eli");
     let Some(browser) = open(alice, DESK) else { return };
     browser.types("#text", "/remove eli\n");
-    browser.shows("deletes all their files");
+    browser.shows("keeps those of an account");
     click(&browser, DECLINE);
     browser.shows("Nothing was sent");
     assert_eq!(alice.ask(json!({"do": "person"}))["people"][0]["name"], "eli");

@@ -40,7 +40,7 @@ fn a_renewed_account_is_the_same_person_and_its_old_link_says_why_it_has_ended()
     until_paged(&mesh, &["a reply".into()]);
 
     let former_id = alice.hears("first").text("from_id");
-    assert_eq!(alice.ask(json!({"do": "remove", "name": former_id}))["files"], 1);
+    assert_eq!(alice.ask(json!({"do": "remove", "name": former_id, "files": true}))["files"], 1);
     assert!(is_refused(&ana, alice));
     assert_eq!([&old, &ana].map(link_state), [None, None]);
 }

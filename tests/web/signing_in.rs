@@ -52,6 +52,21 @@ fn a_link_names_its_person_and_asks_and_a_revocation_clears_what_was_private() {
 }
 
 #[test]
+fn exit_only_signs_an_account_out() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let token = add(alice, "ana");
+    let Some(browser) = sign_in(&page_of(alice), &token, DESK) else { return };
+    browser.shows("You are ana");
+    browser.types("#text", "/exit\n");
+    browser.shows("Your other devices stay signed in");
+    click(&browser, AGREE);
+    until_text(&browser, "You are signed out");
+    assert!(!stores(&browser, &token));
+    assert_eq!(alice.ask(json!({"do": "person"}))["people"][0]["lapsed"], false);
+}
+
+#[test]
 fn a_shared_name_opens_signed_in_and_a_sign_out_clears_each_origin_or_names_it() {
     let mut mesh = Cluster::empty();
     for name in ["alice", "bob", "carol"] {

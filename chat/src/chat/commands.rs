@@ -242,15 +242,21 @@ impl Chat {
         self.publish(self.access(Access::GuestRevoked(person)), now)
     }
 
+    /// Revokes a guest's token, and those of an account's earlier visits as a plain guest. Their files stay.
+    pub fn shut_out(&mut self, person: Person, now: Instant) -> Receipt {
+        let person = self.guests().current(person);
+        for visit in self.earlier_visits(person) {
+            self.revoke(visit, now);
+        }
+        self.revoke(person, now)
+    }
+
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes
     /// those of which it hears later. Also returns the number of files so far.
     pub fn remove_guest(&mut self, person: Person, by: Name, now: Instant) -> (Receipt, usize) {
         let person = self.guests().current(person);
         let identities = self.guests().identities(person);
-        for visit in self.earlier_visits(person) {
-            self.revoke(visit, now);
-        }
-        let revoked = self.revoke(person, now);
+        let revoked = self.shut_out(person, now);
         let files: Vec<_> = identities.iter().flat_map(|it| self.facts.hidden().messages_with_files(*it)).collect();
         // The retractions go first, or each peer would publish them too.
         for message in &files {

@@ -58,25 +58,26 @@ impl Lobby<'_> {
         Ok((token, self.0.settle(vec![receipt.await?]).await?.unreached))
     }
 
-    /// Revokes the token of the guest with a name or an id, and retracts their files and waiting messages. Returns their last
-    /// id and the members not reached yet, or `None` if that means no guest. A name means its present holder, or else an
-    /// absent member that may return to it, or else the guest who had it last. [`Node::durably`] adds the check that a
-    /// disk has stored the removal.
+    /// Revokes the token of the guest with a name or an id. Unless they have an account, it also retracts their files and
+    /// waiting messages. Returns their last id and the members not reached yet, or `None` if that means no guest. A name
+    /// means its present holder, or else an absent member that may return to it, or else the guest who had it last.
+    /// [`Node::durably`] adds the check that a disk has stored the removal.
     ///
     /// # Errors
     ///
     /// The member has left.
     pub async fn remove(self, name: &str) -> Result<Option<(PeerId, Vec<Name>)>, Ended> {
         let Some(Removable::Guest(id)) = self.0.removals().whom_to_remove(name).await? else { return Ok(None) };
-        Ok(Some((id, self.remove_guest(Person::of(id)).await?.0)))
+        Ok(Some((id, self.remove_guest(Person::of(id), false).await?.0)))
     }
 
-    /// Does the same for a known guest. Returns the members not reached yet, and the number of retracted files.
+    /// Does the same for a known guest, and `with_files` retracts those of an account too. Returns the members not reached
+    /// yet, and the number of retracted files.
     #[doc(hidden)]
-    pub async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
+    pub async fn remove_guest(self, guest: Person, with_files: bool) -> Result<(Vec<Name>, usize), Ended> {
         let (receipt, files) = self
             .0
-            .ask_member(Caller::GuestRemoved, move |member, request, now| member.remove_guest(request, guest, now))
+            .ask_member(Caller::GuestRemoved, move |member, request, now| member.remove_guest(request, guest, with_files, now))
             .await?;
         Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }

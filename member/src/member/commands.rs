@@ -67,9 +67,16 @@ impl Member {
         self.chat_mut().end_upload(upload, is_announced, now.instant);
     }
 
-    /// Revokes a guest's token, and takes down their files and waiting messages. [`Output::GuestRemoved`] follows.
-    pub fn remove_guest(&mut self, request: u64, guest: Person, now: Now) {
-        self.remove_guest_as(request, guest, self.group.name().clone(), now);
+    /// Revokes a guest's token, and takes down their files and waiting messages. Those of an account stay, unless this is
+    /// asked `with_files`. [`Output::GuestRemoved`] follows.
+    pub fn remove_guest(&mut self, request: u64, guest: Person, with_files: bool, now: Now) {
+        // A stranger who floods must be gone in one step, but the team still needs a former colleague's runbook.
+        if with_files || !self.chat().guests().has_had_account(guest) {
+            self.remove_guest_as(request, guest, self.group.name().clone(), now);
+        } else {
+            let receipt = self.chat_mut().shut_out(guest, now.instant);
+            self.outbox.push_back(Output::GuestRemoved(request, receipt, 0));
+        }
     }
 
     /// Asks for the admission of a user, as [`group::Group::admit_user`] does. A guest is refused the name of a member with

@@ -84,7 +84,7 @@ impl Member {
         }
     }
 
-    /// Does what [`remove_guest`](Self::remove_guest) does, in the name of a moderator.
+    /// Removes a guest with their files, as [`remove_guest`](Self::remove_guest) does, in the name of a moderator.
     pub fn remove_guest_as(&mut self, request: u64, guest: Person, by: Name, now: Now) {
         self.removals.begin(request, guest, by, self.chat.get_mut(), &mut self.outbox, now.instant);
     }

@@ -169,6 +169,8 @@ pub(crate) enum Command {
     Proposals,
     Remove {
         name: String,
+        /// True if even an account's files are to go.
+        with_files: bool,
     },
     /// Removes an absent member, and gives up its vote.
     RemoveLost {
@@ -249,7 +251,7 @@ impl Command {
             Self::Topic(text) => rooms::topic(node, room.as_deref(), text, Some(name)).await,
             Self::Room(command) => command.run(node, Some(name)).await,
             Self::Retract { message } => Author::new(node, None, None).take_down(moderator, message).await,
-            Self::Remove { name } => removal::remove_as(node, moderator, name).await,
+            Self::Remove { name, .. } => removal::remove_as(node, moderator, name).await,
             Self::People(close @ PeopleCommand::SetClosed(true)) => close.run(node).await,
             _ => Err(members_only(node).await),
         }
@@ -320,7 +322,7 @@ impl Command {
             Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
             Self::Vote { on, consent } => requests::vote(node, on, consent).await?,
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
-            Self::Remove { name } => node.durably(removal::remove(node, name)).await?,
+            Self::Remove { name, with_files } => node.durably(removal::remove(node, name, with_files)).await?,
             Self::RemoveLost { name } => node.durably(lost::remove(node, &name)).await?,
             Self::GiveUp(voters) => lost::give_up(node, &voters).await?,
             Self::Allow { peer } => node.durably(node.allow(peer)).await.map(|()| Reply::Allowed { peer })?,

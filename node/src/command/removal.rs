@@ -17,6 +17,9 @@ use super::text::phrases::list;
 /// The notice about a removed guest.
 const GUEST_CLEARED: &str = "their files and waiting messages are retracted";
 
+/// The refusal of `--files` for somebody who is no guest.
+const NO_ACCOUNT: &str = "nobody was removed: --files is only for accounts and guests, which `person list` shows";
+
 /// The addition while the guest URL is open.
 const MAY_RETURN: &str =
     "; whoever has the guest URL can join again: @web new revokes it, and @web close signs nobody out";
@@ -40,9 +43,12 @@ const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-pub(super) async fn remove(node: &Node, given: String) -> Outcome {
+pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outcome {
     let (id, name) = match node.removals().whom_to_remove(&given).await? {
-        Some(Removable::Guest(id)) => return remove_guest(node, id, given).await,
+        Some(Removable::Guest(id)) => return remove_guest(node, id, given, with_files).await,
+        Some(Removable::Member(..) | Removable::Named(_)) if with_files => {
+            return Err(CommandError::Invalid(NO_ACCOUNT.into()));
+        }
         Some(Removable::Member(id, name)) => (Some(id), name),
         Some(Removable::Named(name)) => (None, name),
         Some(Removable::Several(several)) => return Err(CommandError::Several(several)),
@@ -158,11 +164,16 @@ pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended>
     Ok((hooks, format!("{secret}{link}{hooks_kept}")))
 }
 
-async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
+async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) -> Outcome {
+    let cleared = if with_files || !node.lobby().guests().has_had_account(Person::of(id)) {
+        GUEST_CLEARED.to_owned()
+    } else {
+        format!("their files stay, unless you run `remove {id} --files`")
+    };
     let account = addition(account_notice(node, Person::of(id), &given));
     let name = own_name(node, Some(Person::of(id)), &given);
     let watch = LevelWatch::begin(node).await?;
-    let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
+    let (unreached, files) = node.lobby().remove_guest(Person::of(id), with_files).await?;
     let level = watch.end(TakenBack::Access, node).await?;
     let absent_owner = match given.parse::<Name>() {
         Ok(name) => node.lobby().absent_owner(name).await,
@@ -178,7 +189,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let fallback = addition(fallback_notice(node).await?);
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&guest_cleared(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
+        notice: [&cleared, while_open(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
         files,
         unreached,
         hooks,
@@ -197,7 +208,7 @@ pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> 
     let namesakes = remaining_namesakes(node, &name, |other| is_plain_guest(Person::of(other))).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: guest_cleared(node, MAY_RETURN_FOR_MODERATOR) + &addition(namesakes),
+        notice: [GUEST_CLEARED, while_open(node, MAY_RETURN_FOR_MODERATOR), &addition(namesakes)].concat(),
         files,
         unreached,
         hooks: Vec::new(),
@@ -206,8 +217,8 @@ pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> 
     })
 }
 
-fn guest_cleared(node: &Node, while_open: &str) -> String {
-    [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { while_open }].concat()
+fn while_open(node: &Node, notice: &'static str) -> &'static str {
+    if node.lobby().guests().is_closed() { "" } else { notice }
 }
 
 fn addition(notice: Option<String>) -> String {

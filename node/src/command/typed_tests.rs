@@ -150,7 +150,8 @@ fn each_command_is_known() {
         ("@consent", Command::Vote { on: Motion::OnlyOpen, consent: true }),
         ("@reject #3 ", Command::Vote { on: Motion::Number(3), consent: false }),
         ("@proposals", Command::Proposals),
-        ("@remove Bob", Command::Remove { name: "Bob".into() }),
+        ("@remove Bob", Command::Remove { name: "Bob".into(), with_files: false }),
+        ("@remove ana --files", Command::Remove { name: "ana".into(), with_files: true }),
         ("@invite once ", Command::Invite { seconds: 24 * 60 * 60 }),
     ] {
         assert_eq!(parse(line), Ok(Typed::Command(command)));

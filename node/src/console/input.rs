@@ -7,7 +7,7 @@ use folkmoot::{Name, RoomError, text};
 use super::answers::{self, Next};
 use super::attendant::Refusal;
 use super::habits::{self, Habit, Local};
-use super::question::{Question, means_guest, yes_or_no};
+use super::question::{Question, deletes_files, yes_or_no};
 use super::{Console, help, lost, shorthand, takeover};
 use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
@@ -131,12 +131,12 @@ impl Console {
                     Err(why_not) => self.printer.complain(why_not),
                 }
             }
-            Typed::Command(Command::Remove { name })
-                if self.attendant.is_some() && means_guest(&name, &self.node).await =>
+            Typed::Command(Command::Remove { name, with_files })
+                if self.attendant.is_some() && deletes_files(&name, with_files, &self.node).await =>
             {
-                self.question = Some(Question::about_guest(&name, &self.printer));
+                self.question = Some(Question::about_files(&name, with_files, &self.printer));
             }
-            Typed::Command(Command::Remove { name }) if self.awaited.is_some() => {
+            Typed::Command(Command::Remove { name, with_files: false }) if self.awaited.is_some() => {
                 let Some(attendant) = &self.attendant else { return Next::Prompt };
                 self.question =
                     tasks.run_until(lost::remove_and_ask(name, &attendant.answers(self.printer.clone()))).await;

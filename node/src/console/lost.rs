@@ -26,7 +26,7 @@ pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Q
 /// Carries out a plain `@remove`, which must not wait for an answer, and then asks if the group still needs that vote.
 pub(super) async fn remove_and_ask(name: String, answers: &Answers) -> Option<Question> {
     let Answers { node, printer, .. } = answers;
-    let outcome = Command::Remove { name }.run(node).await;
+    let outcome = Command::Remove { name, with_files: false }.run(node).await;
     answers.lines(&outcome, false).await.iter().for_each(|line| printer.show(line));
     match outcome {
         Ok(Reply::Removed { id, .. }) => Some(pose(id, &awaited_name(id, node).await?, printer)),

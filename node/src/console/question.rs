@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use folkmoot::{Node, text};
+use folkmoot::{Node, Person, text};
 use member::Removable;
 
 use super::printer::Printer;
@@ -25,15 +25,15 @@ impl Question {
         Self { command, declined, until: Instant::now() + VALID }
     }
 
-    /// Asks before `@remove` of a guest, which is easily typed for `@person remove`.
-    pub(super) fn about_guest(name: &str, printer: &Printer) -> Self {
+    /// Asks before a `@remove` that deletes files.
+    pub(super) fn about_files(name: &str, with_files: bool, printer: &Printer) -> Self {
         let shown = text::escape(name);
         printer.answer(format!(
             "Remove {shown}, and delete their files for everybody? `@person remove {shown}` would keep the files.\n\
              Type `yes` within {} s to go ahead, or `no`.",
             VALID.as_secs()
         ));
-        Self::new(Command::Remove { name: name.into() }, "nobody was removed")
+        Self::new(Command::Remove { name: name.into(), with_files }, "nobody was removed")
     }
 
     /// Returns the command that a line confirms, or why it confirms none. Returns `None` if the line is no answer.
@@ -58,6 +58,7 @@ pub(super) fn yes_or_no(line: &str) -> Option<bool> {
     }
 }
 
-pub(super) async fn means_guest(name: &str, node: &Node) -> bool {
-    matches!(node.removals().whom_to_remove(name).await, Ok(Some(Removable::Guest(_))))
+pub(super) async fn deletes_files(name: &str, with_files: bool, node: &Node) -> bool {
+    let Ok(Some(Removable::Guest(id))) = node.removals().whom_to_remove(name).await else { return false };
+    with_files || !node.lobby().guests().has_had_account(Person::of(id))
 }

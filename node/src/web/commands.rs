@@ -44,6 +44,10 @@ const MAX_OPEN: usize = 64;
 /// The longest wait for the member that serves a guest. It may itself wait 5 s for a third.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The refusal of a typed `/exit`, by which somebody who only means to go home would end their account and its pages.
+const ACCOUNT_STAYS: &str = "your account stays: press “Sign out here” to leave this browser, or ask somebody who runs a \
+                             member to remove the account";
+
 /// What one member asks of the member that serves a guest.
 #[derive(Serialize, Deserialize)]
 enum Forwarded {
@@ -117,6 +121,9 @@ impl Commands {
                             return shown(plain::invite(&self.node));
                         }
                         Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
+                        Ok(Typed::Command(Command::Leave)) if self.has_account(caller) => {
+                            return failure(&wishes, &CommandError::Invalid(ACCOUNT_STAYS.into()));
+                        }
                         Ok(Typed::Command(command)) => draft.complete(command),
                         Err(invalid) => Err(BadCommand::Invalid(invalid)),
                     };
@@ -141,6 +148,10 @@ impl Commands {
             return answer(Kind::Reply, &wishes, Object(fields));
         }
         outcome_with_mentions(&wishes, &done, &self.node).await
+    }
+
+    fn has_account(&self, caller: &Caller) -> bool {
+        matches!(caller, Caller::Guest(guest) if self.node.lobby().guests().account(guest.person).is_some())
     }
 
     /// Carries out a guest's command here, or returns the answer of their home.

@@ -247,7 +247,8 @@ mod tests {
             (r#"{"do":"takeover","lost":["bob"]}"#, Command::Takeover { lost: vec!["bob".into()] }),
             (r#"{"do":"invite"}"#, Command::Invite { seconds: 86_400 }),
             (r#"{"do":"invite","seconds":60}"#, Command::Invite { seconds: 60 }),
-            (r#"{"do":"remove","name":"bob"}"#, Command::Remove { name: "bob".into() }),
+            (r#"{"do":"remove","name":"bob"}"#, Command::Remove { name: "bob".into(), with_files: false }),
+            (r#"{"do":"remove","name":"ana","files":true}"#, Command::Remove { name: "ana".into(), with_files: true }),
             (
                 r#"{"do":"allow","id":"00000000-0000-0000-0000-0000000000ab"}"#,
                 Command::Allow { peer: "00000000-0000-0000-0000-0000000000ab".parse().unwrap() },

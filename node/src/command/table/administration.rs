@@ -15,12 +15,12 @@ use crate::command::definition::{
 pub(super) static COMMANDS: &[Definition] = &[
     define("remove")
         .read_by(remove)
-        .typed("NAME [--lost]", "removes a member or a guest for good; --lost also gives up its vote")
+        .typed("NAME [--lost|--files]", "removes somebody for good, and if asked also their vote or files")
         .in_terminal_help(Topic::People, 8, &["remove bob"])
         .in_shell(
             Subcommand::new(Section::Group, 9, "Remove a member or a guest for good")
-                .about("Remove a member for good, or a guest with their files, by name or id")
-                .takes(&[NAME, IS_LOST])
+                .about("Remove a member or an account for good, or a plain guest with their files, by name or id")
+                .takes(&[NAME, IS_LOST, WITH_FILES])
                 .after_help(
                     "In a group with --voters, removing a voter or a spare needs a quorum.\n\n\
                      EXAMPLES:\n    folkmoot remove bob",
@@ -79,6 +79,11 @@ const IS_LOST: Parameter =
         .written(Syntax::Long("lost"))
         .sent_as("lost");
 
+/// The switch `--files` of `remove`.
+const WITH_FILES: Parameter = Parameter::switch("with-files", "Also delete the files that this account has shared")
+    .written(Syntax::Long("files"))
+    .sent_as("files");
+
 const DOCTOR_EXAMPLES: &str = "\
 EXAMPLES:
     folkmoot doctor            list the faults, each with its remedy
@@ -110,8 +115,10 @@ EXAMPLES:
 
 fn remove(given: &mut dyn Arguments) -> Result<Command, String> {
     let name = given.name("name")?;
-    let is_lost = given.one_of(&["lost", "--lost"])?.is_some();
-    Ok(if is_lost { Command::RemoveLost { name } } else { Command::Remove { name } })
+    Ok(match given.one_of(&["lost", "--lost", "files", "--files"])? {
+        Some("lost" | "--lost") => Command::RemoveLost { name },
+        files => Command::Remove { name, with_files: files.is_some() },
+    })
 }
 
 fn allow(given: &mut dyn Arguments) -> Result<Command, String> {

@@ -45,7 +45,7 @@ impl Client<'_, '_> {
                 self.driver.invariants().revocations.note_revoked(run, token);
                 self.driver.invariants().space.note_removed(run, token.person());
                 // The lookups are answered within this step, so no two removals overlap and one number serves all.
-                self.driver.call_member(|it, now| it.remove_guest(0, token.person(), now));
+                self.driver.call_member(|it, now| it.remove_guest(0, token.person(), false, now));
                 Some(())
             }
             Chat::Revoke => {
